@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Rulebook } from '../../../src/agent/rules/rulebook.ts';
 import { Agent } from '../../../src/index.ts';
 import { Screening } from '../../../src/node/admission/screening.ts';
@@ -14,20 +14,31 @@ import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 
 const VERDICTS = ['veto', 'reject', 'review', 'approve'];
 
+function clockAtZero() {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const after = (ms, run) => {
+    const timer = setTimeout(run, ms);
+    return () => clearTimeout(timer);
+  };
+  return { after, systemMs: () => Date.now() };
+}
+
 async function watching(isApproved) {
   const decisionOn = () => ({ isApproved, timeMs: 0 });
-  const [agent, lines, timers] = [new Agent(), [], []];
+  const [agent, lines, messages] = [new Agent(), [], []];
   const rules = VERDICTS.map((verdict) => ({ kind: 'card', name: verdict, when: `x == "${verdict}"`, verdict }));
   agent.useRules(await Rulebook.of(rules, new Map()));
   const { basis } = await agent.opine(VERDICTS.map((x) => recordData({ kind: 'card', data: { x } })));
-  const after = (_, run) => {
-    timers.push(run);
-    return () => {};
-  };
-  const outvoted = new OutvotedRules({ clock: { after }, log: ({ data }) => lines.push(data), decisionOn });
-  const vote = (verdict, isOwn = true) =>
-    outvoted.voted([{ id: randomBytes(32), by: { kind: 'card', place: VERDICTS.indexOf(verdict) } }], basis, isOwn);
-  return { outvoted, vote, lines, timers };
+  const log = ({ data, message }) => [lines.push(data), messages.push(message)];
+  const outvoted = new OutvotedRules({ clock: clockAtZero(), log, decisionOn });
+  const vote = (verdict, isOwn = true, windows = undefined) =>
+    outvoted.voted(
+      [{ id: randomBytes(32), by: { kind: 'card', place: VERDICTS.indexOf(verdict), windows } }],
+      basis,
+      isOwn,
+    );
+  return { outvoted, vote, lines, messages };
 }
 
 test.each([
@@ -40,20 +51,50 @@ test.each([
   expect(lines.map(({ verdict }) => verdict)).toEqual(warned);
 });
 
-test.each(['minute', 'stop'])(
+test.each(['second', 'stop'])(
   'many rejections hide no veto, and the unnamed ones are counted at the next %s',
   async (end) => {
-    const { outvoted, vote, lines, timers } = await watching(true);
+    const { outvoted, vote, lines } = await watching(true);
     for (let n = 0; n < MAX_OUTVOTED_LINES + 7; n++) vote('reject');
     vote('veto');
     if (end === 'stop') outvoted.close();
-    else for (const run of timers) run();
+    else vi.advanceTimersByTime(1000);
     expect(lines.slice(MAX_OUTVOTED_LINES)).toEqual([
       { verdict: 'veto', id: expect.any(String) },
       { verdict: 'reject', further: 7, ids: Array(7).fill(expect.any(String)) },
     ]);
   },
 );
+
+test('a long flood is counted exactly, in a few summaries a minute', async () => {
+  const { outvoted, vote, lines } = await watching(true);
+  for (let n = 0; n < 1200; n++) {
+    vote('veto');
+    vi.advanceTimersByTime(100);
+  }
+  outvoted.close();
+  expect(lines.reduce((sum, { further = 1 }) => sum + further, 0)).toBe(1200);
+  expect(lines).toHaveLength(2 * (MAX_OUTVOTED_LINES + 6));
+});
+
+test.each([
+  [5000, [3], true],
+  [5000, undefined, false],
+  [100, [3], false],
+])('%i ms after the decision, a vote with the windows %j admits later records: %s', async (ms, windows, isAdmitted) => {
+  const { vote, messages } = await watching(true);
+  vi.advanceTimersByTime(ms);
+  vote('veto', true, windows);
+  expect(messages[0].includes('may have counted later records')).toBe(isAdmitted);
+});
+
+test('each snapshot warns, and names the time of the last commit before it', async () => {
+  const { outvoted, messages } = await watching(true);
+  outvoted.skipped();
+  outvoted.executed(DecisionList.of([]), Date.UTC(2030, 0));
+  outvoted.skipped();
+  expect(messages).toEqual(['while it was away', 'since 2030-01-01'].map((text) => expect.stringContaining(text)));
+});
 
 test('the newest record is named after a long history of old ones', async () => {
   const { outvoted, lines } = await watching(true);
@@ -63,22 +104,23 @@ test('the newest record is named after a long history of old ones', async () => 
 });
 
 test.each([
-  ['veto', 'a deleted body', ['VETO_UNCHECKED']],
-  ['veto', 'a snapshot', ['VETO_UNCHECKED']],
-  ['reject', 'a deleted body', []],
-  ['reject', 'a snapshot', []],
-])('a member with a %s is told once if %s keeps it from checking: %j', async (verdict, cause, codes) => {
+  ['veto', 'a deleted body', 2],
+  ['veto', 'a snapshot', 3],
+  ['reject', 'a deleted body', 0],
+  ['reject', 'a snapshot', 0],
+])('a member with a %s is told if %s keeps it from checking, %i of 3 times', async (verdict, cause, count) => {
   const [agent, logged] = [new Agent(), []];
   agent.useRules(await Rulebook.of([{ kind: 'card', name: 'mine', when: 'x > 0', verdict }], new Map()));
-  const outvoted = new OutvotedRules({ log: ({ code }) => logged.push(code) });
+  const outvoted = new OutvotedRules({ clock: clockAtZero(), log: ({ code }) => logged.push(code) });
   const policies = { outvoted, noteDecisions: (...commit) => outvoted.executed(...commit) };
   const feature = policiesFeature(policies, new Screening({ readers: () => agent.readers }));
   const id = randomBytes(32);
   const decisions = DecisionList.of([{ id, decision: 'APPROVED', reason: 'QUORUM', confidence: 1 }]);
   const decided = { proposals: [{ id, proposal: { kind: 64, body: new Uint8Array(32) } }] };
-  for (const _ of [0, 1]) {
+  for (const ms of [0, 1000, 60_000]) {
+    vi.advanceTimersByTime(ms);
     if (cause === 'a snapshot') feature.recovered('snapshot');
     else feature.onEvent({ type: 'executed', decisions, decided, commit: { timestampMs: 0 }, replayed: false });
   }
-  expect(logged).toEqual(codes);
+  expect(logged).toEqual(Array(count).fill('VETO_UNCHECKED'));
 });

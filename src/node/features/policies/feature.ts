@@ -37,13 +37,13 @@ export function policiesFeature(policies: Policies, screening: Pick<Screening, '
       return policies.settled();
     },
     recovered(from) {
-      if (from === 'snapshot' && screening.hasVetoes) policies.outvoted.unchecked();
+      if (from === 'snapshot' && screening.hasVetoes) policies.outvoted.skipped();
     },
     onEvent(event) {
       if (event.type !== 'executed' || event.replayed) return;
       const vetoAt = (i: number): string | undefined => {
         const veto = screening.vetoAgainst(event.decided.proposals[i]!);
-        if (veto === null) policies.outvoted.unchecked();
+        if (veto === null) policies.outvoted.foundDeleted();
         return veto ?? undefined;
       };
       policies.noteDecisions(event.decisions, event.commit.timestampMs, screening.hasVetoes ? vetoAt : undefined);

@@ -10,11 +10,15 @@ import type { Log } from '../../log.ts';
 
 /** The most stopped records that wait for a decision. The same number of ids is remembered after their warning. */
 const MAX_WATCHED = 100_000;
-/** Records that the log names in one minute, for each verdict. One line then counts the further ones. */
+/** Records that the log names in one minute, for each verdict. Summaries then count the further ones. */
 export const MAX_OUTVOTED_LINES = 20;
-/** The number of ids in that line. It names the newest records, because a node that catches up finds old records first. */
+/** The number of ids in a summary. It names the newest records, because a node that catches up finds old records first. */
 export const MAX_FURTHER_IDS = 100;
 const MINUTE_MS = 60_000;
+/** The wait before the first summary of a minute, milliseconds. It is short because a crash loses what waits, and it doubles with each summary. */
+const FIRST_SUMMARY_MS = 1000;
+/** A vote that comes this long after the decision may have seen later records in its windows. Milliseconds. */
+const LATE_VOTE_MS = 1000;
 
 type Stopping = Exclude<RuleVerdict, 'approve'>;
 
@@ -25,7 +29,7 @@ const ADVICE: Readonly<Record<Stopping, string>> = {
 };
 
 export interface OutvotedParts {
-  readonly clock: Pick<Clock, 'after'>;
+  readonly clock: Pick<Clock, 'after' | 'systemMs'>;
   readonly log: Log;
   /** Undefined while the record has no decision. */
   readonly decisionOn: (id: Uint8Array) => { readonly isApproved: boolean; readonly timeMs: number } | undefined;
@@ -36,6 +40,19 @@ export interface Stop {
   readonly verdict: Stopping;
   /** A sentence that names the rules. */
   readonly cause: string;
+  /** The system time of the vote, if the record has windows. */
+  readonly countedMs?: number;
+}
+
+/** The outvoted records of one verdict, since its first line of a minute. */
+interface Minute {
+  lines: number;
+  /** The records that no line or summary has counted yet, and their newest ids. */
+  further: number;
+  ids: string[];
+  waitMs: number;
+  cancelSummary?: () => void;
+  readonly cancel: () => void;
 }
 
 /** Members' rules may differ, so only a veto concerns the records of other members. */
@@ -50,9 +67,11 @@ export class OutvotedRules {
   readonly #parts: OutvotedParts;
   readonly #watched = new BoundedMap<string, Stop>(MAX_WATCHED);
   readonly #warned = new BoundedMap<string, true>(MAX_WATCHED);
-  /** For each verdict that has had a line within a minute: the outvoted records since. */
-  readonly #minutes = new Map<Stopping, { records: number; readonly ids: string[]; readonly cancel: () => void }>();
-  #hasMissed = false;
+  readonly #minutes = new Map<Stopping, Minute>();
+  /** The time of the newest commit that this process has seen. */
+  #commitMs: number | undefined;
+  /** The system time of the last warning about deleted records. */
+  #uncheckedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: OutvotedParts) {
     this.#parts = parts;
@@ -61,8 +80,10 @@ export class OutvotedRules {
   /** `isOwn`: the records are those of this member's clients. */
   voted(records: readonly JudgedRecord[], basis: Basis, isOwn: boolean): void {
     for (const { id, by } of records) {
-      const stop = typeof by === 'string' ? undefined : stopOf(basis.rulesAt(by.place), isOwn);
-      if (stop === undefined) continue;
+      if (typeof by === 'string') continue;
+      const fired = stopOf(basis.rulesAt(by.place), isOwn);
+      if (fired === undefined) continue;
+      const stop = by.windows === undefined ? fired : { ...fired, countedMs: this.#parts.clock.systemMs() };
       // The other members may have been quicker than this vote.
       const decided = this.#parts.decisionOn(id);
       if (decided === undefined) this.#watched.set(toHex(id), stop);
@@ -72,6 +93,7 @@ export class OutvotedRules {
 
   /** `vetoAt`: a veto that fires on the record of a decision now. A node that was behind has not voted, and a list may have changed since a vote. */
   executed(decisions: DecisionList, timeMs: number, vetoAt?: (i: number) => string | undefined): void {
+    this.#commitMs = timeMs;
     if (vetoAt === undefined && this.#watched.size === 0) return;
     for (let i = 0; i < decisions.length; i++) {
       const isApproved = decisions.decisionOf(i) === 'APPROVED';
@@ -85,31 +107,44 @@ export class OutvotedRules {
   }
 
   /** Takes the id that says `YES`, and the time of its approval. */
-  warn({ id, timeMs }: { readonly id: string; readonly timeMs: number }, { verdict, cause }: Stop): void {
+  warn(
+    { id, timeMs }: { readonly id: string; readonly timeMs: number },
+    { verdict, cause, countedMs = 0 }: Stop,
+  ): void {
     if (this.#warned.has(id)) return;
     this.#warned.set(id, true);
+    const { clock, log } = this.#parts;
     const minute = this.#minutes.get(verdict) ?? {
-      records: 0,
-      ids: [],
-      cancel: this.#parts.clock.after(MINUTE_MS, () => this.#endMinute(verdict)),
+      ...{ lines: 0, further: 0, ids: [], waitMs: FIRST_SUMMARY_MS },
+      cancel: clock.after(MINUTE_MS, () => this.#endMinute(verdict)),
     };
     this.#minutes.set(verdict, minute);
-    if (++minute.records > MAX_OUTVOTED_LINES) {
+    if (minute.lines === MAX_OUTVOTED_LINES) {
       if (minute.ids.push(id) > MAX_FURTHER_IDS) minute.ids.shift();
+      if (++minute.further === 1)
+        minute.cancelSummary = clock.after(minute.waitMs, () => this.#summarize(verdict, minute));
       return;
     }
-    const end = minute.records === MAX_OUTVOTED_LINES ? ' Any further ones follow in one line, within a minute.' : '';
-    const message = `At ${new Date(timeMs).toISOString()}, the network approved the record ${id} against this member's verdict ${verdict}. ${cause} ${ADVICE[verdict]}${end}`;
-    this.#parts.log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { id, verdict } });
+    const late =
+      countedMs > timeMs + LATE_VOTE_MS
+        ? ' This validator judged it only later, so its windows may have counted later records.'
+        : '';
+    const end = ++minute.lines === MAX_OUTVOTED_LINES ? ' Any further ones of this minute follow in summaries.' : '';
+    const message = `At ${new Date(timeMs).toISOString()}, the network approved the record ${id} against this member's verdict ${verdict}. ${cause}${late} ${ADVICE[verdict]}${end}`;
+    log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { id, verdict } });
   }
 
-  /** Call it when this node has vetoes, and learns of approvals whose records it cannot read. It warns once. */
-  unchecked(): void {
-    if (this.#hasMissed) return;
-    this.#hasMissed = true;
-    const message =
-      'While this validator was away, records were approved that it cannot check against its vetoes: they are deleted, or lie before its snapshot. Check such a record before you act on it.';
-    this.#parts.log({ level: 'warn', code: 'VETO_UNCHECKED', message });
+  /** Call it when this node has vetoes, and takes a snapshot in place of commits. */
+  skipped(): void {
+    this.#warnUnchecked('a snapshot has replaced them');
+  }
+
+  /** Call it when this node has vetoes, and learns of an approval whose record is deleted. It warns once a minute. */
+  foundDeleted(): void {
+    const nowMs = this.#parts.clock.systemMs();
+    if (Math.abs(nowMs - this.#uncheckedMs) < MINUTE_MS) return;
+    this.#uncheckedMs = nowMs;
+    this.#warnUnchecked('their records are deleted');
   }
 
   /** Logs the counts that are open. */
@@ -117,13 +152,26 @@ export class OutvotedRules {
     for (const verdict of this.#minutes.keys()) this.#endMinute(verdict);
   }
 
+  #warnUnchecked(cause: string): void {
+    const since =
+      this.#commitMs === undefined ? 'while it was away' : `since ${new Date(this.#commitMs).toISOString()}`;
+    const message = `This validator cannot check some decisions against its vetoes, because ${cause}. If a record was approved ${since}, check it before you act on it.`;
+    this.#parts.log({ level: 'warn', code: 'VETO_UNCHECKED', message });
+  }
+
   #endMinute(verdict: Stopping): void {
-    const { records, ids, cancel } = this.#minutes.get(verdict)!;
-    const further = records - MAX_OUTVOTED_LINES;
-    cancel();
+    const minute = this.#minutes.get(verdict)!;
+    minute.cancel();
+    minute.cancelSummary?.();
     this.#minutes.delete(verdict);
-    if (further <= 0) return;
-    const message = `Within a minute, ${further} further records were approved against this member's verdict ${verdict}. The newest are ${ids.join(', ')}.`;
+    this.#summarize(verdict, minute);
+  }
+
+  #summarize(verdict: Stopping, minute: Minute): void {
+    const { further, ids } = minute;
+    if (further === 0) return;
+    Object.assign(minute, { further: 0, ids: [], waitMs: 2 * minute.waitMs });
+    const message = `Further records were approved against this member's verdict ${verdict}: ${further}. The newest are ${ids.join(', ')}.`;
     this.#parts.log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { verdict, further, ids } });
   }
 }
