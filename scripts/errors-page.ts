@@ -54,6 +54,10 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
     'A limit of the block log holds only for this start, and a later start may delete blocks: write it into config.yaml.',
   ],
   ['RULE_OUTVOTED', 'The network has approved a record against a rule of this member: check it before you act on it.'],
+  [
+    'SETTINGS_NOT_MOVED',
+    'Settings or their files have changed in the previous home since pq keys rotate: make the same changes, and delete settings-not-moved.txt.',
+  ],
   ['SIGNED_BLOCK_MISSING', 'The store lacks a block that this validator has signed: the message says what to do.'],
   ['SIGNED_VOTE_MISSING', 'The store lacks a vote that this validator has signed: the message says what to do.'],
   ['SNAPSHOT_UNUSABLE', 'No snapshot of this store can be used: the message says why.'],

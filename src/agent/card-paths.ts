@@ -7,6 +7,11 @@ export function cardPathsOf(file: string): string[] {
   return [`${file}.json`, join(dirname(file), `${basename(file, extname(file))}.json`)];
 }
 
+/** For a file that has not been read, so that only its name tells whether it is ONNX. */
+export function likelyCardPathsOf(file: string): string[] {
+  return extname(file) === '.onnx' ? onnxCardPathsOf(file) : cardPathsOf(file);
+}
+
 /** An ONNX model also takes `model.json`, unless that is the card of a `model.onnx` beside it. */
 export function onnxCardPathsOf(file: string): string[] {
   const folder = dirname(file);

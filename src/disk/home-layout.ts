@@ -14,6 +14,8 @@ export const HOME_LAYOUT = {
   clients: 'clients.json',
   previousHome: 'previous-home.json',
   losses: 'lost-parts.json',
+  /** A note for the operator. The validator warns while it exists. */
+  unmovedSettings: 'settings-not-moved.txt',
   labels: 'labels',
   audit: 'audit',
 

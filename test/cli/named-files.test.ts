@@ -15,6 +15,7 @@ test('a relative path that fits two files gets neither, and a guessed folder is 
     for (const name of ['cards.json', 'loans.json']) writeFileSync(join(each, name), each);
   expect(await carryNamedFiles(home, to, false)).toEqual({
     copied: ['loans.json'],
+    cards: [],
     leftOut: ['cards.json'],
     doubts: [expect.stringContaining('none was copied')],
   });
@@ -23,4 +24,11 @@ test('a relative path that fits two files gets neither, and a guessed folder is 
   rmSync(join(folder, 'cards.json'));
   const { doubts } = await carryNamedFiles(home, to, false);
   expect(doubts).toEqual([expect.stringContaining(`${join(home, 'cards.json')} was copied`)]);
+});
+
+test('the places of a card are named although it does not exist yet', async () => {
+  const [home, to] = [temporaryDirectory(), temporaryDirectory()];
+  writeFileSync(join(home, 'config.yaml'), 'models: [home:loans.onnx]\n');
+  writeFileSync(join(home, 'loans.onnx'), '');
+  expect((await carryNamedFiles(home, to, false)).cards).toEqual(['loans.onnx.json', 'loans.json', 'model.json']);
 });

@@ -42,7 +42,7 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   await entryOfHome(home);
   parseKeystore(readFileSync(keystore, 'utf8'), keystore);
   readClients(home);
-  let named: NamedFiles = { copied: [], leftOut: [], doubts: [] };
+  let named: NamedFiles = { copied: [], cards: [], leftOut: [], doubts: [] };
   const complete = async (draft: string): Promise<void> => {
     named = await carryNamedFiles(home, draft, false);
   };

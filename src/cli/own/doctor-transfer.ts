@@ -10,6 +10,7 @@ import { awaitedParts, HAND_OVER_ADVICE } from '../../node/home/hand-over.ts';
 import { LONE_MOVE_STEPS } from '../../node/home/lone-move.ts';
 import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
 import { findPrevious, previousHomesOf, refuseRetired } from '../../node/home/previous-home.ts';
+import { unmovedFiles, unmovedText, unmovedWarning } from '../../node/home/unmoved-settings.ts';
 import { notedMembers } from '../../node/known-network.ts';
 import type { Finding } from './doctor.ts';
 
@@ -27,7 +28,7 @@ export async function examineTransfer(home: string, settings: Settings): Promise
     const losses = lossWarnings(uncopied, settings).map(
       (mend): Finding => ({ about: 'lost data', mend, isWarning: true }),
     );
-    return [...examineHandOver(home, settings), ...losses];
+    return [...examineHandOver(home, settings), ...examineSettings(home), ...losses];
   } catch (error) {
     if (!isPqError(error)) throw error;
     return [{ about, mend: error.message }];
@@ -65,6 +66,17 @@ async function examineBackup(folder: string): Promise<Finding[]> {
     ...Object.entries(unread).map(([part, cause]) => ({ about: `backup of ${part}`, mend: `it is missing. ${cause}` })),
     ...doubts.map((mend): Finding => ({ about: 'backup', mend, isWarning: true })),
   ];
+}
+
+/** Names the changes of the previous home's settings: those that a start has noted, and those that the next start will note. */
+function examineSettings(home: string): Finding[] {
+  const unnoted = previousHomesOf(home).flatMap((previous) =>
+    findPrevious(home, previous).flatMap((folder) => {
+      const files = unmovedFiles(home, previous, folder);
+      return files.length > 0 ? unmovedText(home, folder, files) : [];
+    }),
+  );
+  return [unmovedWarning(home) ?? [], unnoted].flat().map((mend) => ({ about: 'settings', mend, isWarning: true }));
 }
 
 function examineHandOver(home: string, settings: Settings): Finding[] {

@@ -57,7 +57,7 @@ export function restoredLines(home: string): string[] {
   const clients = `These clients work in ${home}. Remove those that you have removed since the copy was made: ${names.join(', ')}.`;
   const isOldLost = lossesOf(home).some(({ unreadKey }) => unreadKey !== undefined);
   return [
-    `Repeat the imports, reports and answers that came after the copy was made.${isOldLost ? ' For a part that was not copied, repeat the earlier ones too.' : ''} People must approve open cases again.`,
+    `Repeat the changes of rules, lists and models, and the imports, reports and answers, that came after the copy was made.${isOldLost ? ' For a part that was not copied, repeat the earlier ones too.' : ''} People must approve open cases again.`,
     ...(names.length > 0 ? [clients] : []),
     ...(hasScopes
       ? ['Clients with a scope no longer see their later records: give them back with pq clients assign.']

@@ -157,7 +157,7 @@ async function rotate(options: RotateOptions): Promise<void> {
     const identity = await makeHome(draft, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
     copyFile(genesis, homePaths(draft).genesis);
     giveNetwork(draft, { chain, addresses });
-    const { copied: named, leftOut, doubts } = await carryNamedFiles(home, draft, true);
+    const { copied: named, cards, leftOut, doubts } = await carryNamedFiles(home, draft, true);
     warnings.push(...doubts);
     // The operator may have put files there already, such as a new password.
     for (const file of named) if (existsSync(join(to, file))) rmSync(join(draft, file));
@@ -166,7 +166,13 @@ async function rotate(options: RotateOptions): Promise<void> {
     for (const [file, part] of backup?.damaged ?? [])
       if (part === 'settings') warnings.push(`Replace ${file} in ${to}: it is damaged.`);
     const skipped = backup?.damaged.map(([file]) => file) ?? [];
-    const unread = await prepareNewHome(home, draft, { to, skipped, named, isOutdated, nowMs: Date.now() });
+    const unread = await prepareNewHome(home, draft, {
+      to,
+      skipped,
+      named: [...named, ...cards],
+      isOutdated,
+      nowMs: Date.now(),
+    });
     for (const [part, cause] of Object.entries(unread)) warnings.push(`${to} lacks the part ${part}. ${cause}`);
     if (Object.keys(unread).length > 0)
       warnings.push(

@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { parseDocument } from 'yaml';
-import { cardPathsOf } from '../../agent/card-paths.ts';
+import { cardPathsOf, likelyCardPathsOf } from '../../agent/card-paths.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -19,6 +19,8 @@ const MODELS: readonly unknown[] = ['models', 'shadowModels', 'review'];
 export interface NamedFiles {
   /** Relative to the home. */
   readonly copied: readonly string[];
+  /** The places where the copied models have or may get a card, relative to the home. */
+  readonly cards: readonly string[];
   /** The paths are spelt as in the settings. */
   readonly leftOut: readonly string[];
   /** Warnings about relative paths whose folder is not certain. */
@@ -30,6 +32,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
   const given = givenSettings(resolve(home), {}, process.env);
   const operators = given.find(({ name }) => name === 'allowOperator')?.values.map(String) ?? [];
   const [copied, leftOut, doubts] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const cards: string[] = [];
   const named = given.flatMap(({ name, values }) => values.flatMap((value) => filesNamedIn({ [name]: value })));
   for (const {
     keys: [setting],
@@ -45,7 +48,10 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     }
     const file = join(home, inside);
     const files = statSync(file).isDirectory() ? filesIn(file).map((name) => join(file, name)) : [file];
-    if (MODELS.includes(setting)) files.push(...(await companionsOf(file, operators)));
+    if (MODELS.includes(setting)) {
+      files.push(...(await companionsOf(file, operators)));
+      cards.push(...likelyCardPathsOf(file).map((card) => withSlashes(relative(home, card))));
+    }
     for (const each of files.map((one) => withSlashes(relative(home, one)))) {
       // The manifest alone decides about its files.
       if (partOfFile(each) !== undefined || !existsSync(join(home, each))) continue;
@@ -54,7 +60,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     }
   }
   nameCopies(home, to);
-  return { copied: [...copied], leftOut: [...leftOut], doubts: [...doubts] };
+  return { copied: [...copied], cards, leftOut: [...leftOut], doubts: [...doubts] };
 }
 
 function nameCopies(home: string, to: string): void {

@@ -30,6 +30,7 @@ import {
 } from './previous-home.ts';
 import { storeCheckOf } from './stored-values.ts';
 import { type HandOverParts, stopsStart, takePart, warnOfPart } from './take-part.ts';
+import { noteIn, noteUnmovedFiles, SETTINGS_NOT_MOVED, unmovedWarning } from './unmoved-settings.ts';
 
 export const HAND_OVER_ADVICE =
   'Stop the previous validator, and restart this one. If its home is elsewhere, run pq keys hand-over --from FOLDER. If it is lost or damaged, run pq keys hand-over --lost.';
@@ -97,9 +98,13 @@ export class HandOver {
     return usedParts(this.#parts.settings).flatMap(({ name }) => (this.lacks(name) ? name : []));
   }
 
-  /** Lasting warnings about lost data. */
+  /** Lasting warnings about lost data and settings. */
   get warnings(): string[] {
-    return lossWarnings(this.losses.all, this.#parts.settings);
+    const unmoved = unmovedWarning(this.#parts.home);
+    return [
+      ...lossWarnings(this.losses.all, this.#parts.settings),
+      ...(unmoved ? [`${SETTINGS_NOT_MOVED}: ${unmoved}`] : []),
+    ];
   }
 
   /** The hashes of the tokens that the previous home may have removed. */
@@ -142,6 +147,9 @@ export class HandOver {
     // A member that is alone may know of its keys before it has the history. Only the running node can tell.
     this.#settle(isMember && notedMembers(home)!.length > 1);
     this.#warn(obstacle);
+    const unmoved = unmovedWarning(home);
+    if (unmoved)
+      this.#parts.log({ level: 'warn', code: SETTINGS_NOT_MOVED, message: `${unmoved} ${noteIn(home).trim()}` });
     watchFiles(home);
   }
 
@@ -222,7 +230,7 @@ export class HandOver {
           earlier.clients = there.clients;
       }
       previous.home = relative(home, folder);
-      this.#warnOfSettings(previous, folder);
+      noteUnmovedFiles(home, previous, folder);
       if (!previous.isLost) this.#readings.push({ previous, folder, stamp, taken });
       return taken.length === due.length ? undefined : `${folder} cannot be read in full.`;
     } catch (error) {
@@ -269,15 +277,5 @@ export class HandOver {
     log({ level: 'warn', code: 'HAND_OVER_OPEN', message, data: { parts } });
     for (const part of usedParts(settings))
       if (part.setting && part.warning && this.lacks(part.name)) warnOfPart(log, part, obstacle);
-  }
-
-  /** The operator owns these files, so no start replaces them. */
-  #warnOfSettings({ files = {} }: PreviousHome, folder: string): void {
-    const { home, log } = this.#parts;
-    const isChanged = (file: string): boolean =>
-      !['', files[file], checksumOf(join(home, file))].includes(checksumOf(join(folder, file)));
-    const changed = Object.keys(files).filter(isChanged);
-    const message = `These files have changed in ${folder} since pq keys rotate: ${changed.join(', ')}. Make the same changes in ${home}.`;
-    if (changed.length > 0) log({ level: 'warn', code: 'SETTINGS_NOT_MOVED', message, data: { files: changed } });
   }
 }

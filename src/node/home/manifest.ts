@@ -35,8 +35,8 @@ export const HOME_PARTS: readonly HomePart[] = [
     name: 'settings',
     what: 'settings, their files inside the home, and approvals',
     check: checkSettings,
-    travel: [{ ...plainFiles(AT.config, AT.approvals), isBackupOnly: true }],
-    paths: [AT.config, AT.approvals],
+    travel: [{ ...plainFiles(AT.config, AT.approvals), isBackupOnly: true }, plainFiles(AT.unmovedSettings)],
+    paths: [AT.config, AT.approvals, AT.unmovedSettings],
   },
   {
     name: 'network',

@@ -26,8 +26,8 @@ export interface PreviousHome {
   clients?: string;
   /** The hashes of the tokens that came from it. */
   tokens?: readonly string[];
-  /** The checksums of its settings, and of the files in it that they name. */
-  readonly files?: Readonly<Record<string, string>>;
+  /** The checksums of its settings, and of the files in it that they name. Empty for a card that a model may get later. */
+  readonly files?: Record<string, string>;
   /** The system time of the copy. */
   readonly madeMs?: number;
   /** True if it had a last-signed record. A restored backup has the same key, but no such record. */

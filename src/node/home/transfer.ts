@@ -86,7 +86,7 @@ export interface Preparing {
   readonly to: string;
   /** The damaged files of a backup. */
   readonly skipped?: readonly string[];
-  /** The files in the old home that its settings name. */
+  /** The files in the old home that its settings name, and the places of their cards. */
   readonly named?: readonly string[];
   /** True if the member has had another home since, whose data is lost then. */
   readonly isOutdated?: boolean;
