@@ -21,6 +21,7 @@ import {
   unfitnessOf,
 } from '../../node/home/previous-home.ts';
 import type { HandOverParts } from '../../node/home/take-part.ts';
+import { SETTINGS_NOT_MOVED } from '../../node/home/unmoved-settings.ts';
 import { openStore } from '../../store/store.ts';
 import { EXIT, UsageError } from '../exit.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
@@ -97,7 +98,8 @@ async function handOver(options: HandOverOptions): Promise<void> {
       await acceptLoss(home, handing, part);
       say(`${home} goes on with the data that it has of the part ${part.name}.`);
     }
-    for (const warning of handing.warnings) say(warning);
+    // The log above has the warning about settings already.
+    for (const warning of handing.warnings) if (!warning.startsWith(SETTINGS_NOT_MOVED)) say(warning);
     if (handing.missing.length > 0) process.exitCode = EXIT.NEGATIVE;
     else if (handing.isWatching)
       say('The data is taken. Keep the old home stopped and in its place until the new validator is a member.');

@@ -199,6 +199,8 @@ export class HandOver {
     let release: (() => void) | undefined;
     try {
       if (isBackup(folder)) requireWhole(folder);
+      // This needs no lock, and matters most while the previous validator still runs.
+      noteUnmovedFiles(home, previous, folder);
       release = holdStopped(folder);
       const [stamp, finalKey, taken] = [
         stampOf(folder),
@@ -230,7 +232,6 @@ export class HandOver {
           earlier.clients = there.clients;
       }
       previous.home = relative(home, folder);
-      noteUnmovedFiles(home, previous, folder);
       if (!previous.isLost) this.#readings.push({ previous, folder, stamp, taken });
       return taken.length === due.length ? undefined : `${folder} cannot be read in full.`;
     } catch (error) {
@@ -273,7 +274,7 @@ export class HandOver {
     const { settings, log } = this.#parts;
     const parts = this.missing;
     if (obstacle === undefined || this.#previous.length === 0 || parts.length === 0) return;
-    const message = `This home may lack the newest data of its previous one: ${parts.join(', ')}. ${obstacle} ${HAND_OVER_ADVICE}`;
+    const message = `This home may lack the newest data of its previous one: ${parts.join(', ')}. ${obstacle} ${HAND_OVER_ADVICE} If you have changed its rules, lists or models since pq keys rotate, make the same changes here.`;
     log({ level: 'warn', code: 'HAND_OVER_OPEN', message, data: { parts } });
     for (const part of usedParts(settings))
       if (part.setting && part.warning && this.lacks(part.name)) warnOfPart(log, part, obstacle);

@@ -27,7 +27,9 @@ export interface PreviousHome {
   /** The hashes of the tokens that came from it. */
   tokens?: readonly string[];
   /** The checksums of its settings, and of the files in it that they name. Empty for a card that a model may get later. */
-  readonly files?: Record<string, string>;
+  files?: Readonly<Record<string, string>>;
+  /** The checksum of the settings after their paths were rewritten for the copy. A backup rewrites them in the same way. */
+  readonly copiedConfig?: string;
   /** The system time of the copy. */
   readonly madeMs?: number;
   /** True if it had a last-signed record. A restored backup has the same key, but no such record. */

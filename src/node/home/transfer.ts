@@ -105,12 +105,13 @@ export async function prepareNewHome(
   const failed = await copyParts(from, draft, 'home', [], skipped);
   const handed = HANDED_PARTS.map(({ name }) => name);
   const unread = Object.entries(failed).filter(([name]) => handed.includes(name));
-  const copied = { key: memberIn(from)!.key, clients: checksumOf(homePaths(draft).clients), tokens: tokensOf(draft) };
   const files = Object.fromEntries([HOME_LAYOUT.config, ...named].map((file) => [file, checksumOf(join(from, file))]));
+  const [clients, copiedConfig] = [checksumOf(homePaths(draft).clients), checksumOf(homePaths(draft).config)];
+  const copied = { key: memberIn(from)!.key, clients, tokens: tokensOf(draft), files, copiedConfig };
   const done = unread.length === 0 ? [] : handed.filter((name) => !(name in failed));
   const previous: PreviousHome = isBackup(from)
     ? { home: '.', ...copied, madeMs: list?.madeMs ?? 0, isLost: unread.length === 0, done }
-    : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), files, isLost: isOutdated };
+    : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), isLost: isOutdated };
   notePreviousHomes(draft, [previous, ...earlier]);
   watchFiles(draft);
   return Object.fromEntries(unread);

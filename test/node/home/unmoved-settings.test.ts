@@ -1,11 +1,12 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
-import { backUp } from '../../../src/node/home/transfer.ts';
+import { notePreviousHomes, previousHomesOf } from '../../../src/node/home/previous-home.ts';
+import { backUp, prepareNewHome } from '../../../src/node/home/transfer.ts';
 import { temporaryDirectory } from '../temporary.ts';
-import { homeIn, NOW, rotate, start } from './own-data.ts';
+import { homeIn, NOW, rotate, start, withStore } from './own-data.ts';
 
 const CODE = 'SETTINGS_NOT_MOVED';
 const doctor = async (home) =>
@@ -59,4 +60,49 @@ test('the note goes into a backup, and to the next keys', async () => {
   await backUp(a2, join(folder, 'backup'), { nowMs: NOW });
   for (const copy of [join(folder, 'backup'), await rotate(a2, folder, 'a3')])
     expect(existsSync(homePaths(copy).unmovedSettings)).toBe(true);
+});
+
+test('a start warns although the previous validator still runs', async () => {
+  const { a, a2 } = await rotated();
+  writeFileSync(join(a, 'blocked.csv'), '# later');
+  expect((await withStore(a, () => start(a2))).codes).toEqual(expect.arrayContaining(['HAND_OVER_OPEN', CODE]));
+});
+
+test('settings whose paths were only rewritten for a copy give no warning', async () => {
+  const { folder, a } = await rotated();
+  const to = homeIn(folder, 'a3');
+  writeFileSync(homePaths(to).config, '# rewritten');
+  await prepareNewHome(a, to, { to, nowMs: NOW });
+  writeFileSync(homePaths(a).config, '# rewritten');
+  writeFileSync(homePaths(to).config, '# with another port');
+  expect((await start(to)).codes).toEqual(['HANDED_OVER']);
+});
+
+test('new keys from a backup compare its files with those of the last backup', async () => {
+  const { folder, a } = await rotated();
+  const [early, last] = ['early', 'last'].map((name) => join(folder, name));
+  await backUp(a, early, { nowMs: NOW });
+  const a3 = await rotate(early, folder, 'a3');
+  writeFileSync(homePaths(a).config, '# later');
+  await backUp(a, last, { nowMs: NOW + 1 });
+  notePreviousHomes(a3, [{ ...previousHomesOf(a3)[0], home: '../last' }]);
+  expect((await start(a3)).codes).toContain(CODE);
+});
+
+test.each([
+  [3000, [CODE, 'HANDED_OVER']],
+  [1000, ['HANDED_OVER']],
+])('after a rotation by release 0.2.0 at second 2000, other settings of second %i give %j', async (second, codes) => {
+  const { a, a2 } = await rotated();
+  const [{ home, key, clients }] = previousHomesOf(a2);
+  notePreviousHomes(a2, [{ home, key, clients }]);
+  utimesSync(homePaths(a2).entry, 2000, 2000);
+  utimesSync(homePaths(a).config, second, second);
+  expect((await start(a2)).codes).toEqual(codes);
+});
+
+test('a note that cannot be read warns, and does not stop the start', async () => {
+  const { a2, note } = await rotated();
+  mkdirSync(note);
+  expect((await start(a2)).codes).toEqual([CODE, 'HANDED_OVER']);
 });
