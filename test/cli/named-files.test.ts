@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { carryNamedFiles } from '../../src/cli/own/named-files.ts';
@@ -31,4 +31,14 @@ test('the places of a card are named although it does not exist yet', async () =
   writeFileSync(join(home, 'config.yaml'), 'models: [home:loans.onnx]\n');
   writeFileSync(join(home, 'loans.onnx'), '');
   expect((await carryNamedFiles(home, to, false)).cards).toEqual(['loans.onnx.json', 'loans.json', 'model.json']);
+});
+
+test('settings keep their time when their paths are rewritten', async () => {
+  const [home, to] = [temporaryDirectory(), temporaryDirectory()];
+  for (const each of [home, to]) writeFileSync(join(each, 'config.yaml'), 'windows: [cards.json]\n');
+  writeFileSync(join(home, 'cards.json'), '');
+  const copy = join(to, 'config.yaml');
+  utimesSync(copy, 5, 5);
+  await carryNamedFiles(home, to, false);
+  expect([readFileSync(copy, 'utf8'), statSync(copy).mtimeMs]).toEqual([expect.stringContaining('home:'), 5000]);
 });

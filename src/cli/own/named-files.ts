@@ -1,5 +1,5 @@
 /** The files that the settings name. Those inside a home travel with it, and its copy names them as `home:FILE`. */
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, statSync, utimesSync } from 'node:fs';
 import { dirname, extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { parseDocument } from 'yaml';
 import { cardPathsOf, likelyCardPathsOf } from '../../agent/card-paths.ts';
@@ -71,7 +71,11 @@ function nameCopies(home: string, to: string): void {
     ({ keys, path }) => placeIn(home, path) && document.hasIn(keys),
   );
   for (const { keys, path } of inside) document.setIn(keys, IN_HOME + placeIn(home, path));
-  if (inside.length > 0) replaceFile(config, String(document));
+  if (inside.length === 0) return;
+  const { atime, mtime } = statSync(config);
+  replaceFile(config, String(document));
+  // The hand-over after a rotation by release 0.2.0 takes a later time for a change.
+  utimesSync(config, atime, mtime);
 }
 
 const withSlashes = (path: string): string => path.replaceAll(sep, '/');

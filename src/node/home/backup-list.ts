@@ -67,7 +67,8 @@ export function checkBackup(folder: string): CheckedBackup {
   }
   const changed = Object.entries(list.parts).flatMap(([part, files]) =>
     Object.entries(files).flatMap(([file, sum]) =>
-      checksumOf(join(folder, file)) === sum ? [] : [[file, part] as const],
+      // The operator is told to delete that note.
+      file === HOME_LAYOUT.unmovedSettings || checksumOf(join(folder, file)) === sum ? [] : [[file, part] as const],
     ),
   );
   const edited = changed.map(([file]) => file).filter((file) => EDITABLE.includes(file) && isReadable(folder, file));

@@ -30,7 +30,7 @@ import {
 } from './previous-home.ts';
 import { storeCheckOf } from './stored-values.ts';
 import { type HandOverParts, stopsStart, takePart, warnOfPart } from './take-part.ts';
-import { noteIn, noteUnmovedFiles, SETTINGS_NOT_MOVED, unmovedWarning } from './unmoved-settings.ts';
+import { SETTINGS_NOT_MOVED, UnmovedSettings } from './unmoved-settings.ts';
 
 export const HAND_OVER_ADVICE =
   'Stop the previous validator, and restart this one. If its home is elsewhere, run pq keys hand-over --from FOLDER. If it is lost or damaged, run pq keys hand-over --lost.';
@@ -62,6 +62,7 @@ function stampOf(folder: string): string {
 export class HandOver {
   readonly losses: LossList;
   readonly #parts: HandOverParts;
+  readonly #settings: UnmovedSettings;
   #previous: PreviousHome[];
   #readings: Reading[] = [];
   /** The parts whose copy in this home could not be taken. */
@@ -74,6 +75,7 @@ export class HandOver {
     this.#parts = parts;
     this.#previous = previousHomesOf(parts.home);
     this.losses = new LossList(parts.home);
+    this.#settings = new UnmovedSettings(parts.home, parts.log);
   }
 
   /** True if this home may lack data of a part. */
@@ -100,7 +102,7 @@ export class HandOver {
 
   /** Lasting warnings about lost data and settings. */
   get warnings(): string[] {
-    const unmoved = unmovedWarning(this.#parts.home);
+    const unmoved = this.#settings.warning;
     return [
       ...lossWarnings(this.losses.all, this.#parts.settings),
       ...(unmoved ? [`${SETTINGS_NOT_MOVED}: ${unmoved}`] : []),
@@ -147,9 +149,7 @@ export class HandOver {
     // A member that is alone may know of its keys before it has the history. Only the running node can tell.
     this.#settle(isMember && notedMembers(home)!.length > 1);
     this.#warn(obstacle);
-    const unmoved = unmovedWarning(home);
-    if (unmoved)
-      this.#parts.log({ level: 'warn', code: SETTINGS_NOT_MOVED, message: `${unmoved} ${noteIn(home).trim()}` });
+    this.#settings.warn();
     watchFiles(home);
   }
 
@@ -200,7 +200,7 @@ export class HandOver {
     try {
       if (isBackup(folder)) requireWhole(folder);
       // This needs no lock, and matters most while the previous validator still runs.
-      noteUnmovedFiles(home, previous, folder);
+      this.#settings.compare(previous, folder);
       release = holdStopped(folder);
       const [stamp, finalKey, taken] = [
         stampOf(folder),
@@ -250,6 +250,8 @@ export class HandOver {
       // A member that is alone can get the network's history only from its previous home, which must still start for that.
       const isAgreed = knowsAsMember(folder, memberIn(home)?.key) && notedMembers(folder)!.length > 1;
       if (!isMember && !isRetired(folder) && !isAgreed) break;
+      this.#settings.compare(previous, folder);
+      this.#settings.warn();
       try {
         for (const each of findPrevious(home, previous)) if (!isRetired(each)) retire(each);
       } catch (error) {

@@ -7,9 +7,11 @@ import { join } from 'node:path';
 import { checksumOf } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
+import type { Log } from '../log.ts';
 import type { PreviousHome } from './previous-home.ts';
 
 export const SETTINGS_NOT_MOVED = 'SETTINGS_NOT_MOVED';
+const LACK = 'This home may lack rules, lists or models that its previous one got after pq keys rotate.';
 
 /** The files of `folder` that have changed since they were copied or noted, and that `home` does not have in that state. */
 export function unmovedFiles(home: string, previous: PreviousHome, folder: string): string[] {
@@ -37,32 +39,63 @@ function stateOf(path: string): string {
 }
 
 export function unmovedText(home: string, folder: string, files: readonly string[]): string {
-  return `These files have changed in ${folder} since pq keys rotate: ${files.join(', ')}. Make the same changes in ${home}.`;
+  return `These files of ${folder} seem to have changed since pq keys rotate: ${files.join(', ')}. Compare them with those of ${home}.`;
 }
 
-/** Adds the unmoved files to the note, and keeps their checksums in `previous`, so that each change is noted once. Throws the errors of the disk. */
-export function noteUnmovedFiles(home: string, previous: PreviousHome, folder: string): void {
-  const files = unmovedFiles(home, previous, folder);
-  if (files.length === 0) return;
-  const [earlier, line] = [noteIn(home), `${unmovedText(home, folder, files)}\n`];
-  if (!earlier.includes(line)) replaceFile(homePaths(home).unmovedSettings, earlier + line);
-  previous.files = {
-    ...previous.files,
-    ...Object.fromEntries(files.map((file) => [file, stateOf(join(folder, file))])),
-  };
-}
-
-/** The text of the note; empty if there is none, or if it cannot be read. */
-export function noteIn(home: string): string {
-  try {
-    return readFileSync(homePaths(home).unmovedSettings, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-/** Undefined if there is no note. It names no folder, because clients can read the status. */
+/** Undefined if there is no note. */
 export function unmovedWarning(home: string): string | undefined {
   if (!existsSync(homePaths(home).unmovedSettings)) return undefined;
-  return `This home may lack rules, lists or models that its previous one got after pq keys rotate. ${HOME_LAYOUT.unmovedSettings} in the home names the files. Make the same changes, reload or restart the validator, and then delete that note.`;
+  return `${LACK} ${HOME_LAYOUT.unmovedSettings} in the home names the files. Make the same changes, reload or restart the validator, and then delete that note.`;
+}
+
+export class UnmovedSettings {
+  readonly #home: string;
+  readonly #log: Log;
+  /** The lines that could not be written into the note. */
+  readonly #unwritten = new Set<string>();
+  #logged = '';
+
+  constructor(home: string, log: Log) {
+    this.#home = home;
+    this.#log = log;
+  }
+
+  /** It names no folder, because clients can read the status. */
+  get warning(): string | undefined {
+    const unwritten = `${LACK} The log names the files. Make the same changes, and restart the validator.`;
+    return this.#unwritten.size > 0 ? unwritten : unmovedWarning(this.#home);
+  }
+
+  /** Notes each change once: `previous` keeps its checksum. A note that cannot be written must not cost the data of the hand-over. */
+  compare(previous: PreviousHome, folder: string): void {
+    const files = unmovedFiles(this.#home, previous, folder);
+    if (files.length === 0) return;
+    const [earlier, line] = [this.#note, `${unmovedText(this.#home, folder, files)}\n`];
+    try {
+      if (!earlier.includes(line)) replaceFile(homePaths(this.#home).unmovedSettings, earlier + line);
+    } catch {
+      this.#unwritten.add(line);
+      return;
+    }
+    const states = files.map((file) => [file, stateOf(join(folder, file))]);
+    previous.files = { ...previous.files, ...Object.fromEntries(states) };
+  }
+
+  /** Logs the warning with the files, unless this process has done so. */
+  warn(): void {
+    const { warning } = this;
+    const message = `${warning} ${this.#note}${[...this.#unwritten].join('')}`.trim().replaceAll('\n', ' ');
+    if (warning === undefined || message === this.#logged) return;
+    this.#logged = message;
+    this.#log({ level: 'warn', code: SETTINGS_NOT_MOVED, message });
+  }
+
+  /** Empty if there is no note, or if it cannot be read. */
+  get #note(): string {
+    try {
+      return readFileSync(homePaths(this.#home).unmovedSettings, 'utf8');
+    } catch {
+      return '';
+    }
+  }
 }

@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
+import { checkBackup } from '../../../src/node/home/backup-list.ts';
 import { notePreviousHomes, previousHomesOf } from '../../../src/node/home/previous-home.ts';
 import { backUp, prepareNewHome } from '../../../src/node/home/transfer.ts';
 import { temporaryDirectory } from '../temporary.ts';
-import { homeIn, NOW, rotate, start, withStore } from './own-data.ts';
+import { give, held, homeIn, NOW, rotate, start, withStore } from './own-data.ts';
 
 const CODE = 'SETTINGS_NOT_MOVED';
 const doctor = async (home) =>
@@ -60,6 +61,8 @@ test('the note goes into a backup, and to the next keys', async () => {
   await backUp(a2, join(folder, 'backup'), { nowMs: NOW });
   for (const copy of [join(folder, 'backup'), await rotate(a2, folder, 'a3')])
     expect(existsSync(homePaths(copy).unmovedSettings)).toBe(true);
+  rmSync(homePaths(join(folder, 'backup')).unmovedSettings);
+  expect(checkBackup(join(folder, 'backup')).damaged).toEqual([]);
 });
 
 test('a start warns although the previous validator still runs', async () => {
@@ -105,4 +108,24 @@ test('a note that cannot be read warns, and does not stop the start', async () =
   const { a2, note } = await rotated();
   mkdirSync(note);
   expect((await start(a2)).codes).toEqual([CODE, 'HANDED_OVER']);
+});
+
+test.each([false, true])('a note that cannot be written costs no data (the old home is lost: %s)', async (isLost) => {
+  const { a, a2, note } = await rotated();
+  await give(a, 2, ['clients']);
+  writeFileSync(join(a, 'blocked.csv'), '# later');
+  mkdirSync(note);
+  notePreviousHomes(a2, [{ ...previousHomesOf(a2)[0], isLost }]);
+  const { codes, warnings } = await start(a2);
+  expect([codes.toSorted(), (await held(a2)).clients]).toEqual([['HANDED_OVER', CODE], [2]]);
+  expect(warnings).toContainEqual(expect.stringContaining('The log names the files'));
+});
+
+test('a change between the start and the agreement of the members is noted', async () => {
+  const { a, a2, note } = await rotated();
+  const handOver = await start(a2, false);
+  writeFileSync(join(a, 'blocked.csv'), '# later');
+  handOver.look(true);
+  expect(handOver.codes).toEqual([CODE, 'HANDED_OVER']);
+  expect(readFileSync(note, 'utf8')).toContain('blocked.csv');
 });
