@@ -87,9 +87,10 @@ async function handOver(options: HandOverOptions): Promise<void> {
     // Release 0.2.0 noted no time, and left these parts to the first start. If the old home can be read, that ends the loss.
     const uncopied = all.filter(({ isLost, madeMs, done }) => isLost && madeMs === undefined && done === undefined);
     if (lost) noteLosses(home, [...lossesOf(home), ...uncopied.flatMap(({ key }) => lossesOfOldCopy(home, key))]);
-    notePreviousHomes(home, all);
+    // If this command fails, the next start must not give up the data that --from has.
+    if (!lost) notePreviousHomes(home, all);
     const parts: HandOverParts = { home, store, settings, nowMs: Date.now(), log: ({ message }) => say(message) };
-    const handing = new HandOver(parts);
+    const handing = new HandOver(parts, all);
     await handing.takeOver();
     if (isFilling && (await fillIn(parts, handing.losses, from!)))
       say(`${from} has filled in the parts that could not be read.`);

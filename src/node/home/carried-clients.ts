@@ -21,7 +21,7 @@ export const CLIENTS_CARRIER: Carrier = {
     if (theirs === previous.clients) return;
     const tokens = tokensOf(from);
     if (own !== previous.clients && own !== theirs) {
-      const message = `Both ${clientsFile(from)} and ${clientsFile(home)} have changed since pq keys rotate. Make the second a copy of the first, start, and repeat your changes of the new home.`;
+      const message = `Both ${clientsFile(from)} and ${clientsFile(home)} have changed since pq keys rotate. Make the second a copy of the first, try again, and repeat your changes of the new home.`;
       throw new PqError('CLIENTS_DIFFER', message, { path: clientsFile(home) });
     }
     if (theirs === '') admitNobody(home);

@@ -70,10 +70,10 @@ export class HandOver {
   /** The carriers whose copy this start has taken. */
   readonly #given = new Set<Carrier>();
 
-  /** Throws `HAND_OVER_FILE`. */
-  constructor(parts: HandOverParts) {
+  /** `previous` is written to the home when {@link takeOver} succeeds. Throws `HAND_OVER_FILE`. */
+  constructor(parts: HandOverParts, previous: PreviousHome[] = previousHomesOf(parts.home)) {
     this.#parts = parts;
-    this.#previous = previousHomesOf(parts.home);
+    this.#previous = previous;
     this.losses = new LossList(parts.home);
     this.#settings = new UnmovedSettings(parts.home, parts.log);
   }
@@ -207,7 +207,6 @@ export class HandOver {
         !previous.isLost && signsIn(folder) ? previous.key : undefined,
         [] as string[],
       ];
-      const itsOwn = previousHomesOf(folder);
       const checkStore = storeCheckOf(folder);
       for (const part of due) {
         if (!(await takePart(this.#parts, part, carriersOf(part), { from: folder, finalKey, previous }, checkStore)))
@@ -222,9 +221,9 @@ export class HandOver {
           ...this.losses.all.filter((loss) => !isTaken(loss)),
           ...allLossesOf(folder).filter(isTaken),
         ]);
-      // That home may have gone on with its own hand-over.
+      // That home may have gone on with its own hand-over. A damaged file of that must not cost the parts above.
       for (const earlier of this.#previous.slice(this.#previous.indexOf(previous) + 1)) {
-        const there = itsOwn.find(({ key }) => key === earlier.key);
+        const there = previousHomesOf(folder).find(({ key }) => key === earlier.key);
         earlier.done = [
           ...new Set([...(earlier.done ?? []), ...taken.filter((name) => !there || !awaits(there, name))]),
         ];
@@ -236,7 +235,17 @@ export class HandOver {
       return taken.length === due.length ? undefined : `${folder} cannot be read in full.`;
     } catch (error) {
       if (stopsStart(error)) throw error;
-      return isPqError(error, 'STORE_LOCKED') ? `The validator of ${folder} still runs.` : (error as Error).message;
+      const obstacle = isPqError(error, 'STORE_LOCKED')
+        ? `The validator of ${folder} still runs.`
+        : (error as Error).message;
+      // The hand-over of a lost home ends all the same, so no later warning names the obstacle.
+      if (previous.isLost)
+        this.#parts.log({
+          level: 'warn',
+          code: 'PART_NOT_MOVED',
+          message: `This home may lack the data of ${folder}. ${obstacle}`,
+        });
+      return obstacle;
     } finally {
       release?.();
     }
@@ -250,7 +259,7 @@ export class HandOver {
       // A member that is alone can get the network's history only from its previous home, which must still start for that.
       const isAgreed = knowsAsMember(folder, memberIn(home)?.key) && notedMembers(folder)!.length > 1;
       if (!isMember && !isRetired(folder) && !isAgreed) break;
-      this.#settings.compare(previous, folder);
+      this.#settings.compare(previous, findPrevious(home, previous)[0] ?? folder);
       this.#settings.warn();
       try {
         for (const each of findPrevious(home, previous)) if (!isRetired(each)) retire(each);

@@ -208,3 +208,32 @@ test('a list of losses of format 1 is read', () => {
     { part: 'forests' },
   ]);
 });
+
+test('a hand-over with --lost that fails stays open, and can be repeated', async () => {
+  const { folder, a } = await oldHome();
+  const a2 = await rotate(a, folder, 'a2');
+  await give(a, 2);
+  await give(a2, 3, ['clients']);
+  const backup = await backupOf(a, NOW + 1);
+  rmSync(a, { recursive: true });
+  await expect(handOver(a2, '--lost', '--from', backup)).rejects.toMatchObject({ code: 'CLIENTS_DIFFER' });
+  expect((await start(a2)).missing).toContain('clients');
+  writeFileSync(homePaths(a2).clients, readFileSync(homePaths(backup).clients));
+  await handOver(a2, '--lost', '--from', backup);
+  expect(await held(a2)).toEqual(everywhere(1, 2));
+});
+
+test("a damaged note of the old home's own hand-over costs none of its data", async () => {
+  const { folder, a } = await oldHome();
+  const a2 = await rotate(a, folder, 'a2');
+  await give(a, 2);
+  spoil(a, 'previous-home.json');
+  await handOver(a2, '--lost');
+  expect(await held(a2)).toEqual(everywhere(1, 2));
+});
+
+test('a start says so if a lost home is found and cannot be read', async () => {
+  const { folder, a } = await oldHome();
+  const a2 = await rotate(a, folder, 'a2', { isOutdated: true });
+  expect((await withStore(a, () => start(a2))).codes).toContain('PART_NOT_MOVED');
+});

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
@@ -121,10 +121,11 @@ test.each([false, true])('a note that cannot be written costs no data (the old h
   expect(warnings).toContainEqual(expect.stringContaining('The log names the files'));
 });
 
-test('a change between the start and the agreement of the members is noted', async () => {
+test('a change between the start and the agreement of the members is noted, also in a renamed home', async () => {
   const { a, a2, note } = await rotated();
   const handOver = await start(a2, false);
   writeFileSync(join(a, 'blocked.csv'), '# later');
+  renameSync(a, `${a}.old`);
   handOver.look(true);
   expect(handOver.codes).toEqual([CODE, 'HANDED_OVER']);
   expect(readFileSync(note, 'utf8')).toContain('blocked.csv');
