@@ -114,7 +114,10 @@ export class Split {
     return figuresOf(this.test.map(({ reject }, row) => ({ score: scores[row]!, positive: reject })));
   }
 
-  /** By member and test row. Trees get the numbers as they are, and a column for each category. They get no other texts. */
+  /**
+   * Trains trees for each member, and returns the log-odds that they give to each test row.
+   * The trees read numbers unchanged, and one column for each category. They ignore other text fields.
+   */
   logOdds(python: string, members: readonly Items[]): number[][] {
     const { features } = this.#spec;
     const parts = features.type === 'joined' ? features.parts : [features];

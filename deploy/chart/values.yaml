@@ -88,8 +88,8 @@ apiService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, lo
 # than this number, no ready one can be evicted.
 # Helm refuses a change that makes the number too small, or adds a second budget of this chart. For that, it needs the
 # right to list StatefulSets and budgets. It cannot check `helm template`, `helm rollback`, or several installs at once.
-# After these, check both yourself. If you have undone a failed upgrade that set the number, delete the ConfigMap
-# GENESIS-disruption-budget that it has left.
+# After these, check the number and the budgets yourself.
+# If you have undone a failed upgrade that set the number, delete the ConfigMap GENESIS-disruption-budget that it has left.
 # A trial that nobody has joined can have `true`. Outside a trial, `true` misses a validator that has no pod, so a
 # drain can evict a second one.
 disruptionBudget: false

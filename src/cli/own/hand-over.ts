@@ -58,7 +58,7 @@ export function restoredLines(home: string): string[] {
   const clients = `These clients work in ${home}. Remove those that you have removed since the copy was made: ${names.join(', ')}.`;
   const isOldLost = lossesOf(home).some(({ unreadKey }) => unreadKey !== undefined);
   return [
-    `Repeat the changes of rules, lists and models, and the imports, reports and answers, that came after the copy was made.${isOldLost ? ' For a part that was not copied, repeat the earlier ones too.' : ''} People must approve open cases again.`,
+    `Repeat what came after the copy was made: imports, reports, answers, and changes of rules, lists and models.${isOldLost ? ' For a part that was not copied, repeat the earlier ones too.' : ''} People must approve open cases again.`,
     ...(names.length > 0 ? [clients] : []),
     ...(hasScopes
       ? ['Clients with a scope no longer see their later records: give them back with pq clients assign.']
@@ -87,7 +87,7 @@ async function handOver(options: HandOverOptions): Promise<void> {
     // Release 0.2.0 noted no time, and left these parts to the first start. If the old home can be read, that ends the loss.
     const uncopied = all.filter(({ isLost, madeMs, done }) => isLost && madeMs === undefined && done === undefined);
     if (lost) noteLosses(home, [...lossesOf(home), ...uncopied.flatMap(({ key }) => lossesOfOldCopy(home, key))]);
-    // If this command fails, the next start must not give up the data that --from has.
+    // --lost is saved only after success. Otherwise the next start could end the hand-over without the data of --from.
     if (!lost) notePreviousHomes(home, all);
     const parts: HandOverParts = { home, store, settings, nowMs: Date.now(), log: ({ message }) => say(message) };
     const handing = new HandOver(parts, all);

@@ -74,7 +74,7 @@ function nameCopies(home: string, to: string): void {
   if (inside.length === 0) return;
   const { atime, mtime } = statSync(config);
   replaceFile(config, String(document));
-  // The hand-over after a rotation by release 0.2.0 takes a later time for a change.
+  // The file keeps its time, because a hand-over that release 0.2.0 has begun reads a newer time as an edit.
   utimesSync(config, atime, mtime);
 }
 

@@ -62,7 +62,7 @@ function stampOf(folder: string): string {
 export class HandOver {
   readonly losses: LossList;
   readonly #parts: HandOverParts;
-  readonly #settings: UnmovedSettings;
+  readonly #unmoved: UnmovedSettings;
   #previous: PreviousHome[];
   #readings: Reading[] = [];
   /** The parts whose copy in this home could not be taken. */
@@ -75,7 +75,7 @@ export class HandOver {
     this.#parts = parts;
     this.#previous = previous;
     this.losses = new LossList(parts.home);
-    this.#settings = new UnmovedSettings(parts.home, parts.log);
+    this.#unmoved = new UnmovedSettings(parts.home, parts.log);
   }
 
   /** True if this home may lack data of a part. */
@@ -102,7 +102,7 @@ export class HandOver {
 
   /** Lasting warnings about lost data and settings. */
   get warnings(): string[] {
-    const unmoved = this.#settings.warning;
+    const unmoved = this.#unmoved.warning;
     return [
       ...lossWarnings(this.losses.all, this.#parts.settings),
       ...(unmoved ? [`${SETTINGS_NOT_MOVED}: ${unmoved}`] : []),
@@ -149,7 +149,7 @@ export class HandOver {
     // A member that is alone may know of its keys before it has the history. Only the running node can tell.
     this.#settle(isMember && notedMembers(home)!.length > 1);
     this.#warn(obstacle);
-    this.#settings.warn();
+    this.#unmoved.warn();
     watchFiles(home);
   }
 
@@ -200,7 +200,7 @@ export class HandOver {
     try {
       if (isBackup(folder)) requireWhole(folder);
       // This needs no lock, and matters most while the previous validator still runs.
-      this.#settings.compare(previous, folder);
+      this.#unmoved.compare(previous, folder);
       release = holdStopped(folder);
       const [stamp, finalKey, taken] = [
         stampOf(folder),
@@ -221,7 +221,7 @@ export class HandOver {
           ...this.losses.all.filter((loss) => !isTaken(loss)),
           ...allLossesOf(folder).filter(isTaken),
         ]);
-      // That home may have gone on with its own hand-over. A damaged file of that must not cost the parts above.
+      // That home may have gone on with its own hand-over. Its previous-home.json may be damaged, so it is read after the parts.
       for (const earlier of this.#previous.slice(this.#previous.indexOf(previous) + 1)) {
         const there = previousHomesOf(folder).find(({ key }) => key === earlier.key);
         earlier.done = [
@@ -259,8 +259,8 @@ export class HandOver {
       // A member that is alone can get the network's history only from its previous home, which must still start for that.
       const isAgreed = knowsAsMember(folder, memberIn(home)?.key) && notedMembers(folder)!.length > 1;
       if (!isMember && !isRetired(folder) && !isAgreed) break;
-      this.#settings.compare(previous, findPrevious(home, previous)[0] ?? folder);
-      this.#settings.warn();
+      this.#unmoved.compare(previous, findPrevious(home, previous)[0] ?? folder);
+      this.#unmoved.warn();
       try {
         for (const each of findPrevious(home, previous)) if (!isRetired(each)) retire(each);
       } catch (error) {
@@ -285,7 +285,7 @@ export class HandOver {
     const { settings, log } = this.#parts;
     const parts = this.missing;
     if (obstacle === undefined || this.#previous.length === 0 || parts.length === 0) return;
-    const message = `This home may lack the newest data of its previous one: ${parts.join(', ')}. ${obstacle} ${HAND_OVER_ADVICE} If you have changed its rules, lists or models since pq keys rotate, make the same changes here.`;
+    const message = `This home may lack the newest data of its previous one: ${parts.join(', ')}. ${obstacle} ${HAND_OVER_ADVICE} If you have changed rules, lists or models in the previous home since pq keys rotate, make the same changes here.`;
     log({ level: 'warn', code: 'HAND_OVER_OPEN', message, data: { parts } });
     for (const part of usedParts(settings))
       if (part.setting && part.warning && this.lacks(part.name)) warnOfPart(log, part, obstacle);

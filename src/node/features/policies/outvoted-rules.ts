@@ -15,7 +15,7 @@ export const MAX_OUTVOTED_LINES = 20;
 /** The number of ids in a summary. It names the newest records, because a node that catches up finds old records first. */
 export const MAX_FURTHER_IDS = 100;
 const MINUTE_MS = 60_000;
-/** The wait before the first summary of a minute, milliseconds. It is short because a crash loses what waits, and it doubles with each summary. */
+/** The wait before the first summary of a minute, milliseconds. It is short because a crash loses an unwritten summary. Each further wait is twice as long. */
 const FIRST_SUMMARY_MS = 1000;
 /** A vote that comes this long after the decision may have seen later records in its windows. Milliseconds. */
 const LATE_VOTE_MS = 1000;
@@ -115,7 +115,10 @@ export class OutvotedRules {
     this.#warned.set(id, true);
     const { clock, log } = this.#parts;
     const minute = this.#minutes.get(verdict) ?? {
-      ...{ lines: 0, further: 0, ids: [], waitMs: FIRST_SUMMARY_MS },
+      lines: 0,
+      further: 0,
+      ids: [],
+      waitMs: FIRST_SUMMARY_MS,
       cancel: clock.after(MINUTE_MS, () => this.#endMinute(verdict)),
     };
     this.#minutes.set(verdict, minute);
