@@ -14,6 +14,7 @@ import { HANDED_PARTS } from '../../node/home/manifest.ts';
 import {
   findPrevious,
   holdStopped,
+  isRetired,
   memberIn,
   notePreviousHomes,
   type PreviousHome,
@@ -145,9 +146,18 @@ function choose(all: readonly PreviousHome[], { home, from, lost = false }: Hand
   }
   const previous = all.find(({ key }) => key === memberIn(from)?.key) ?? all[0]!;
   if (memberIn(from) !== undefined && isBackup(from)) requireWhole(from);
+  if (lost && isBackup(from) && !isRetired(from)) refuseUnreadHome(home, previous, from);
   Object.assign(previous, { home: relative(home, from), isLost: lost });
   const unfitness = unfitnessOf(from, previous);
   if (unfitness === undefined) return holdStopped(from)();
   const message = `${from} ${unfitness}. Name the old home of ${home}, or a backup of it from pq backup --last. If it is lost, give --lost${lost ? ' without --from' : ''}.`;
   throw new UsageError('HAND_OVER_SOURCE', message, { from });
+}
+
+/** A backup ends the hand-over, so the later imports and removals of an old home that is still there would be lost. Throws `HAND_OVER_SOURCE`. */
+function refuseUnreadHome(home: string, previous: PreviousHome, backup: string): void {
+  const old = findPrevious(home, previous).find((folder) => !isBackup(folder));
+  if (old === undefined) return;
+  const message = `The old home ${old} is still there, and may have newer data than ${backup}. Give --from ${old}, which names any part that it cannot read. To use the backup instead, first move the old home out of its parent folder.`;
+  throw new UsageError('HAND_OVER_SOURCE', message, { from: backup });
 }

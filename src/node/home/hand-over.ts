@@ -259,7 +259,7 @@ export class HandOver {
       // A member that is alone can get the network's history only from its previous home, which must still start for that.
       const isAgreed = knowsAsMember(folder, memberIn(home)?.key) && notedMembers(folder)!.length > 1;
       if (!isMember && !isRetired(folder) && !isAgreed) break;
-      this.#unmoved.compare(previous, findPrevious(home, previous)[0] ?? folder);
+      for (const each of findPrevious(home, previous)) this.#unmoved.compare(previous, each);
       this.#unmoved.warn();
       try {
         for (const each of findPrevious(home, previous)) if (!isRetired(each)) retire(each);

@@ -47,7 +47,7 @@ export function previousHomesOf(home: string): PreviousHome[] {
   const { format, earlier = [], ...newest } = jsonIn(path) ?? {};
   const all = [newest, earlier].flat() as (PreviousHome | null)[];
   if (format === FORMAT && all.every(isPreviousHome)) return all;
-  const message = `${path} is damaged, so this home may lack data of the previous one. Name that with pq keys hand-over --from FOLDER, or give --lost.`;
+  const message = `${path} is damaged, so this home may lack data of the previous one. Name that with pq keys hand-over --from FOLDER. Only if it is gone, give --lost, which then reads nothing.`;
   throw new PqError('HAND_OVER_FILE', message, { path });
 }
 

@@ -16,9 +16,12 @@ const LACK = 'This home may lack rules, lists or models that its previous one go
 /** The files of `folder` that have changed since they were copied or noted, and that `home` does not have in that state. */
 export function unmovedFiles(home: string, previous: PreviousHome, folder: string): string[] {
   const { files = filesOfOldRotation(home, folder), copiedConfig } = previous;
-  return Object.keys(files).filter(
-    (file) => !['', files[file], copiedConfig, stateOf(join(home, file))].includes(stateOf(join(folder, file))),
-  );
+  return Object.keys(files).filter((file) => {
+    const state = stateOf(join(folder, file));
+    // A backup lacks secrets such as the password file. So a missing file counts as a change only if it may be a card.
+    if (state === '' && !file.endsWith('.json')) return false;
+    return ![files[file], stateOf(join(home, file))].includes(state) && (state === '' || state !== copiedConfig);
+  });
 }
 
 /** Release 0.2.0 copied only the settings, and noted no checksum. So the times of the files must show a later change. */

@@ -237,3 +237,13 @@ test('a start says so if a lost home is found and cannot be read', async () => {
   const a2 = await rotate(a, folder, 'a2', { isOutdated: true });
   expect((await withStore(a, () => start(a2))).codes).toContain('PART_NOT_MOVED');
 });
+
+test('a backup is refused while the old home is there, which has newer data', async () => {
+  const { folder, a } = await oldHome();
+  const a2 = await rotate(a, folder, 'a2');
+  const backup = await backupOf(a, NOW + 1);
+  await give(a, 2);
+  await expect(handOver(a2, '--lost', '--from', backup)).rejects.toThrow('is still there');
+  await handOver(a2, '--lost', '--from', a);
+  expect(await held(a2)).toEqual(everywhere(1, 2));
+});

@@ -130,3 +130,14 @@ test('a change between the start and the agreement of the members is noted, also
   expect(handOver.codes).toEqual([CODE, 'HANDED_OVER']);
   expect(readFileSync(note, 'utf8')).toContain('blocked.csv');
 });
+
+test.each([
+  ['card.json', [CODE, 'HANDED_OVER']],
+  ['password', ['HANDED_OVER']],
+])('deleting %s in the old home gives %j', async (file, codes) => {
+  const { folder, a } = await rotated();
+  writeFileSync(join(a, file), 'text');
+  const a3 = await rotate(a, folder, 'a3', { named: [file] });
+  renameSync(join(a, file), join(a3, file));
+  expect((await start(a3)).codes).toEqual(codes);
+});
