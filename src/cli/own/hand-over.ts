@@ -20,6 +20,7 @@ import {
   type PreviousHome,
   previousHomesOf,
   unfitnessOf,
+  unreadSiblings,
 } from '../../node/home/previous-home.ts';
 import type { HandOverParts } from '../../node/home/take-part.ts';
 import { SETTINGS_NOT_MOVED } from '../../node/home/unmoved-settings.ts';
@@ -105,6 +106,10 @@ async function handOver(options: HandOverOptions): Promise<void> {
     if (handing.missing.length > 0) process.exitCode = EXIT.NEGATIVE;
     else if (handing.isWatching)
       say('The data is taken. Keep the old home stopped and in its place until the new validator is a member.');
+    for (const folder of lost ? all.flatMap((previous) => unreadSiblings(home, previous)) : [])
+      say(
+        `Warning: ${folder} has the previous keys, but was not read. Compare its clients.json with that of ${home}, and repeat its later imports.`,
+      );
     if (lost || isFilling) for (const line of restoredLines(home)) say(line);
   } finally {
     await store.close();
@@ -158,6 +163,6 @@ function choose(all: readonly PreviousHome[], { home, from, lost = false }: Hand
 function refuseUnreadHome(home: string, previous: PreviousHome, backup: string): void {
   const old = findPrevious(home, previous).find((folder) => !isBackup(folder));
   if (old === undefined) return;
-  const message = `The old home ${old} is still there, and may have newer data than ${backup}. Give --from ${old}, which names any part that it cannot read. To use the backup instead, first move the old home out of its parent folder.`;
+  const message = `The old home ${old} is still there, and may have newer data than ${backup}. Give --from ${old}, which names any part that it cannot read. The backup would undo later imports and removals of clients. If you need it all the same, first move the old home out of its parent folder.`;
   throw new UsageError('HAND_OVER_SOURCE', message, { from: backup });
 }

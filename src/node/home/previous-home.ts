@@ -107,10 +107,28 @@ export function findPrevious(home: string, previous: PreviousHome): string[] {
   const noted = resolve(home, previous.home);
   if (fits(noted)) return [noted];
   if (previous.isLost) return [];
-  const siblings = [...new Set([resolve(home), realpathSync(home)].map(dirname))].flatMap(foldersIn);
-  const found = [...new Set(siblings.filter(fits).map((folder) => realpathSync(folder)))];
+  const found = [
+    ...new Set(
+      siblingsOf(home)
+        .filter(fits)
+        .map((folder) => realpathSync(folder)),
+    ),
+  ];
   const homes = found.filter((folder) => !isBackup(folder));
   return homes.length > 0 ? homes : found;
+}
+
+/** The homes and last backups beside a home that have the previous keys, and that a hand-over does not read. */
+export function unreadSiblings(home: string, previous: PreviousHome): string[] {
+  const read = findPrevious(home, previous).map((folder) => realpathSync(folder));
+  const same = siblingsOf(home).filter((each) => memberIn(each)?.key === previous.key);
+  const others = same.filter((each) => !read.includes(realpathSync(each)));
+  // A home that has lost its data/ looks like a backup without a list.
+  return others.filter((each) => backupListOf(each)?.isLast !== false);
+}
+
+function siblingsOf(home: string): string[] {
+  return [...new Set([resolve(home), realpathSync(home)].map(dirname))].flatMap(foldersIn);
 }
 
 function foldersIn(parent: string): string[] {

@@ -42,7 +42,7 @@ function stateOf(path: string): string {
 }
 
 export function unmovedText(home: string, folder: string, files: readonly string[]): string {
-  return `These files of ${folder} seem to have changed since pq keys rotate: ${files.join(', ')}. Compare them with those of ${home}.`;
+  return `These files of ${folder} seem to be changed or deleted since pq keys rotate: ${files.join(', ')}. Compare them with those of ${home}.`;
 }
 
 /** Undefined if there is no note. */

@@ -1,7 +1,7 @@
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
 import { addHandOverCommand, restoredLines } from '../../../src/cli/own/hand-over.ts';
 import { addNodeChoice } from '../../../src/cli/reach.ts';
@@ -246,4 +246,19 @@ test('a backup is refused while the old home is there, which has newer data', as
   await expect(handOver(a2, '--lost', '--from', backup)).rejects.toThrow('is still there');
   await handOver(a2, '--lost', '--from', a);
   expect(await held(a2)).toEqual(everywhere(1, 2));
+});
+
+test.each([
+  ['data', 1],
+  ['data/last-signed', 1],
+  ['nothing', 0],
+])('--lost names an old home that it cannot read for lack of %s: %i times', async (file, count) => {
+  const { folder, a } = await oldHome();
+  mkdirSync(homePaths(a).log, { recursive: true });
+  const a2 = await rotate(a, folder, 'a2');
+  rmSync(join(a, file), { recursive: true, force: true });
+  const write = vi.spyOn(process.stdout, 'write');
+  onTestFinished(() => write.mockRestore());
+  await handOver(a2, '--lost');
+  expect(write.mock.calls.filter(([text]) => String(text).includes('but was not read'))).toHaveLength(count);
 });
