@@ -1,6 +1,7 @@
 /** `pq keys hand-over`: tells a home with new keys where its previous home is, or that it is lost. */
 
-import { relative } from 'node:path';
+import { existsSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { readClients } from '../../api/access/clients-file.ts';
 import { checksumOf } from '../../disk/folders.ts';
@@ -76,6 +77,8 @@ async function handOver(options: HandOverOptions): Promise<void> {
   const say = (line: string): void => terminal.line(harmless(line));
   const all = awaitedBy(options);
   const isFilling = fillsIn(all, options);
+  // Without a readable validator.json, only its place shows that a folder is the old home.
+  const unnamed = all.map((each) => resolve(home, each.home)).filter((each) => existsSync(each) && !memberIn(each));
   if (all.length === 0 && from !== undefined && !isFilling)
     throw new UsageError(
       'HAND_OVER_SOURCE',
@@ -106,9 +109,9 @@ async function handOver(options: HandOverOptions): Promise<void> {
     if (handing.missing.length > 0) process.exitCode = EXIT.NEGATIVE;
     else if (handing.isWatching)
       say('The data is taken. Keep the old home stopped and in its place until the new validator is a member.');
-    for (const folder of lost ? all.flatMap((previous) => unreadSiblings(home, previous)) : [])
+    for (const folder of lost ? [...unnamed, ...all.flatMap((previous) => unreadSiblings(home, previous))] : [])
       say(
-        `Warning: ${folder} has the previous keys, but was not read. Compare its clients.json with that of ${home}, and repeat its later imports.`,
+        `Warning: ${folder} may have data of the previous keys, but was not read. Compare its clients.json with that of ${home}, and repeat its later imports.`,
       );
     if (lost || isFilling) for (const line of restoredLines(home)) say(line);
   } finally {

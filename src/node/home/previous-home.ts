@@ -123,8 +123,16 @@ export function unreadSiblings(home: string, previous: PreviousHome): string[] {
   const read = findPrevious(home, previous).map((folder) => realpathSync(folder));
   const same = siblingsOf(home).filter((each) => memberIn(each)?.key === previous.key);
   const others = same.filter((each) => !read.includes(realpathSync(each)));
-  // A home that has lost its data/ looks like a backup without a list.
-  return others.filter((each) => backupListOf(each)?.isLast !== false);
+  return others.filter((each) => !isOrdinaryBackup(each));
+}
+
+/** False in doubt: a home that has lost its data/ looks like a backup without a list. */
+function isOrdinaryBackup(folder: string): boolean {
+  try {
+    return backupListOf(folder)?.isLast === false;
+  } catch {
+    return false;
+  }
 }
 
 function siblingsOf(home: string): string[] {

@@ -251,6 +251,7 @@ test('a backup is refused while the old home is there, which has newer data', as
 test.each([
   ['data', 1],
   ['data/last-signed', 1],
+  ['validator.json', 1],
   ['nothing', 0],
 ])('--lost names an old home that it cannot read for lack of %s: %i times', async (file, count) => {
   const { folder, a } = await oldHome();
@@ -261,4 +262,16 @@ test.each([
   onTestFinished(() => write.mockRestore());
   await handOver(a2, '--lost');
   expect(write.mock.calls.filter(([text]) => String(text).includes('but was not read'))).toHaveLength(count);
+});
+
+test('a backup with an unreadable list beside the home does not make --lost fail', async () => {
+  const { folder, a } = await oldHome();
+  const a2 = await rotate(a, folder, 'a2');
+  const list = homePaths(join(folder, 'b')).backupList;
+  await backUp(a, join(folder, 'b'), { nowMs: NOW });
+  rmSync(list);
+  mkdirSync(list);
+  await give(a, 2);
+  await handOver(a2, '--lost');
+  expect(await held(a2)).toEqual(everywhere(1, 2));
 });
