@@ -49,8 +49,11 @@ export const MAX_EMISSION_RETRIES = 3;
 
 // Pace
 
-/** The rounds that the input `makeRounds` starts. The peers link the first own block in the second round at the earliest. */
-export const ROUNDS_ON_REQUEST = 3;
+/**
+ * The rounds that the input `makeRounds` starts. They must give a commit with a new time. A leader of the second round takes its time from
+ * the blocks of the first, and two more rounds commit it.
+ */
+export const ROUNDS_ON_REQUEST = 4;
 /** This node does not wait for a leader that had no block in this many rounds. */
 export const LEADER_ACTIVE_ROUNDS = 8;
 /** The leader timeout grows at most by this factor while nothing commits. */

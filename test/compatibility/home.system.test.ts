@@ -33,6 +33,7 @@ test('a home of release 0.1.0-b starts, answers as then, decides, and stays whol
   await node.says(/"code":"STARTED"/);
   expect(node.output).toContain('"snapshot":80');
   const url = `http://127.0.0.1:${api}`;
+  await expect.poll(async () => (await fetch(`${url}/readyz`)).text(), { timeout: 30_000 }).toBe('ok\n');
   expect((await findTarget({ api: [], home: join(folder, 'home') })).nodes).toMatchObject([{ url }]);
   const network = await connect(url, { genesis: releasedJson('genesis.json') });
 

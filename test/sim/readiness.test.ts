@@ -159,3 +159,28 @@ test('a note with too many kinds claims to judge the others', () => {
   const kinds = new Map(Array.from({ length: 500 }, (_, i) => [`k${i}`.padEnd(32, 'x'), OUT]));
   expect(decodeNote(encodeNote({ kinds, followsCommits: false })).kinds.get('*')).toBeNull();
 });
+
+test.each([
+  [1, 0, 1],
+  [1, 1, 1],
+  [4, 0, 1],
+  [4, 1, 1],
+  [4, 0, 4],
+  [4, 2, 4],
+])(
+  'of %i idle validators with %i leaders, %i restart, and one look at the status makes the first ready',
+  async (validators, leadersPerRound, restarts) => {
+    const problems = [];
+    const script = (stage) => {
+      const look = () => problems.push(stage.validators[0].node.status().problem);
+      stage.at(1000, () => stage.validators[0].node.service.records.propose({ kind: 'card', data: {} }));
+      stage.at(4000, () => {
+        for (const each of stage.validators.slice(0, restarts)) stage.restart(each, 2000);
+      });
+      for (const atMs of [9000, 12_000]) stage.at(atMs, look);
+    };
+    const partsOf = () => judging(['card']);
+    await simulate(1, { ...IDLE, validators, leadersPerRound, hostileMs: 13_000, partsOf, script }).measure();
+    expect(problems.at(-1)).toBeNull();
+  },
+);
