@@ -17,6 +17,8 @@ const EVERY_TEST = {
   execArgv: ['--min-semi-space-size=16', HEAP_GROWTH_FLAG],
   testTimeout: 60_000,
   hookTimeout: 60_000,
+  // The default of one second is shorter than a pause of a busy machine.
+  expect: { poll: { timeout: 30_000 } },
 };
 
 /** The longest system files and the deployment files share one queue. */

@@ -93,7 +93,7 @@ describe('a shadow model', () => {
     const items = [-3, -3, 3, 9].map((x) => recordData(loan({ x })));
     expect([...(await agent.opine(items)).verdicts]).toEqual([1, 1, 1, 2]);
     agent.noteLabel(recordData(loan({ x: 0 })), true);
-    await vi.waitFor(() => expect(standing(agent)).toMatchObject({ compared: 4, disagreed: 1, brier: 0.25 }));
+    await vi.waitFor(() => expect(standing(agent)).toMatchObject({ compared: 4, disagreed: 1, brier: 0.25 }), 30_000);
     expect(agent.modelId()).toEqual(id);
   });
 

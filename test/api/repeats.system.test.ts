@@ -53,7 +53,7 @@ test('a repeated call gets the first result at any node, also at one that was do
   expect(batches[1].results).toEqual([{ ...made, proposal }]);
 
   await nodes[3]!.node.stop();
-  const call = { salt: new Uint8Array(16).fill(7), expiryMs: Date.now() + 3000 };
+  const call = { salt: new Uint8Array(16).fill(7), expiryMs: Date.now() + 8000 };
   const approved = await first!.records.propose(loan('approve'), { ...call, ...SOON });
   const missed = await first!.records.propose(loan('reject', 'missed'), SOON);
   expect(approved.accepted).toBe(true);

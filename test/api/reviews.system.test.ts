@@ -100,9 +100,10 @@ test('pq verify takes a ruling only if it is proved, is about this record, and w
   // The first attempt to approve had one finding only, and so was not carried out.
   const { id } = await client.propose(loan('d'));
   await answer(id, 'APPROVE', [0]);
-  const attempt = () => client.get({ kind: 'pq.ruling', key: id }).catch(() => null);
-  await expect.poll(attempt, SOON).toMatchObject({ state: 'FINAL', accepted: false });
-  const { proof, salt, expireTime, record } = await get((await attempt()).id);
+  let attempt = null;
+  const newest = async () => (attempt = await client.get({ kind: 'pq.ruling', key: id }).catch(() => null));
+  await expect.poll(newest, SOON).toMatchObject({ state: 'FINAL', accepted: false });
+  const { proof, salt, expireTime, record } = await get(attempt.id);
   const failed = {
     state: 'RULED',
     answer: 'APPROVE',

@@ -109,13 +109,14 @@ describe('pq', PATIENCE, () => {
     expect(one.output).not.toContain('QZMQ_NO_ANSWER');
 
     three.child.kill('SIGTERM');
+    expect(await three.code()).toBe(0);
     await one.says(/QUORUM_LOST/);
     const waiting = pq('client', '--endpoint', `localhost:${first}`, '--file', 'records.ndjson');
     await waiting.says(/NODE_NO_QUORUM: The node cannot decide now/);
     waiting.child.kill('SIGINT');
     await waiting.code();
 
-    for (const node of [one, two, three]) {
+    for (const node of [one, two]) {
       node.child.kill('SIGTERM');
       expect(await node.code()).toBe(0);
     }

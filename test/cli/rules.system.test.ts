@@ -47,6 +47,7 @@ test(
     const node = new Running('start --home a --genesis genesis.json'.split(' '), folder);
     onTestFinished(() => node.stop());
     await node.says(/STARTED/);
+    await node.says(/REVIEWS_BEGUN/);
     const [blocked, large] = [await propose(4711), await propose(1, 500)];
     expect([blocked.decision, large.review.state, (await propose(8)).decision]).toEqual([
       'REJECTED',

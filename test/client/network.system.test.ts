@@ -64,7 +64,7 @@ describe('a client of a real network over QZMQ', () => {
 
     expect(await client.decision(certified[1]!.id)).toMatchObject({ state: 'certified', index: certified[1]!.index });
     expect(await client.decision(new Uint8Array(32))).toEqual({ state: 'unknown' });
-    expect(await client.status()).toMatchObject({ validator: 0, validators: 4, ready: true });
+    await expect.poll(() => client.status()).toMatchObject({ validator: 0, validators: 4, ready: true });
     expect((await client.stats()).proposalsDecided.APPROVED).toBe(2);
     await client.close();
   });

@@ -2,9 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { temporaryDirectory } from '../node/temporary.ts';
 import { onePlanEach } from './plans.ts';
 import { nameOf } from './points.ts';
 import { Rig } from './rig.ts';
+import { SmallDisk } from './small-disk.ts';
 
 /** A life each, on a machine that does other things too. */
 const PATIENCE = { timeout: 600_000 };
@@ -21,7 +23,11 @@ test('a node that dies once at each step loses nothing and signs nothing twice',
   }
   await rig.end();
   // Where nothing is left to do after a death, it does not come to some of them.
-  expect(missed.filter((name) => !name.startsWith('start/'))).toEqual([]);
+  const unreached = missed.filter((name) => !name.startsWith('start/'));
+  // A full disk needs the right to mount one.
+  const disk = SmallDisk.mount(temporaryDirectory(), 4096);
+  disk?.unmount();
+  expect(unreached).toEqual(disk === null ? ['full disk, full'] : []);
   const { acknowledged, decided, signed } = rig.seen;
   expect(Math.min(acknowledged, decided, signed)).toBeGreaterThan(50);
   rmSync(folder, { recursive: true });

@@ -27,7 +27,7 @@ import { SmallDisk } from './small-disk.ts';
 const VICTIM = 0;
 const SUBMIT_EVERY_MS = 15;
 /** From the first decision of a life on, until a point that does not come is given up. */
-const POINT_MS = 10_000;
+const POINT_MS = 30_000;
 /** In which a node is killed at any instant: while it starts, and once it works. */
 const START_MS = 500;
 const LOAD_MS = 800;

@@ -52,11 +52,11 @@ test('validators of release 0.1.0-c are upgraded one by one, rule on cases toget
   };
   const open = (i, key?) => decide(i, key, 0, { act: 'NOT_YET', verified: false, review: { state: 'OPEN' } });
   const answer = async (id, said, members) => {
-    for (const i of members) {
+    for (const i of members)
       await expect.poll(async () => (await clients[i].listReviews()).cases.map((each) => each.id), POLL).toContain(id);
-      // Two rejections of four may end a case before the third one is given.
+    // Two rejections of four may end a case before the third one is given.
+    for (const i of members)
       await clients[i].answerReview(id, said).catch((error) => expect(error.code).toBe('REVIEW_ENDED'));
-    }
   };
   const everywhere = (id, expected) =>
     Promise.all(clients.map((client) => expect.poll(() => client.get(id), POLL).toMatchObject(expected)));

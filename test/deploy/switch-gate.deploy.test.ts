@@ -49,10 +49,10 @@ test("every release votes against a liar's gate, and decides its switch as malfo
   await expect
     .poll(() => liar.status(), SOON)
     .toMatchObject({ ready: true, peers: { length: 3 }, withoutRules3: [0, 1, 2] });
-  const expiryMs = Date.now() + 25_000;
+  const expiryMs = () => Date.now() + 25_000;
   /** Returns the decision once every member has certified its commit. */
   const decide = async (upgrade) => {
-    const { index, decision } = await liar.submit([upgradeProposal(upgrade, expiryMs)])[0].certified;
+    const { index, decision } = await liar.submit([upgradeProposal(upgrade, expiryMs())])[0].certified;
     for (const client of clients)
       await expect.poll(async () => (await client.status()).certifiedIndex, SOON).toBeGreaterThanOrEqual(index);
     return `${decision.decision} ${decision.reason}`;
@@ -63,7 +63,7 @@ test("every release votes against a liar's gate, and decides its switch as malfo
   for (const [i, { child }] of nodes.slice(0, 3).entries()) {
     const gate = gateOf({ ...upgrade, parameters: { ...upgrade.parameters, openMs: 10_000 + i } });
     child.kill('SIGSTOP');
-    const { decision } = await liar.submit([upgradeProposal(gate, expiryMs)])[0].certified;
+    const { decision } = await liar.submit([upgradeProposal(gate, expiryMs())])[0].certified;
     child.kill('SIGCONT');
     expect(decision).toMatchObject({ decision: 'REJECTED', reason: 'QUORUM' });
   }

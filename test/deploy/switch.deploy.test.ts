@@ -19,7 +19,10 @@ test('a network of release 0.2.0 is upgraded, switches to rules 3, loses a membe
   const { folder, names, pq } = members;
   const clients = await Promise.all(names.map((name) => verifying(members, name)));
   const [alice] = clients;
-  const doubtful = await alice.propose({ kind: 'loan', key: 'doubtful', data: { risk: 0 } });
+  // A record whose votes come too late opens no case, and is proposed again.
+  let doubtful = { id: '' };
+  const doubt = async () => (doubtful = await alice.propose({ kind: 'loan', key: 'doubtful', data: { risk: 0 } }));
+  await expect.poll(doubt, SOON).toMatchObject({ reason: 'SPLIT' });
 
   const sent = [];
   let isLoaded = true;
@@ -54,7 +57,7 @@ test('a network of release 0.2.0 is upgraded, switches to rules 3, loses a membe
   const warned = { code: 0, stdout: expect.stringContaining('go back to release 0.2.0') };
   expect(await pq(['committee', 'approve', '--home', 'dave', line])).toMatchObject(warned);
   expect(await propose(3)).toMatchObject({ code: 0, stderr: '' });
-  expect((await pq('status --home bob')).stdout).toContain('consensus rules 3');
+  await expect.poll(async () => (await pq('status --home bob')).stdout, SOON).toContain('consensus rules 3');
   await decideAt(members, 'dave', 'epoch 1');
 
   await members.stop('dave', 'SIGKILL');

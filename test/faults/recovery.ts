@@ -59,13 +59,13 @@ export interface CutOff {
 export async function expectCutOff({ cluster }: Stage, victims: readonly number[], cutOff: CutOff): Promise<void> {
   const { lastingMs, heard = false, hears = false } = cutOff;
   await lasting(SETTLE_MS);
-  const commits = (): Promise<readonly number[]> => Promise.all(victims.map((victim) => commitsOf(cluster, victim)));
-  const before = await commits();
+  // A victim may still execute what it received before the cut.
+  const reached = Math.max(...(await Promise.all(cluster.answering.map((index) => commitsOf(cluster, index)))));
   const voted = await Promise.all(victims.map((victim) => votesWithin(cluster, victim, lastingMs)));
-  const after = await commits();
+  const after = await Promise.all(victims.map((victim) => commitsOf(cluster, victim)));
   for (const [i, victim] of victims.entries()) {
     if (!heard && voted[i]) throw new Error(`votes of node ${victim + 1} come through a cut`);
-    if (!hears && after[i] !== before[i]) throw new Error(`node ${victim + 1} went on behind a cut`);
+    if (!hears && after[i]! > reached) throw new Error(`node ${victim + 1} went on behind a cut`);
   }
 }
 

@@ -54,7 +54,7 @@ test('a client whose node is killed while it waits gets its answer from another 
   await expect.poll(metrics, { timeout: 30_000 }).toMatch(/^pq_blocks_emitted_total 1$/m);
   await victim.kill();
 
-  const others = [await start(2, [survivor]), await start(3, [survivor])];
+  const others = await Promise.all([start(2, [survivor]), start(3, [survivor])]);
   const outcome = await waiting;
   expect(outcome).toMatchObject({ state: 'FINAL', accepted: true, verified: true });
 

@@ -128,6 +128,9 @@ describe('two validators', () => {
       a.transport.send(1, Buffer.from([i]));
       b.transport.send(0, Buffer.from([i]));
       await pause(10);
+      // Fifty records make a renewal due. The few that are left of the key may not outlast a slow handshake.
+      if (i % 50 === 49)
+        await until(() => [a, b].every(({ transport }) => transport.stats().handshakes > (i + 1) / 50));
     }
     await until(() => a.received.length === 150 && b.received.length === 150);
     expect(a.transport.stats().handshakes).toBeGreaterThan(2);

@@ -188,6 +188,7 @@ test('a veto on a case counts the history and the labels that came after the vot
       own.propose(card(name, { card: name, time: now, doubt: true })),
     ),
   );
+  for (const { id } of cases) for (const i of [1, 2, 3]) await network.node(i).get(id, { timeout: 30_000 });
   await own.answerReview(cases[2].id, 'APPROVE');
   const row = (name, amount, label) => ({ record: card(`old ${name}`, { card: name, amount, time: earlier }), label });
   const rows = [row('spent', 200), row('reported', 1, 'REJECT'), row('approved', 200), row('plain', 100)];
@@ -208,6 +209,7 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
     rules: { card: [{ when: 'mean > 1000', verdict: 'veto' }] },
   });
   const { id } = await network.node(0).propose(card('case', { time: minutesAgo(30), doubt: true }));
+  for (const i of [1, 2]) await network.node(i).get(id, { timeout: 30_000 });
   for (const i of [0, 1]) await network.node(i).answerReview(id, 'APPROVE');
   const row = (key, amount) => ({ record: card(key, { amount, time: minutesAgo(120) }) });
   await first('ImportWindows', { kind: 'card', rows: [row('old', 5000)] });
@@ -245,7 +247,9 @@ test('a record that broke the schema is reported, and counts once when a later a
 });
 
 test('a veto on a window counts the records that were taken before a restart', async () => {
-  const { network, agents } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
+  // A client waits for the windows as long as a record is open, and the restart must fit into that time.
+  const rules = { card: [{ when: 'spent > 1000', verdict: 'veto' }] };
+  const { network, agents } = await start({ openMs: 10_000, rules });
   await network.propose(card('first'));
   // The node has not noticed yet that its peers are gone.
   const unaware = vi.spyOn(NodeCore.prototype, 'mayLackCommits', 'get').mockReturnValue(false);
@@ -295,12 +299,12 @@ test('a member that has been away checks its vetoes only after it has caught up'
   await expect.poll(async () => (await own.getReview(id)).review.state, SOON).toBe('OPEN');
   expect((await own.getReview(id)).finding).toBeUndefined();
   await expect(own.answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
-  const ends = ['A', 'B'].map((name) =>
+  const endOf = (name) =>
     own.propose(card(`back ${name}`, { card: name })).then(
       ({ act }) => act,
-      ({ code }) => code,
-    ),
-  );
+      ({ code }) => code !== 'NODE_STARTING' && code,
+    );
+  const ends = ['A', 'B'].map((name) => vi.waitUntil(() => endOf(name), SOON));
   await Promise.all([restarted, network.restart(1), network.restart(2)]);
   expect(await Promise.all(ends)).toEqual(['RECORD_VETOED', 'YES']);
   await expect.poll(async () => (await own.getReview(id)).finding, SOON).toMatchObject({ answer: 'APPROVE' });

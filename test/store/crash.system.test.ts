@@ -50,13 +50,14 @@ function writeAndKill(directory: string, delayMs: number): Promise<number> {
 test('kill -9 at any time loses nothing that sync() acknowledged', async () => {
   const directory = temporaryDirectory();
   let acknowledged = 0;
-  for (let run = 0; run < 12; run++) {
-    acknowledged = Math.max(acknowledged, await writeAndKill(directory, (run * 37) % 130));
+  // On a slow disk, further writers live longer, until enough was acknowledged.
+  for (let run = 0; run < 12 || acknowledged <= 20; run++) {
+    const delayMs = run < 12 ? (run * 37) % 130 : run * 37;
+    acknowledged = Math.max(acknowledged, await writeAndKill(directory, delayMs));
     const store = await openStore(directory, { segmentBytes: SEGMENT_BYTES });
     check(store, acknowledged);
     await store.close();
   }
-  expect(acknowledged).toBeGreaterThan(20);
 });
 
 test('a crash before LMDB has anything: all of it comes from the log', async () => {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { DEFAULT_HISTORY, historyOptions } from '../../../src/node/history/history.ts';
 import type { Node } from '../../../src/node/node.ts';
-import { GC_DEPTH_ROUNDS } from '../../../src/protocol/constants.ts';
+import { GC_DEPTH_MS, GC_DEPTH_ROUNDS } from '../../../src/protocol/constants.ts';
 import { certified, makeNetwork, submit, type TestNetwork } from '../network.ts';
 import { proposalOf } from '../test-validator.ts';
 
@@ -77,11 +77,12 @@ test('a validator that keeps its whole history takes no snapshot, and waits for 
   const [archive, second, third, sleeper] = nodes as [Node, Node, Node, Node];
   await certified(sleeper, await submit(sleeper, [proposalOf(1)]));
   await sleeper.stop();
-  const { commitIndex } = sleeper.status();
   const first = (index: number) =>
     (network.logs[index]!.findLast(({ code }) => code === 'PRUNED')?.data?.first ?? 0) as number;
-  // Blocks of 60 rounds are kept whatever is removed: within them it would follow without the commits.
-  const far = commitIndex + GC_DEPTH_ROUNDS + 30;
+  // The blocks of 60 rounds and of two seconds are always kept. With them, it would follow without the commits.
+  const untilMs = Date.now() + 1.5 * GC_DEPTH_MS;
+  await work(archive, () => Date.now() > untilMs);
+  const far = archive.status().commitIndex + GC_DEPTH_ROUNDS + 30;
   await work(archive, () => first(1) > far && first(2) > far);
   await archive.stop();
   const back = await network.start(3);

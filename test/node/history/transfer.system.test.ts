@@ -10,6 +10,7 @@ import { checkStore } from '../../../src/node/check/check-store.ts';
 import { devnetGenesis, devnetSeed } from '../../../src/node/devnet.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { consentDigest, UPGRADE_CONTEXT } from '../../../src/protocol/committee/upgrade.ts';
+import { GC_DEPTH_MS } from '../../../src/protocol/constants.ts';
 import { call } from '../../api/calls.ts';
 import { makeUpgrade } from '../../support/upgrades.ts';
 import { temporaryDirectory } from '../temporary.ts';
@@ -55,8 +56,10 @@ test('a validator that was away for longer than anybody keeps history fetches a 
   await nodes[3].stop();
   const missed = await order(0);
   const oldest = () => Math.min(...[0, 1, 2].map((i) => said(i, 'PRUNED')?.data.first ?? 0));
-  // The blocks of 60 rounds before the oldest commit stay too, and a round has up to four commits.
-  while (oldest() < first.commit + 4 * 70) await order(0);
+  // The blocks of two seconds and of 60 rounds before the oldest commit stay too, and a round has up to four commits.
+  let last = missed;
+  for (const untilMs = Date.now() + 1.5 * GC_DEPTH_MS; Date.now() < untilMs; ) last = await order(0);
+  while (oldest() < last.commit + 4 * 70) await order(0);
 
   await start(3, [0]);
   await expect.poll(() => said(3, 'SNAPSHOT_INSTALLED'), POLL).toBeDefined();
