@@ -102,8 +102,10 @@ beforeAll(async () => {
   const [rejected, approved] = await Promise.all([old.propose(LOAN, same), copy.propose(LOAN, same)]);
   expect([rejected.decision, approved.decision, approved.id]).toEqual(['REJECTED', 'APPROVED', rejected.id]);
   id = rejected.id;
-  // The copy's decision must lie within the true epoch, however many rounds each node has made.
-  while ((await loan(old)).commit <= approved.commit);
+  // The certificate of the copy's decision must lie within the true epoch, however many rounds each node has made.
+  const early = await proofOf(copy, id);
+  const later = await loan(copy);
+  while ((await loan(old)).commit <= later.commit);
   chain = await endEpoch(old, 'rotations', { author: 0 });
   await initHome(path('alice-2'), { genesis, seed: seedOf(1), joining: true });
   alice = await start('alice-2', 1, 'reject', { peers: [old.address] });
@@ -118,7 +120,7 @@ beforeAll(async () => {
   while (late.commit <= checkpoint.epochs[0].lastCommit) late = await loan(copy);
   const client = await connectQzmq(copy.address, genesis);
   forged = {
-    early: await proofOf(copy, id),
+    early,
     late: await proofOf(copy, late.id),
     certificate: await client.certificate(late.commit),
     model: (await copy.syncSharedMemory()).proof,
