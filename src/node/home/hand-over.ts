@@ -61,6 +61,8 @@ function stampOf(folder: string): string {
 
 export class HandOver {
   readonly losses: LossList;
+  /** The previous homes and backups that this start has found. They may know members and addresses that came after the rotation. */
+  readonly folders: string[] = [];
   readonly #parts: HandOverParts;
   readonly #unmoved: UnmovedSettings;
   #previous: PreviousHome[];
@@ -199,6 +201,7 @@ export class HandOver {
     let release: (() => void) | undefined;
     try {
       if (isBackup(folder)) requireWhole(folder);
+      this.folders.push(folder);
       // This needs no lock, and matters most while the previous validator still runs.
       this.#unmoved.compare(previous, folder);
       release = holdStopped(folder);
