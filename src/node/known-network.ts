@@ -37,6 +37,13 @@ export function giveNetwork(home: string, { chain, addresses }: KnownNetwork): v
   if (chain !== undefined) replaceFile(homePaths(home).givenEpochs, chain);
 }
 
+/** Gives a home the addresses of another one that it lacks. They get no names, because either home may have the newer address of a member. */
+export function addAddresses(from: string, home: string): void {
+  const known = new Set(knownAddresses(home).map(({ endpoint }) => endpoint));
+  const added = knownAddresses(from).flatMap(({ endpoint }) => (known.has(endpoint) ? [] : { endpoint }));
+  if (added.length > 0) giveNetwork(home, { addresses: [...givenAddresses(home), ...added] });
+}
+
 /** The newest chain and addresses that a home has, for {@link giveNetwork}. */
 export function knownNetwork(home: string): KnownNetwork {
   const file = chainFile(home);
@@ -52,9 +59,16 @@ export function chainFile(home: string): string | undefined {
 
 /** The addresses that a home knows, newest first. A damaged file or entry counts as absent. */
 export function knownAddresses(home: string, genesis?: Genesis): KnownAddress[] {
+  return addressesIn([...(notedMembers(home) ?? []), ...givenAddresses(home), ...(genesis?.validators ?? [])]);
+}
+
+function givenAddresses(home: string): KnownAddress[] {
   const file = jsonIn(homePaths(home).givenAddresses) as { version?: unknown; addresses?: unknown } | null | undefined;
-  const given: unknown[] = file?.version === ADDRESSES_VERSION && Array.isArray(file.addresses) ? file.addresses : [];
-  return [...(notedMembers(home) ?? []), ...given, ...(genesis?.validators ?? [])].flatMap((entry) => {
+  return file?.version === ADDRESSES_VERSION && Array.isArray(file.addresses) ? addressesIn(file.addresses) : [];
+}
+
+function addressesIn(entries: readonly unknown[]): KnownAddress[] {
+  return entries.flatMap((entry) => {
     const { name, endpoint } = (entry ?? {}) as Readonly<Record<string, unknown>>;
     if (typeof endpoint !== 'string' || parseEndpoint(endpoint) === undefined) return [];
     return typeof name === 'string' ? { name, endpoint } : { endpoint };

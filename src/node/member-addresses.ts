@@ -14,13 +14,7 @@ const LOOK_EVERY_MS = 1_000;
 /** Looks until a member without an address is reported. It may dial this node first. */
 const LOOKS_UNTIL_WARNING = 10;
 
-export interface PreviousAddresses {
-  /** The result of {@link learnFromPrevious}. */
-  readonly previousAddresses: readonly KnownAddress[];
-}
-
-type Options = Pick<NodeOptions, 'home' | 'genesis' | 'identity' | 'advertise' | 'peers'> &
-  PreviousAddresses & { readonly log: Log };
+type Options = Pick<NodeOptions, 'home' | 'genesis' | 'identity' | 'advertise' | 'peers'> & { readonly log: Log };
 
 /** Follows the chain of epochs that the home has. A wrong one does not stop the start, because the node may know enough without it. */
 export async function followKnownEpochs(node: RunningNode, home: string, log: Log): Promise<void> {
@@ -34,29 +28,9 @@ export async function followKnownEpochs(node: RunningNode, home: string, log: Lo
   }
 }
 
-/** Follows the chains of epochs of the previous homes, and returns their addresses. The node may know enough without them, so this never fails. */
-export async function learnFromPrevious(
-  node: RunningNode,
-  folders: readonly string[],
-  log: Log,
-): Promise<KnownAddress[]> {
-  const addresses: KnownAddress[] = [];
-  for (const folder of folders) {
-    try {
-      addresses.push(...knownAddresses(folder));
-      const file = chainFile(folder);
-      if (file !== undefined) await node.followEpochs(readFileSync(file));
-    } catch (error) {
-      const message = `The members that ${folder} knows cannot be read. If this validator finds no peer, give one in the setting peers. ${(error as Error).message}`;
-      log({ level: 'warn', code: 'MEMBERS_FILE', message });
-    }
-  }
-  return addresses;
-}
-
 export function dialMembers(node: RunningNode, transport: Transport, options: Options): void {
-  const { home, genesis, identity, advertise, peers = [], previousAddresses } = options;
-  const addresses = [...knownAddresses(home, genesis), ...previousAddresses];
+  const { home, genesis, identity, advertise, peers = [] } = options;
+  const addresses = knownAddresses(home, genesis);
   const names = new Map(
     [...genesis.validators, ...node.newestMembers()].map(({ publicKey, name }) => [publicKey, name]),
   );

@@ -9,7 +9,7 @@ import { join, relative } from 'node:path';
 import { checksumOf } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
-import { notedMembers } from '../known-network.ts';
+import { addAddresses, notedMembers } from '../known-network.ts';
 import { backupListOf, isBackup, requireWhole } from './backup-list.ts';
 import { areClientsLinked, tokensOf } from './carried-clients.ts';
 import { unwatchCopies, watchFiles } from './deleted-files.ts';
@@ -61,8 +61,6 @@ function stampOf(folder: string): string {
 
 export class HandOver {
   readonly losses: LossList;
-  /** The previous homes and backups that this start has found. They may know members and addresses that came after the rotation. */
-  readonly folders: string[] = [];
   readonly #parts: HandOverParts;
   readonly #unmoved: UnmovedSettings;
   #previous: PreviousHome[];
@@ -201,9 +199,9 @@ export class HandOver {
     let release: (() => void) | undefined;
     try {
       if (isBackup(folder)) requireWhole(folder);
-      this.folders.push(folder);
       // This needs no lock, and matters most while the previous validator still runs.
       this.#unmoved.compare(previous, folder);
+      this.#takeAddresses(folder);
       release = holdStopped(folder);
       const [stamp, finalKey, taken] = [
         stampOf(folder),
@@ -251,6 +249,16 @@ export class HandOver {
       return obstacle;
     } finally {
       release?.();
+    }
+  }
+
+  /** Members may have joined or moved since the rotation. A failure must not keep the other data from coming. */
+  #takeAddresses(folder: string): void {
+    try {
+      addAddresses(folder, this.#parts.home);
+    } catch (error) {
+      const message = `Cannot take the members' addresses from ${folder}. If this validator finds no peer, add one to the setting peers. ${(error as Error).message}`;
+      this.#parts.log({ level: 'warn', code: 'MEMBERS_FILE', message });
     }
   }
 

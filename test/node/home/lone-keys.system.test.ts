@@ -99,8 +99,8 @@ test(
     members.start('bob');
     await says('bob', /^bob: ready/);
     await run('keys rotate --home alice --to alice-2');
-    // The old home may learn of a member only after the rotation.
-    for (const file of ['addresses.json', 'epochs.bin']) rmSync(join(folder, 'alice-2', file));
+    // The old home may note the address of a member only after the rotation.
+    rmSync(join(folder, 'alice-2/addresses.json'));
     await agree('--rotate alice=alice-2/consent.json', 'alice', 'bob');
     await members.stop('alice');
     members.start('alice', 'alice-2');

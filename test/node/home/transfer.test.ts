@@ -19,6 +19,7 @@ import {
   refuseRetired,
 } from '../../../src/node/home/previous-home.ts';
 import { backUp } from '../../../src/node/home/transfer.ts';
+import { giveNetwork, knownAddresses, noteMembers } from '../../../src/node/known-network.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import {
   everywhere,
@@ -263,4 +264,18 @@ test('the old home of a member that is alone still starts until the new one has 
   expect(() => refuseRetired(a)).not.toThrow();
   expect((await start(a2)).codes).toEqual(['HANDED_OVER']);
   expect(() => refuseRetired(a)).toThrow(/If the new home lacks the history, which only this one has/);
+});
+
+test.each(['home', 'last backup'])("a new home keeps the later addresses of the old one's %s", async (source) => {
+  const { folder, a } = await oldHome([]);
+  const note = (endpoint) => noteMembers(a, [{ name: 'b', publicKey: '', ed25519Key: '', gateKey: '', endpoint }]);
+  const a2 = await rotate(a, folder, 'a2');
+  giveNetwork(a2, { addresses: [{ name: 'b', endpoint: 'old.example:1' }] });
+  note('new.example:1');
+  if (source !== 'home') {
+    await backupOf(a, { isLast: true }, join(folder, 'last'));
+    rmSync(a, { recursive: true });
+  }
+  expect((await start(a2)).codes).toEqual(['HANDED_OVER']);
+  expect(knownAddresses(a2)).toEqual([{ name: 'b', endpoint: 'old.example:1' }, { endpoint: 'new.example:1' }]);
 });
