@@ -68,7 +68,9 @@ export interface NodeParts {
   readonly learning?: LearningOptions;
   readonly review?: ReviewOptions | undefined;
   /** Default: the home lacks nothing of a previous one. */
-  readonly handOver?: Pick<HandOver, 'lacks' | 'isOpen' | 'isUnfinished' | 'missing' | 'warnings'> | undefined;
+  readonly handOver?:
+    | Pick<HandOver, 'lacks' | 'isOpen' | 'isUnfinished' | 'needsHistory' | 'missing' | 'warnings'>
+    | undefined;
   /** Replaces this node's votes in reviews. The simulator makes liars with it. */
   readonly reviewVoter?: ((honest: ReviewVoter) => ReviewVoter) | undefined;
   /** Default: every client may make every call. */

@@ -108,7 +108,7 @@ async function handOver(options: HandOverOptions): Promise<void> {
     for (const warning of handing.warnings) if (!warning.startsWith(SETTINGS_NOT_MOVED)) say(warning);
     if (handing.missing.length > 0) process.exitCode = EXIT.NEGATIVE;
     else if (handing.isWatching)
-      say('The data is taken. Keep the old home stopped and in its place until the new validator is a member.');
+      say('The data is taken. Keep the old home stopped and in its place until the new validator has caught up.');
     for (const folder of lost ? [...unnamed, ...all.flatMap((previous) => unreadSiblings(home, previous))] : [])
       say(
         `Warning: ${folder} may have data of the previous keys, but was not read. Compare its clients.json with that of ${home}, and repeat its later imports.`,

@@ -12,7 +12,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
-import { LONE_MOVE_STEPS, requireAllBlocks } from '../../node/home/lone-move.ts';
+import { LONE_MOVE_STEPS, QUORUM_MOVE_STEPS, requireAllBlocks } from '../../node/home/lone-move.ts';
 import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
 import { isRetired, memberIn, signsIn } from '../../node/home/previous-home.ts';
 import { prepareNewHome } from '../../node/home/transfer.ts';
@@ -153,6 +153,7 @@ async function rotate(options: RotateOptions): Promise<void> {
     warnings.push(
       `${home} has handed over to a later home. Unless that one is lost, make the new keys from it instead.`,
     );
+  const isQuorum = committee.validators[author]!.stake >= committee.quorum;
   const fill = async (draft: string): Promise<void> => {
     const identity = await makeHome(draft, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
     copyFile(genesis, homePaths(draft).genesis);
@@ -171,6 +172,7 @@ async function rotate(options: RotateOptions): Promise<void> {
       skipped,
       named: [...named, ...cards],
       isOutdated,
+      isQuorum,
       nowMs: Date.now(),
     });
     for (const [part, cause] of Object.entries(unread)) warnings.push(`${to} lacks the part ${part}. ${cause}`);
@@ -198,6 +200,7 @@ async function rotate(options: RotateOptions): Promise<void> {
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   for (const warning of warnings) terminal.line(terminal.paint('yellow', harmless(warning)));
   if (committee.size === 1) terminal.line(`${LONE_MOVE_STEPS} Then go on below.`);
+  else if (isQuorum) terminal.line(QUORUM_MOVE_STEPS);
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
 }

@@ -22,6 +22,7 @@ import {
   isRetired,
   knowsAsMember,
   memberIn,
+  needsHistory,
   notePreviousHomes,
   type PreviousHome,
   previousHomesOf,
@@ -95,6 +96,11 @@ export class HandOver {
     return this.#previous.length > 0;
   }
 
+  /** True while a previous home may be the only one with the newest history. The hand-over stays open for so long. */
+  get needsHistory(): boolean {
+    return this.#previous.some(needsHistory);
+  }
+
   /** The parts in use of which this home may lack data. */
   get missing(): string[] {
     return usedParts(this.#parts.settings).flatMap(({ name }) => (this.lacks(name) ? name : []));
@@ -163,6 +169,12 @@ export class HandOver {
       this.#readings = [];
       this.#warn('The previous home has changed since this start read it.');
     } else if (isMember) this.#settle(true);
+  }
+
+  /** Call it when the validator has all history. Throws the errors of the disk. */
+  noteHistory(): void {
+    for (const previous of this.#previous) previous.isQuorum = undefined;
+    notePreviousHomes(this.#parts.home, this.#previous);
   }
 
   /** Moves the copies of `pq backup` and `pq keys rotate` into `data/`. */
@@ -269,7 +281,7 @@ export class HandOver {
     for (const { previous, folder, taken } of [...this.#readings]) {
       // A member that is alone can get the network's history only from its previous home, which must still start for that.
       const isAgreed = knowsAsMember(folder, memberIn(home)?.key) && notedMembers(folder)!.length > 1;
-      if (!isMember && !isRetired(folder) && !isAgreed) break;
+      if (needsHistory(previous) || (!isMember && !isRetired(folder) && !isAgreed)) break;
       for (const each of findPrevious(home, previous)) this.#unmoved.compare(previous, each);
       this.#unmoved.warn();
       try {

@@ -5,6 +5,12 @@ import { readStoreOf } from './stored-values.ts';
 export const LONE_MOVE_STEPS =
   'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready", or only that windows are unknown, and lacks no history, stop it.';
 
+export const QUORUM_MOVE_STEPS =
+  'The old validator is a quorum by itself, so its home may be the only one with the newest history. Let it run after the decision, until pq status of another member shows the same commit.';
+
+/** For the new home of a validator that was a quorum, while it is no member yet and has no peer. */
+export const QUORUM_MOVE_STOP = `The hand-over cannot finish: no member is connected. ${QUORUM_MOVE_STEPS} If you have stopped it too early, stop this validator and start the old one again. After pq backup --last, first delete data/retired in the old home.`;
+
 /** Says why the new home of a validator that is alone gets no history. Undefined while it gets some. */
 export function loneMoveStop(isConnected: boolean, isStranded: boolean): string | undefined {
   if (isStranded)

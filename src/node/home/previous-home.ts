@@ -34,6 +34,8 @@ export interface PreviousHome {
   readonly madeMs?: number;
   /** True if it had a last-signed record. A restored backup has the same key, but no such record. */
   readonly signs?: boolean;
+  /** True if its stake was a quorum, so that no other member need have its history. It is removed when the new home has that. */
+  isQuorum?: boolean | undefined;
   /** The parts that were taken after its validator had stopped for good. */
   done?: readonly string[];
   /** True if the new home is to go on with the data that it can get. */
@@ -64,6 +66,11 @@ export function notePreviousHomes(home: string, [newest, ...earlier]: readonly P
   if (!existsSync(path)) return;
   rmSync(path);
   syncFolder(home);
+}
+
+/** True while a previous home may be the only one with the newest history. */
+export function needsHistory({ isQuorum = false, isLost = false }: PreviousHome): boolean {
+  return isQuorum && !isLost;
 }
 
 /** The previous homes of `from`, as a copy at `to` must name them. */

@@ -90,6 +90,8 @@ export interface Preparing {
   readonly named?: readonly string[];
   /** True if the member has had another home since, whose data is lost then. */
   readonly isOutdated?: boolean;
+  /** True if the member's stake is a quorum. */
+  readonly isQuorum?: boolean;
   readonly nowMs: number;
 }
 
@@ -97,7 +99,7 @@ export interface Preparing {
 export async function prepareNewHome(
   from: string,
   draft: string,
-  { to, skipped = [], named = [], isOutdated = false, nowMs }: Preparing,
+  { to, skipped = [], named = [], isOutdated = false, isQuorum = false, nowMs }: Preparing,
 ): Promise<Unread> {
   const list = backupListOf(from);
   // These come first: the hand-over of `from` may end during the copy.
@@ -111,7 +113,14 @@ export async function prepareNewHome(
   const done = unread.length === 0 ? [] : handed.filter((name) => !(name in failed));
   const previous: PreviousHome = isBackup(from)
     ? { home: '.', ...copied, madeMs: list?.madeMs ?? 0, isLost: unread.length === 0, done }
-    : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), isLost: isOutdated };
+    : {
+        home: relative(to, from),
+        ...copied,
+        madeMs: nowMs,
+        signs: signsIn(from),
+        isLost: isOutdated,
+        ...(isQuorum && { isQuorum }),
+      };
   notePreviousHomes(draft, [previous, ...earlier]);
   watchFiles(draft);
   return Object.fromEntries(unread);

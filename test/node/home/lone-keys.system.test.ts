@@ -113,3 +113,37 @@ test(
     expect(await alice.propose(loan('after'))).toMatchObject({ decision: 'APPROVED' });
   },
 );
+
+test('the old home of a member that is a quorum still starts while it alone has the history', PATIENCE, async () => {
+  const model = { input: ['amount'], weights: [1], bias: -100 };
+  const { folder, pq, ...members } = await startMembers({ alice: model, bob: model });
+  const agree = async (change, ...homes) => {
+    for (const home of homes) await pq(`committee approve --home ${home} ${change}`);
+    expect(await pq(`committee propose --home alice ${change} --allow-pause`)).toMatchObject({ code: 0 });
+  };
+  const says = (home, pattern) =>
+    expect.poll(async () => (await pq(`status --home ${home}`)).stdout, SOON).toMatch(pattern);
+  const loan = { kind: 'loan', key: 'without bob', data: { amount: 5 } };
+  await agree('--stake alice=10', 'alice', 'bob');
+  await members.stop('bob');
+  await members.ready('alice');
+  const before = await (await members.client('alice')).propose(loan);
+  expect((await pq('keys rotate --home alice --to alice-2')).stdout).toContain('a quorum by itself');
+  await agree('--rotate alice=alice-2/consent.json', 'alice');
+  await members.stop('alice');
+
+  members.start('alice', 'alice-2');
+  await says('alice-2', /hand-over cannot finish.*start the old one again/s);
+  expect((await pq('doctor --home alice-2')).stdout).toMatch(/wrong +hand-over.*a quorum by itself/s);
+  await members.stop('alice');
+  for (const name of ['alice', 'bob']) members.start(name);
+  await says('alice', /^commit \d+,/m);
+  await says('bob', new RegExp(/^commit \d+,/m.exec((await pq('status --home alice')).stdout)[0]));
+  await members.stop('alice');
+  members.start('alice', 'alice-2');
+  await members.running.get('alice').says(/"HANDED_OVER"/);
+  await members.ready('alice');
+  expect(await (await members.client('alice')).propose(loan)).toMatchObject({ id: before.id, decision: 'APPROVED' });
+  await members.stop('alice');
+  expect((await pq('start --home alice')).stderr).toContain('HOME_RETIRED');
+});
