@@ -19,7 +19,7 @@ import { confidence, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { addChangeOptions, type ChangeOptions, changeOf, switchWarning } from './committee-changes.ts';
 import { print, type ReachOptions, reaching, withNode } from './committee-node.ts';
-import { shortfallAt } from './committee-quorum.ts';
+import { lackOfHistory, shortfallAt } from './committee-quorum.ts';
 
 interface ProposeOptions extends ReachOptions, ChangeOptions {
   readonly dryRun?: boolean;
@@ -47,8 +47,10 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
       if (!isAllowed && options.dryRun !== true) throw error;
       new Terminal(process.stderr, process.env).line(harmless(`warning ${error.code}: ${error.message}`));
     }
-    const lack = gate === undefined ? null : lackOfRules3(withoutRules3(await client.status()));
-    if (lack !== null) {
+    const status = await client.status();
+    const lacks = [lackOfHistory(status, committee, next), gate && lackOfRules3(withoutRules3(status))];
+    for (const lack of lacks) {
+      if (!lack) continue;
       if (options.dryRun !== true) throw lack;
       new Terminal(process.stderr, process.env).line(harmless(`warning ${lack.code}: ${lack.message}`));
     }

@@ -1,4 +1,4 @@
-/** Compares the stake that signs with the present and the next quorum, before a change of the committee is proposed. */
+/** Compares the stake that signs with the present and the next quorum, before a change of the committee is proposed. It also checks that new keys can catch up. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { equalBytes } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
@@ -35,6 +35,20 @@ export async function shortfallAt(
   }
 }
 
+/** New keys begin without history. They trust a snapshot only from members with a third of the stake, and otherwise need all blocks. */
+export function lackOfHistory({ history }: NodeStatus, committee: Committee, next: Members): PqError | null {
+  const { total, validity } = committeeAfter(loadKernels(), committee, next, committee.origin);
+  const staying = total - stakeOf(next.validators.filter((member) => isNewTo(committee, member)));
+  const first = history?.blocksFrom ?? 1;
+  if (first <= 1 || staying >= validity) return null;
+  const message = `After this change, the members that keep their keys have under a third of the stake. That is too little to supply a snapshot, and this node keeps blocks only from commit ${first}. The new keys could never catch up, so the network would stop for good. Give them at most two thirds of the stake, and raise it once they are ready.`;
+  return new PqError('CONFIG_RETENTION', message, { first });
+}
+
+function isNewTo({ validators }: Committee, { publicKey }: Validator): boolean {
+  return !validators.some((each) => equalBytes(each.publicKey, publicKey));
+}
+
 export function shortfallOf(status: NodeStatus, committee: Committee, next: Members): Shortfall | undefined {
   const signing = new Set(signersOf(status).map((index) => status.members[index]!.name));
   const absent = committee.validators.filter(({ name }) => !signing.has(name));
@@ -43,8 +57,7 @@ export function shortfallOf(status: NodeStatus, committee: Committee, next: Memb
     const message = `Too little stake signs to decide anything: ${stakeNow} of ${committee.total}, and a quorum is ${committee.quorum}. This node sees no signatures of ${namesOf(absent)}, and pq status says why. Bring them back. If their data is lost, see pq recover in docs/recovery.md.`;
     return { error: new PqError('NODE_NO_QUORUM', message, { missing: namesOf(absent) }), mayPropose: 'never' };
   }
-  const isNew = ({ publicKey }: Validator): boolean =>
-    !committee.validators.some((each) => equalBytes(each.publicKey, publicKey));
+  const isNew = (member: Validator): boolean => isNewTo(committee, member);
   const missing = next.validators.filter((member) => isNew(member) || !signing.has(member.name));
   const { total, quorum } = committeeAfter(loadKernels(), committee, next, committee.origin);
   const stake = total - stakeOf(missing);

@@ -7,7 +7,7 @@ import type { Settings } from '../../library/settings.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { checkHome } from '../../node/home/check-home.ts';
 import { awaitedParts, HAND_OVER_ADVICE } from '../../node/home/hand-over.ts';
-import { LONE_MOVE_STEPS, QUORUM_MOVE_STEPS } from '../../node/home/lone-move.ts';
+import { LONE_MOVE_STEPS, QUORUM_MOVE_ADVICE } from '../../node/home/lone-move.ts';
 import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
 import { findPrevious, needsHistory, previousHomesOf, refuseRetired } from '../../node/home/previous-home.ts';
 import { unmovedFiles, unmovedText, unmovedWarning } from '../../node/home/unmoved-settings.ts';
@@ -84,10 +84,11 @@ function examineHandOver(home: string, settings: Settings): Finding[] {
   const parts = awaitedParts(home, settings);
   if (parts.length === 0) return [];
   const lack = `this home may lack the newest data of its previous one: ${parts.join(', ')}.`;
-  const isAlone = notedMembers(home)?.length === 1 && !previousHomesOf(home)[0]!.isLost;
+  const { isLost, isQuorum } = previousHomesOf(home)[0]!;
+  const isAlone = notedMembers(home)?.length === 1 && !isLost && isQuorum !== false;
   if (isAlone) return [{ about: 'hand-over', mend: `${lack} ${LONE_MOVE_STEPS} Then: ${HAND_OVER_ADVICE}` }];
   if (previousHomesOf(home).some(needsHistory) && !existsSync(homePaths(home).neverSigned))
-    return [{ about: 'hand-over', mend: `${lack} ${QUORUM_MOVE_STEPS} Then: ${HAND_OVER_ADVICE}` }];
+    return [{ about: 'hand-over', mend: `${lack} ${QUORUM_MOVE_ADVICE}` }];
   const isFound = previousHomesOf(home).every((each) => each.isLost || findPrevious(home, each).length === 1);
   if (isFound && existsSync(homePaths(home).neverSigned))
     return [

@@ -200,7 +200,7 @@ async function rotate(options: RotateOptions): Promise<void> {
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   for (const warning of warnings) terminal.line(terminal.paint('yellow', harmless(warning)));
   if (committee.size === 1) terminal.line(`${LONE_MOVE_STEPS} Then go on below.`);
-  else if (isQuorum) terminal.line(QUORUM_MOVE_STEPS);
+  else if (isQuorum && backup === undefined) terminal.line(`${QUORUM_MOVE_STEPS} Then go on below.`);
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
 }

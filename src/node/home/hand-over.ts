@@ -21,6 +21,7 @@ import {
   holdStopped,
   isRetired,
   knowsAsMember,
+  knowsAsQuorum,
   memberIn,
   needsHistory,
   notePreviousHomes,
@@ -173,7 +174,7 @@ export class HandOver {
 
   /** Call it when the validator has all history. Throws the errors of the disk. */
   noteHistory(): void {
-    for (const previous of this.#previous) previous.isQuorum = undefined;
+    for (const previous of this.#previous) previous.isQuorum = false;
     notePreviousHomes(this.#parts.home, this.#previous);
   }
 
@@ -214,6 +215,8 @@ export class HandOver {
       // This needs no lock, and matters most while the previous validator still runs.
       this.#unmoved.compare(previous, folder);
       this.#takeAddresses(folder);
+      // Release 0.2.0 did not note this, and the change that brings the new keys may also change stakes.
+      if (knowsAsQuorum(folder)) previous.isQuorum ??= true;
       release = holdStopped(folder);
       const [stamp, finalKey, taken] = [
         stampOf(folder),

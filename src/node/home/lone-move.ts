@@ -6,10 +6,15 @@ export const LONE_MOVE_STEPS =
   'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready", or only that windows are unknown, and lacks no history, stop it.';
 
 export const QUORUM_MOVE_STEPS =
-  'The old validator is a quorum by itself, so its home may be the only one with the newest history. Let it run after the decision, until pq status of another member shows the same commit.';
+  'This validator is a quorum by itself, so its old home may be the only one with the newest history. After the decision, let it run until pq status of another member shows the same commit.';
 
-/** For the new home of a validator that was a quorum, while it is no member yet and has no peer. */
-export const QUORUM_MOVE_STOP = `The hand-over cannot finish: no member is connected. ${QUORUM_MOVE_STEPS} If you have stopped it too early, stop this validator and start the old one again. After pq backup --last, first delete data/retired in the old home.`;
+/** For the new home of a validator that is a quorum, while it lacks the history. */
+export const QUORUM_MOVE_ADVICE = [
+  'The hand-over waits for history that only the old home may have.',
+  'If the commit here does not grow, stop this validator, and run the old one until pq status of another member shows the same commit.',
+  'If no other member can run, start this home with other ports, and the old one with --peers NEW_ADDRESS.',
+  'After pq backup --last, the old home starts only if you delete its data/retired. You must then make a new last backup afterwards, and hand that over.',
+].join(' ');
 
 /** Says why the new home of a validator that is alone gets no history. Undefined while it gets some. */
 export function loneMoveStop(isConnected: boolean, isStranded: boolean): string | undefined {

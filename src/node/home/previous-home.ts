@@ -34,8 +34,8 @@ export interface PreviousHome {
   readonly madeMs?: number;
   /** True if it had a last-signed record. A restored backup has the same key, but no such record. */
   readonly signs?: boolean;
-  /** True if its stake was a quorum, so that no other member need have its history. It is removed when the new home has that. */
-  isQuorum?: boolean | undefined;
+  /** True if its stake was a quorum, so that no other member need have its history. It becomes false when the new home has that. */
+  isQuorum?: boolean;
   /** The parts that were taken after its validator had stopped for good. */
   done?: readonly string[];
   /** True if the new home is to go on with the data that it can get. */
@@ -87,6 +87,12 @@ export function memberIn(folder: string): { readonly name: unknown; readonly key
 /** True if the newest committee that the validator of a folder knew has this key. */
 export function knowsAsMember(folder: string, key: string | undefined): boolean {
   return notedMembers(folder)?.some(({ publicKey }) => keyName(publicKey) === key) === true;
+}
+
+/** True if the member of a folder is a quorum by itself in the newest committee that its validator knew. */
+export function knowsAsQuorum(folder: string): boolean {
+  const own = memberIn(folder)?.name;
+  return notedMembers(folder)?.some(({ name, isQuorum }) => name === own && isQuorum === true) === true;
 }
 
 /** False for a home that only follows, and for its backups. */

@@ -101,6 +101,10 @@ test(
     await run('keys rotate --home alice --to alice-2');
     // The old home may note the address of a member only after the rotation.
     rmSync(join(folder, 'alice-2/addresses.json'));
+    const heavy = await pq(
+      'committee propose --home alice --rotate alice=alice-2/consent.json --stake alice=3 --allow-pause',
+    );
+    expect(heavy.stderr).toMatch(/^error CONFIG_RETENTION.*under a third/m);
     await agree('--rotate alice=alice-2/consent.json', 'alice', 'bob');
     await members.stop('alice');
     members.start('alice', 'alice-2');
@@ -133,8 +137,8 @@ test('the old home of a member that is a quorum still starts while it alone has 
   await members.stop('alice');
 
   members.start('alice', 'alice-2');
-  await says('alice-2', /hand-over cannot finish.*start the old one again/s);
-  expect((await pq('doctor --home alice-2')).stdout).toMatch(/wrong +hand-over.*a quorum by itself/s);
+  await says('alice-2', /hand-over waits for history.*run the old one.*new last backup/s);
+  expect((await pq('doctor --home alice-2')).stdout).toMatch(/wrong +hand-over.*waits for history/s);
   await members.stop('alice');
   for (const name of ['alice', 'bob']) members.start(name);
   await says('alice', /^commit \d+,/m);

@@ -279,3 +279,16 @@ test.each(['home', 'last backup'])("a new home keeps the later addresses of the 
   expect((await start(a2)).codes).toEqual(['HANDED_OVER']);
   expect(knownAddresses(a2)).toEqual([{ name: 'b', endpoint: 'old.example:1' }, { endpoint: 'new.example:1' }]);
 });
+
+test('a hand-over waits for the history if only the old home knows that its member is a quorum', async () => {
+  const { folder, a } = await oldHome([]);
+  const a2 = await rotate(a, folder, 'a2');
+  const member = (name, key) => ({ name, publicKey: idOf(key), ed25519Key: '', gateKey: '' });
+  noteMembers(a, [{ ...member('a', 'a2'), isQuorum: true }, member('b', 'b')]);
+  const waiting = await start(a2);
+  expect([waiting.codes, waiting.needsHistory]).toEqual([[], true]);
+  refuseRetired(a);
+  waiting.noteHistory();
+  expect((await start(a2)).codes).toEqual(['HANDED_OVER']);
+  expect(() => refuseRetired(a)).toThrow(coded('HOME_RETIRED'));
+});
