@@ -36,13 +36,19 @@ export async function shortfallAt(
 }
 
 /** New keys begin without history. They trust a snapshot only from members with a third of the stake, and otherwise need all blocks. */
-export function lackOfHistory({ history }: NodeStatus, committee: Committee, next: Members): PqError | null {
-  const { total, validity } = committeeAfter(loadKernels(), committee, next, committee.origin);
-  const staying = total - stakeOf(next.validators.filter((member) => isNewTo(committee, member)));
-  const first = history?.blocksFrom ?? 1;
-  if (first <= 1 || staying >= validity) return null;
-  const message = `After this change, the members that keep their keys have under a third of the stake. That is too little to supply a snapshot, and this node keeps blocks only from commit ${first}. The new keys could never catch up, so the network would stop for good. Give them at most two thirds of the stake, and raise it once they are ready.`;
+export function lackOfHistory(status: NodeStatus, committee: Committee, next: Members): PqError | null {
+  const first = status.history?.blocksFrom ?? 1;
+  if (first <= 1 || !next.validators.some((member) => isNewTo(committee, member))) return null;
+  // An absent member may need a snapshot itself.
+  const signing = signingNames(status);
+  const sources = stakeOf(next.validators.filter((member) => !isNewTo(committee, member) && signing.has(member.name)));
+  if (sources >= committeeAfter(loadKernels(), committee, next, committee.origin).validity) return null;
+  const message = `After this change, the members that sign now and keep their keys have under a third of the stake. That is too little to supply a snapshot, and this node keeps blocks only from commit ${first}. If the new keys cannot catch up, the network stops for good. Bring absent members back first, or give the new keys less stake until they are ready. If another member keeps all blocks, you can propose through its node.`;
   return new PqError('CONFIG_RETENTION', message, { first });
+}
+
+function signingNames(status: NodeStatus): Set<string> {
+  return new Set(signersOf(status).map((index) => status.members[index]!.name));
 }
 
 function isNewTo({ validators }: Committee, { publicKey }: Validator): boolean {
@@ -50,7 +56,7 @@ function isNewTo({ validators }: Committee, { publicKey }: Validator): boolean {
 }
 
 export function shortfallOf(status: NodeStatus, committee: Committee, next: Members): Shortfall | undefined {
-  const signing = new Set(signersOf(status).map((index) => status.members[index]!.name));
+  const signing = signingNames(status);
   const absent = committee.validators.filter(({ name }) => !signing.has(name));
   const stakeNow = committee.total - stakeOf(absent);
   if (stakeNow < committee.quorum) {

@@ -7,6 +7,7 @@ import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { checkHome } from '../../node/home/check-home.ts';
 import { awaitedParts } from '../../node/home/hand-over.ts';
 import { HOME_PARTS } from '../../node/home/manifest.ts';
+import { knowsAsQuorum } from '../../node/home/previous-home.ts';
 import { backUp } from '../../node/home/transfer.ts';
 import { notedMembers } from '../../node/known-network.ts';
 import { EXIT } from '../exit.ts';
@@ -65,6 +66,10 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   if (isLast && notedMembers(home)?.length === 1)
     warnings.line(
       `This validator is alone, and the hand-over does not bring its history. If the new home has not fetched it yet, follow the advice of: pq doctor --home ${shellWord(home)}`,
+    );
+  else if (isLast && knowsAsQuorum(home))
+    warnings.line(
+      'This validator is a quorum by itself, and the hand-over does not bring its history. Keep this home until the new validator is ready.',
     );
   if (isLast) terminal.line(`${home} no longer starts. Give the backup to the new home with pq keys hand-over --from.`);
   if ('archive' in parts) warnOfGaps(homePaths(out).givenArchive);

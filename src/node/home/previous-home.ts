@@ -191,11 +191,11 @@ export function isRetired(folder: string): boolean {
 export function refuseRetired(home: string): void {
   const path = homePaths(home).retired;
   if (!existsSync(path)) return;
-  const ifAlone =
+  const ifNeeded =
     notedMembers(home)?.length === 1
       ? ` If the new home lacks the history, which only this one has, delete ${path}. Then run both homes without clients until the new one has caught up. Give this one --peers NEW_ADDRESS.`
-      : '';
-  const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.${ifAlone}`;
+      : ` If the new home cannot catch up because only this one has the newest history, delete only ${path}. Then run this one without clients, and change nothing in it, until another member has caught up.`;
+  const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.${ifNeeded}`;
   throw new PqError('HOME_RETIRED', message, { path });
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { shortfallOf } from '../../../src/cli/commands/committee-quorum.ts';
+import { lackOfHistory, shortfallOf } from '../../../src/cli/commands/committee-quorum.ts';
 import { publicIdentity } from '../../../src/crypto/identity.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { devnetGenesis, devnetIdentity } from '../../../src/node/devnet.ts';
@@ -42,4 +42,21 @@ test.each([
     const shortfall = shortfallOf({ ...status, members: validators }, committee, next);
     expect([shortfall?.mayPropose, shortfall?.error.data.missing]).toEqual([mayPropose, missing]);
   }
+});
+
+const weigh = (stake) => ({ ...rotate(0), stakes: [{ author: 0, stake }] });
+
+test.each([
+  ['new keys with two thirds of the stake', 50, [0, 1, 2], weigh(4), undefined],
+  ['new keys with more', 50, [0, 1, 2], weigh(5), 'CONFIG_RETENTION'],
+  ['the same while all blocks are kept', 1, [0, 1, 2], weigh(5), undefined],
+  ['new keys with two thirds while a member is down', 50, [0, 1], weigh(4), 'CONFIG_RETENTION'],
+  ['a join with a large stake', 50, [0, 1, 2], join(7), 'CONFIG_RETENTION'],
+  ['more stake for a member that is down', 50, [0, 1], { stakes: [{ author: 2, stake: 9 }] }, undefined],
+])('the sources of history are checked for %s', (_, blocksFrom, signers, change, code) => {
+  const genesis = devnetGenesis(3);
+  const validators = genesis.validators.map((validator) => ({ ...validator, stake: 1 }));
+  const committee = committeeOf(loadKernels(), { ...genesis, validators });
+  const next = applyUpgrade(committee, { ...emptyUpgrade(committee), ...change });
+  expect(lackOfHistory({ signers, members: validators, history: { blocksFrom } }, committee, next)?.code).toBe(code);
 });

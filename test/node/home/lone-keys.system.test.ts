@@ -137,7 +137,7 @@ test('the old home of a member that is a quorum still starts while it alone has 
   await members.stop('alice');
 
   members.start('alice', 'alice-2');
-  await says('alice-2', /hand-over waits for history.*run the old one.*new last backup/s);
+  await says('alice-2', /hand-over waits for history.*run the old one.*change nothing in it/s);
   expect((await pq('doctor --home alice-2')).stdout).toMatch(/wrong +hand-over.*waits for history/s);
   await members.stop('alice');
   for (const name of ['alice', 'bob']) members.start(name);
