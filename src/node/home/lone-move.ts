@@ -12,7 +12,7 @@ export const QUORUM_MOVE_STEPS =
 export const QUORUM_MOVE_ADVICE = [
   'The hand-over waits for history that only the old home may have.',
   'If the commit here does not grow, stop this validator, and run the old one until pq status of another member shows the same commit.',
-  'If no other member can run, or has the old blocks, start this home with other ports, and the old one with --peers NEW_ADDRESS.',
+  'If no other member can run, or has the old blocks, start this home with other ports, and the old one with --peers NEW_ADDRESS. Go back to the usual ports afterwards.',
   'After pq backup --last, the old home starts only if you delete its data/retired. Nothing more is handed over from it then. So keep all clients away from it, change nothing in it, and stop it for good afterwards.',
 ].join(' ');
 

@@ -194,7 +194,7 @@ export function refuseRetired(home: string): void {
   const ifNeeded =
     notedMembers(home)?.length === 1
       ? ` If the new home lacks the history, which only this one has, delete ${path}. Then run both homes without clients until the new one has caught up. Give this one --peers NEW_ADDRESS.`
-      : ` If the new home cannot catch up because only this one has the newest history, delete only ${path}. Then run this one without clients, and change nothing in it, until another member has caught up.`;
+      : ` If the new home cannot catch up because only this one has the newest history, stop it, and delete only ${path}. Then run this one without clients, and change nothing in it, until another member has caught up. Then stop it for good, and start the new one.`;
   const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.${ifNeeded}`;
   throw new PqError('HOME_RETIRED', message, { path });
 }
