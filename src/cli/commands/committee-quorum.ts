@@ -63,22 +63,24 @@ export function shortfallOf(status: NodeStatus, committee: Committee, next: Memb
     const message = `Too little stake signs to decide anything: ${stakeNow} of ${committee.total}, and a quorum is ${committee.quorum}. This node sees no signatures of ${namesOf(absent)}, and pq status says why. Bring them back. If their data is lost, see pq recover in docs/recovery.md.`;
     return { error: new PqError('NODE_NO_QUORUM', message, { missing: namesOf(absent) }), mayPropose: 'never' };
   }
-  const isNew = (member: Validator): boolean => isNewTo(committee, member);
-  const missing = next.validators.filter((member) => isNew(member) || !signing.has(member.name));
+  const missing = next.validators.filter((member) => isNewTo(committee, member) || !signing.has(member.name));
   const { total, quorum } = committeeAfter(loadKernels(), committee, next, committee.origin);
   const stake = total - stakeOf(missing);
   if (stake >= quorum) return undefined;
   const who = missing.map(
-    (member) => `${member.name} (${isNew(member) ? 'its new keys must be started' : 'does not sign'})`,
+    (member) => `${member.name} (${isNewTo(committee, member) ? 'its new keys must be started' : 'does not sign'})`,
   );
   const text = `After this change, ${stake} of ${total} stake signs, and a quorum is ${quorum}. Nothing is decided until more members sign. Missing: ${who.join(', ')}.`;
   // Some committees need a certain member for every quorum. They have no way to replace its keys without a pause.
   const staysAsItIs = ({ name, stake }: Validator): boolean =>
     committee.validators.some((each) => each.name === name && each.stake === stake);
   const isOnlyNewKeys = next.validators.length === committee.size && next.validators.every(staysAsItIs);
-  const isUnavoidable = isOnlyNewKeys && total - stakeOf(missing.filter(isNew)) < quorum;
+  const isUnavoidable =
+    isOnlyNewKeys && total - stakeOf(missing.filter((member) => isNewTo(committee, member))) < quorum;
   const message =
-    isUnavoidable && missing.every(isNew) ? text : `${text} To accept the pause, propose with --allow-pause.`;
+    isUnavoidable && missing.every((member) => isNewTo(committee, member))
+      ? text
+      : `${text} To accept the pause, propose with --allow-pause.`;
   const error = new UsageError('COMMITTEE_PAUSE', message, { missing: namesOf(missing) });
   return { error, mayPropose: message === text ? 'yes' : 'with flag' };
 }

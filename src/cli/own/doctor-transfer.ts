@@ -84,8 +84,8 @@ function examineHandOver(home: string, settings: Settings): Finding[] {
   const parts = awaitedParts(home, settings);
   if (parts.length === 0) return [];
   const lack = `this home may lack the newest data of its previous one: ${parts.join(', ')}.`;
-  const { isLost, isQuorum } = previousHomesOf(home)[0]!;
-  const isAlone = notedMembers(home)?.length === 1 && !isLost && isQuorum !== false;
+  const { isLost, owesHistory } = previousHomesOf(home)[0]!;
+  const isAlone = notedMembers(home)?.length === 1 && !isLost && owesHistory !== false;
   if (isAlone) return [{ about: 'hand-over', mend: `${lack} ${LONE_MOVE_STEPS} Then: ${HAND_OVER_ADVICE}` }];
   if (previousHomesOf(home).some(needsHistory) && !existsSync(homePaths(home).neverSigned))
     return [{ about: 'hand-over', mend: `${lack} ${QUORUM_MOVE_ADVICE}` }];

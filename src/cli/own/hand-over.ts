@@ -113,7 +113,7 @@ async function handOver(options: HandOverOptions): Promise<void> {
       say(
         `Warning: ${folder} may have data of the previous keys, but was not read. Compare its clients.json with that of ${home}, and repeat its later imports.`,
       );
-    if (lost && all.some(({ isQuorum }) => isQuorum))
+    if (lost && all.some(({ owesHistory }) => owesHistory))
       say(
         'Warning: the old validator was a quorum by itself, so its home may be the only one with the newest history. If it still exists, keep it until the new validator is ready.',
       );

@@ -174,7 +174,7 @@ export class HandOver {
 
   /** Call it when the validator has all history. Throws the errors of the disk. */
   noteHistory(): void {
-    for (const previous of this.#previous) previous.isQuorum = false;
+    for (const previous of this.#previous) previous.owesHistory = false;
     notePreviousHomes(this.#parts.home, this.#previous);
   }
 
@@ -216,7 +216,7 @@ export class HandOver {
       this.#unmoved.compare(previous, folder);
       this.#takeAddresses(folder);
       // Release 0.2.0 did not note this, and the change that brings the new keys may also change stakes.
-      if (knowsAsQuorum(folder)) previous.isQuorum ??= true;
+      if (knowsAsQuorum(folder)) previous.owesHistory ??= true;
       release = holdStopped(folder);
       const [stamp, finalKey, taken] = [
         stampOf(folder),

@@ -1,4 +1,7 @@
-/** A validator that is alone has no peer with the history. So its home with new keys fetches all blocks from the previous home, which must run. */
+/**
+ * New keys for a validator that can decide alone: the only member, or one whose stake is a quorum. Its peers may lack its history, so the
+ * previous home must run until the new one, or another member, has fetched the blocks.
+ */
 import { PqError } from '../../errors.ts';
 import { readStoreOf } from './stored-values.ts';
 
@@ -12,7 +15,7 @@ export const QUORUM_MOVE_STEPS =
 export const QUORUM_MOVE_ADVICE = [
   'The hand-over waits for history that only the old home may have.',
   'If the commit here does not grow, stop this validator, and run the old one until pq status of another member shows the same commit.',
-  'If no other member can run, or has the old blocks, start this home with other ports, and the old one with --peers NEW_ADDRESS. Go back to the usual ports afterwards.',
+  'The other members may be gone, or may have deleted their old blocks. Then start this home with other ports, and the old one with --peers NEW_ADDRESS. Go back to the usual ports afterwards.',
   'After pq backup --last, the old home starts only if you delete its data/retired. Nothing more is handed over from it then. So keep all clients away from it, change nothing in it, and stop it for good afterwards.',
 ].join(' ');
 

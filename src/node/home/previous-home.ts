@@ -34,8 +34,8 @@ export interface PreviousHome {
   readonly madeMs?: number;
   /** True if it had a last-signed record. A restored backup has the same key, but no such record. */
   readonly signs?: boolean;
-  /** True if its stake was a quorum, so that no other member need have its history. It becomes false when the new home has that. */
-  isQuorum?: boolean;
+  /** True if its stake was a quorum, so that it may be the only member with the newest history. False once the new home has that history. */
+  owesHistory?: boolean;
   /** The parts that were taken after its validator had stopped for good. */
   done?: readonly string[];
   /** True if the new home is to go on with the data that it can get. */
@@ -69,8 +69,8 @@ export function notePreviousHomes(home: string, [newest, ...earlier]: readonly P
 }
 
 /** True while a previous home may be the only one with the newest history. */
-export function needsHistory({ isQuorum = false, isLost = false }: PreviousHome): boolean {
-  return isQuorum && !isLost;
+export function needsHistory({ owesHistory = false, isLost = false }: PreviousHome): boolean {
+  return owesHistory && !isLost;
 }
 
 /** The previous homes of `from`, as a copy at `to` must name them. */
@@ -193,8 +193,8 @@ export function refuseRetired(home: string): void {
   if (!existsSync(path)) return;
   const ifNeeded =
     notedMembers(home)?.length === 1
-      ? ` If the new home lacks the history, which only this one has, delete ${path}. Then run both homes without clients until the new one has caught up. Give this one --peers NEW_ADDRESS.`
-      : ` If the new home cannot catch up because only this one has the newest history, stop it, and delete only ${path}. Then run this one without clients, and change nothing in it, until another member has caught up. Then stop it for good, and start the new one.`;
+      ? ` If the new home lacks the history, which only this one has, delete ${path}. Then run both homes without clients until the new one has caught up. Give this one --peers NEW_ADDRESS, and change nothing in it: such changes would be lost.`
+      : ` If the new home cannot catch up because only this one has the newest history, stop the new validator, and delete only ${path}. Run this home until another member has caught up. Keep clients away from it, and change nothing in it: such changes would be lost. Then stop it for good, and start the new one.`;
   const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.${ifNeeded}`;
   throw new PqError('HOME_RETIRED', message, { path });
 }

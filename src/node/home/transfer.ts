@@ -119,7 +119,7 @@ export async function prepareNewHome(
         madeMs: nowMs,
         signs: signsIn(from),
         isLost: isOutdated,
-        ...(isQuorum && { isQuorum }),
+        ...(isQuorum && { owesHistory: true }),
       };
   notePreviousHomes(draft, [previous, ...earlier]);
   watchFiles(draft);

@@ -150,4 +150,5 @@ test('the old home of a member that is a quorum still starts while it alone has 
   expect(await (await members.client('alice')).propose(loan)).toMatchObject({ id: before.id, decision: 'APPROVED' });
   await members.stop('alice');
   expect((await pq('start --home alice')).stderr).toContain('HOME_RETIRED');
+  expect((await pq('backup --home alice-2 --out last --last')).stderr).toContain('a quorum by itself');
 });

@@ -275,3 +275,12 @@ test('a backup with an unreadable list beside the home does not make --lost fail
   await handOver(a2, '--lost');
   expect(await held(a2)).toEqual(everywhere(1, 2));
 });
+
+test.each([true, false])('--lost warns of the history only if the old validator was a quorum: %s', async (isQuorum) => {
+  const { folder, a } = await oldHome();
+  const a2 = await rotate(a, folder, 'a2', { isQuorum });
+  const write = vi.spyOn(process.stdout, 'write');
+  onTestFinished(() => write.mockRestore());
+  await handOver(a2, '--lost');
+  expect(write.mock.calls.some(([text]) => String(text).includes('a quorum by itself'))).toBe(isQuorum);
+});

@@ -411,7 +411,8 @@ export class Windows {
     if (progress.series.isOwn && name() === undefined) return 'until this validator is a member';
     if (this.#state!.follower.isWaiting(progress)) return 'until the archive has got the history that it lacks';
     const commit = Math.min(...windows.progress.map(({ cursor }) => cursor?.commit ?? 0));
-    return `until this validator has read its archive (now at commit ${commit} of ${Math.max(commit, archive.finalCommit)})`;
+    const total = archive.finalCommit < commit ? '' : ` of ${archive.finalCommit}`;
+    return `until this validator has read its archive (now at commit ${commit}${total})`;
   }
 
   #require(kind: string): KindWindows {
