@@ -4,10 +4,16 @@ import { join } from 'node:path';
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { HEAP_GROWTH_FLAG } from './src/cli/heap.ts';
-import { LONGEST_FILES, SYSTEM_TESTS } from './test/tiers.ts';
+import { LONGEST_FILES, SLOW_TESTS, SYSTEM_TESTS } from './test/tiers.ts';
 
 /** The files of `npm run test:deploy`: checks that need other programs. */
 const DEPLOY_TESTS = ['test/deploy/*.deploy.test.ts'];
+const NOT_QUICK = [...SLOW_TESTS, ...SYSTEM_TESTS, ...DEPLOY_TESTS];
+/** Quick files share their processes, unless they change global state. Some tests of the store also fail after other files. */
+const ISOLATED_TESTS = [
+  'test/store/**/*.test.ts',
+  ...filesWith(/\bvi\.(?:useFakeTimers|spyOn|stub)|sendDoubtsTo|setFlagsFromString/, ['test/**/*.test.ts'], NOT_QUICK),
+];
 /** Matches the source of a test that replaces or reloads a module, or spies on an export. */
 const CHANGES_MODULES = /\bvi\.(?:mock|doMock|resetModules)\(|import \* as (\w+).*\bspyOn\(\s*\1\b/s;
 
@@ -20,6 +26,9 @@ const EVERY_TEST = {
   // The default of one second is shorter than a pause of a busy machine.
   expect: { poll: { timeout: 30_000 } },
 };
+
+/** Vitest's default leaves one core free, which is half of a small machine. A further worker runs while others wait for the disk. */
+const FIRST_QUEUE = { maxWorkers: availableParallelism() + 1 };
 
 /** The longest system files and the deployment files share one queue. */
 const SLOW_QUEUE = {
@@ -36,13 +45,17 @@ const LIGHT_QUEUE = { maxWorkers: SLOW_QUEUE.maxWorkers + 1, sequence: { groupOr
  * import into a call. Only the files that change modules need that runner.
  */
 function tier(name: string, include: string[], exclude: string[], options: TestUserConfig) {
-  const files = globSync(include, { cwd: import.meta.dirname, exclude });
-  const mocking = files.filter((file) => CHANGES_MODULES.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
+  const mocking = filesWith(CHANGES_MODULES, include, exclude);
   const experimental = { viteModuleRunner: false, nodeLoader: false };
   return [
     { test: { ...EVERY_TEST, ...options, name, include, exclude: [...exclude, ...mocking], experimental } },
-    { test: { ...EVERY_TEST, ...options, name: `${name}-mocks`, include: mocking } },
+    { test: { ...EVERY_TEST, ...options, name: `${name}-mocks`, include: mocking, isolate: true } },
   ];
+}
+
+function filesWith(source: RegExp, include: string[], exclude: string[]): string[] {
+  const files = globSync(include, { cwd: import.meta.dirname, exclude });
+  return files.filter((file) => source.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
 }
 
 class LongestFirst extends BaseSequencer {
@@ -60,11 +73,9 @@ export default defineConfig({
     globalSetup: ['test/kernels/global-setup.ts', 'test/cli/bundle-setup.ts'],
     sequence: { sequencer: LongestFirst },
     projects: [
-      // Files stay isolated: some tests of the store fail in a process that has run other files.
-      // Vitest's default leaves one core free, which is half of a small machine. A further worker runs while others wait for the disk.
-      ...tier('quick', ['test/**/*.test.ts'], [...SYSTEM_TESTS, ...DEPLOY_TESTS], {
-        maxWorkers: availableParallelism() + 1,
-      }),
+      ...tier('quick', ['test/**/*.test.ts'], [...NOT_QUICK, ...ISOLATED_TESTS], { ...FIRST_QUEUE, isolate: false }),
+      ...tier('quick-isolated', ISOLATED_TESTS, NOT_QUICK, FIRST_QUEUE),
+      ...tier('slow', SLOW_TESTS, [], FIRST_QUEUE),
       ...tier('system-long', LONGEST_FILES, DEPLOY_TESTS, SLOW_QUEUE),
       ...tier('system', SYSTEM_TESTS, LONGEST_FILES, LIGHT_QUEUE),
       ...tier('deploy', DEPLOY_TESTS, [], SLOW_QUEUE),

@@ -52,7 +52,7 @@ const LOOPS_AFTER_MS = 300_000;
 
 function testsPass(copy: string, tests: readonly string[], timeout?: number): boolean {
   const vitest = join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
-  const files = tests.map((test) => `test/${test}.test.ts`);
+  const files = tests.flatMap((test) => [`test/${test}.test.ts`, `test/${test}.slow.test.ts`]);
   const run = spawnSync(process.execPath, [vitest, 'run', '--bail=1', '--reporter=dot', ...files], {
     cwd: copy,
     stdio: 'ignore',

@@ -1,5 +1,5 @@
 /**
- * Runs one tier of the tests: `npm test`, `npm run test:system` or `npm run test:deploy`. Arguments after `--` go to Vitest, and a test
+ * Runs some tiers of the tests: `npm test`, `npm run test:system` or `npm run test:deploy`. Arguments after `--` go to Vitest, and a test
  * file that is named there runs whatever its tier. `--name-skipped` lists the skipped tests, and `--name-slowest` the slowest files.
  * The last line printed is `N passed, N failed`, with `, N skipped` where tests were skipped. Each failure is named above it. The exit
  * code is 1 when anything failed, or nothing ran.
@@ -23,11 +23,12 @@ async function run(): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'pq-test-'));
   try {
     const output = join(folder, 'totals.json');
-    const [tier = 'quick', ...given] = process.argv
+    const [tiers = 'quick', ...given] = process.argv
       .slice(2)
       .filter((word) => word !== NAME_SKIPPED && word !== NAME_SLOWEST);
     const namesFiles = given.some((word) => /^(?:\.\/)?test\//.test(word));
-    const args = [VITEST, 'run', ...REPORTERS, ...(namesFiles ? [] : [`--project=${tier}*`]), ...given];
+    const projects = namesFiles ? [] : tiers.split(',').map((tier) => `--project=${tier}*`);
+    const args = [VITEST, 'run', ...REPORTERS, ...projects, ...given];
     const vitest = spawn(process.execPath, args, {
       cwd: ROOT,
       stdio: 'inherit',

@@ -1,7 +1,10 @@
 /**
- * The files of `npm run test:system`: tests with networks of validators, sockets, processes, browsers or packaging, and long runs.
- * All other test files belong to `npm test`, which must stay quick. Its only real network is in test-network.test.ts.
+ * Tests that load a whole node or need over two seconds. They run with `npm run test:system`, so that `npm test` stays quick.
+ * Its only real network is in test-network.test.ts.
  */
+export const SLOW_TESTS = ['test/**/*.slow.test.ts'];
+
+/** The other files of `npm run test:system`: tests with networks of validators, sockets, processes, browsers or packaging. */
 export const SYSTEM_TESTS = ['test/**/*.system.test.ts'];
 
 /**
