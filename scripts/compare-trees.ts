@@ -1,5 +1,6 @@
 /**
- * Compares randomly drawn models of LightGBM and XGBoost with Python. It follows the advice of each refusal and warning, and then compares again.
+ * Compares randomly drawn models of LightGBM and XGBoost with Python. Each gets a card that states how it was trained.
+ * After a refusal, the script trains again as advised.
  * A model fails unless it ends up equal to Python and without a warning.
  *
  *     python3 -m venv env && env/bin/pip install lightgbm xgboost pandas scikit-learn
@@ -14,7 +15,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { openModel } from '../src/agent/model-file.ts';
-import { withoutSpaces } from '../src/agent/records/spellings.ts';
 import type { TreeModel } from '../src/agent/tree-model.ts';
 import type { JsonObject } from '../src/app/record-format.ts';
 import { isPqError } from '../src/errors.ts';
@@ -49,19 +49,6 @@ interface Drawn {
   readonly rows: readonly { readonly data: JsonObject; readonly p: number }[];
 }
 
-interface Obstacle {
-  /** Only a model that is `warned and too low`, `warned and too high` or `wrong` gives a score that Python does not give. */
-  readonly kind:
-    | 'refused'
-    | 'agrees but warns'
-    | 'warned and abstains'
-    | 'warned and too low'
-    | 'warned and too high'
-    | 'abstains'
-    | 'wrong';
-  readonly text: string;
-}
-
 const [program = 'python3', count = '500', firstSeed = '0'] = process.argv.slice(2);
 if (!/^[1-9]\d* \d+$/.test(`${count} ${firstSeed}`))
   throw new Error('Give whole numbers: PYTHON [COUNT] [FIRST_SEED].');
@@ -85,14 +72,14 @@ async function draw(seed: number, folder: string, changes: object): Promise<Draw
   return JSON.parse(value);
 }
 
-/** Null if the model agrees with Python, and does not warn. */
-async function obstacleOf({ file, rows, untold }: Drawn): Promise<Obstacle | null> {
+/** Says why the model does not agree with Python, or warns. Null if all is well. */
+async function obstacleOf({ file, rows }: Drawn): Promise<string | null> {
   let model: TreeModel;
   try {
     model = (await openModel(file)) as TreeModel;
   } catch (error) {
     if (!isPqError(error)) throw error;
-    return { kind: 'refused', text: error.message };
+    return error.message;
   }
   const items = rows.map(({ data }) => recordData({ kind: 'loan', data }));
   const scores = (await model.score(items, SCORE_MS))!;
@@ -100,77 +87,36 @@ async function obstacleOf({ file, rows, untold }: Drawn): Promise<Obstacle | nul
     .map(({ p }, i) => ({ i, gap: Math.abs(p - scores[i]!), problem: model.reader.missing(items[i]!)[0]?.problem }))
     // By design, a model abstains on a record without any of its fields.
     .filter(({ problem }) => !problem?.includes('so is every other field'));
-  const warnings = model.warnings.join(' ');
-  const low = compared.find(({ i }) => scores[i]! < rows[i]!.p - TOLERANCE);
-  if (low !== undefined) {
-    // Only a warning about an entry of which the file may have no sign excuses a risk that is too low.
-    const isAsked = [...Object.keys(untold), 'categories'].some((name) => warnings.includes(`"${name}"`));
-    return {
-      kind: isAsked ? 'warned and too low' : 'wrong',
-      text: `Row ${low.i} is too low by ${low.gap}. ${warnings}`,
-    };
-  }
-  const differing = compared.filter(({ gap }) => !(gap <= TOLERANCE));
-  const wrong = differing.find(({ problem }) => problem === undefined) ?? differing[0];
-  if (wrong !== undefined) {
-    const text = `Row ${wrong.i} ${wrong.problem ?? `differs by ${wrong.gap}`}. ${warnings}`;
-    if (differing.every(({ i, problem }) => Number.isNaN(scores[i]) && problem !== undefined))
-      return { kind: warnings ? 'warned and abstains' : 'abstains', text };
-    return { kind: warnings ? 'warned and too high' : 'wrong', text };
-  }
-  if (warnings) return { kind: 'agrees but warns', text: warnings };
+  const wrong = compared.find(({ gap }) => !(gap <= TOLERANCE));
+  if (wrong !== undefined) return `Row ${wrong.i} ${wrong.problem ?? `differs by ${wrong.gap}`}.`;
+  if (model.warnings.length > 0) return model.warnings.join(' ');
   largest = Math.max(largest, ...compared.map(({ gap }) => gap));
   add('rows that agree', compared.length);
   add('rows without any field of their model', rows.length - compared.length);
   return null;
 }
 
-/** Adds the entries that a message asks for to a card, and no others. */
-function advisedCard(
-  card: JsonObject,
-  text: string,
-  { input, categories, untold, rounded, options }: Drawn,
-): JsonObject {
-  const offered: string[] | null = JSON.parse(/"singlePrecision": (\[.+?\]) into/.exec(text)?.[1] ?? 'null');
-  const isRounded = (name: string): boolean => rounded.map(withoutSpaces).includes(withoutSpaces(name));
-  const named = /The categories of (.*?) are not/.exec(text)?.[1]?.split(', ').map(withoutSpaces);
-  const lists = Object.entries(categories).filter(([name, list]) =>
-    text.includes('shows as category') ? list !== null : named?.includes(withoutSpaces(name)),
-  );
-  return {
-    ...card,
-    ...(text.includes('as "input"') && { input }),
-    ...(text.includes('"useTrees": "all"') && { useTrees: options.way === 'wrapper' ? 'best' : 'all' }),
-    ...(text.includes('"missingValue"') && { missingValue: untold.missingValue ?? null }),
-    ...(offered && { singlePrecision: offered.filter(isRounded) }),
-    // An absent field of a drawn row is a missing value.
-    ...(text.includes('"absentAsEmpty": []') && { absentAsEmpty: [] }),
-    ...(text.includes('write "categories"') && { categories }),
-    ...(named &&
-      !text.includes('write "categories"') && {
-        categories: { ...(card.categories as JsonObject), ...Object.fromEntries(lists) },
-      }),
-  };
+function cardOf({ input, categories, untold, rounded, options }: Drawn): JsonObject {
+  const useTrees = options.way === 'wrapper' ? 'best' : 'all';
+  return { input: [...input], categories, useTrees, singlePrecision: [...rounded], ...untold };
 }
 
 /** Returns the outcome in words, or null after printing a failure. */
 async function compare(seed: number, folder: string, first: Drawn): Promise<string | null> {
   const changes = {};
-  let card: JsonObject = {};
-  const obstacles: Obstacle[] = [];
-  for (let drawn = first; obstacles.length <= MAX_REMEDIES; ) {
+  let drawn = first;
+  for (let remedies = 0; drawn.untrainable === undefined; remedies++) {
+    writeFileSync(`${drawn.file}.json`, JSON.stringify(cardOf(drawn)));
     const obstacle = await obstacleOf(drawn);
-    if (obstacle === null) return obstacles[0] ? `${obstacles[0].kind}, and the advice works` : 'agree';
-    obstacles.push(obstacle);
-    if (obstacle.kind === 'wrong') break;
-    const change = Object.entries(RETRAINING).find(([advice]) => obstacle.text.includes(advice))?.[1];
-    if (change) drawn = await draw(seed, folder, Object.assign(changes, change));
-    else card = advisedCard(card, obstacle.text, drawn);
-    if (drawn.untrainable !== undefined) return 'refused, and Python cannot train the advised model on these columns';
-    writeFileSync(`${drawn.file}.json`, JSON.stringify(card));
+    if (obstacle === null) return remedies === 0 ? 'agree' : 'refused, and the advice works';
+    const change = Object.entries(RETRAINING).find(([advice]) => obstacle.includes(advice))?.[1];
+    if (change === undefined || remedies === MAX_REMEDIES) {
+      console.log(`Seed ${seed} fails, see ${folder}: ${obstacle}`);
+      return null;
+    }
+    drawn = await draw(seed, folder, Object.assign(changes, change));
   }
-  console.log(`Seed ${seed} fails (${obstacles.at(-1)!.kind}), see ${folder}: ${obstacles.at(-1)!.text}`);
-  return null;
+  return 'refused, and Python cannot train the advised model on these columns';
 }
 
 for (let seed = Number(firstSeed), models = 0; models < Number(count); seed++) {

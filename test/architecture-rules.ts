@@ -59,6 +59,9 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
+/** Single files that may import more. A model's sample is a user's table of records, and there is only one reader of tables. */
+const FILE_ARROWS: Readonly<Record<string, readonly string[]>> = { 'agent/sample.ts': ['tables', 'app'] };
+
 /** `import type` from these is allowed too: a type binds nothing at run time. */
 const TYPE_ARROWS: Readonly<Record<string, readonly string[]>> = {
   store: ['protocol'],
@@ -244,7 +247,11 @@ function checkImport(path: string, found: Import, report: (rule: Breach['rule'],
   if (targetFolder === folder && folder !== '') return;
   if (GROUND.includes(target) || (folder === '' && !GROUND.includes(path))) return;
   if (CONSTANTS.includes(target) && TYPE_ARROWS[folder]?.includes(targetFolder)) return;
-  const allowed = [...(ARROWS[folder] ?? []), ...(found.typeOnly ? (TYPE_ARROWS[folder] ?? []) : [])];
+  const allowed = [
+    ...(ARROWS[folder] ?? []),
+    ...(FILE_ARROWS[path] ?? []),
+    ...(found.typeOnly ? (TYPE_ARROWS[folder] ?? []) : []),
+  ];
   if (!allowed.includes(targetFolder))
     report('arrow', `${path} imports ${found.typeOnly ? 'a type of ' : ''}${target}`);
 }

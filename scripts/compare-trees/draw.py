@@ -181,7 +181,7 @@ def with_xgboost(draw, x, y, kinds, changes):
 
 
 def rounded_of(frame, x):
-    """The columns that are float32, or that LightGBM 3 rounds as the product's warning describes."""
+    """The columns that are float32, or that LightGBM 3 rounds because the frame has booleans, or only integers."""
     kinds = {dtype.kind for dtype in frame.dtypes if dtype != "category"}
     is_rounded = x is frame and lightgbm.__version__.startswith("3.") and ("b" in kinds or "f" not in kinds)
     return [name for name in frame if is_rounded or frame[name].dtype == "float32"]

@@ -1,4 +1,4 @@
-/** The places of a model's card, in the order in which they count. */
+/** The places of a model's card, in the order in which they count, and the place of its sample. */
 import { existsSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 
@@ -16,4 +16,8 @@ export function likelyCardPathsOf(file: string): string[] {
 export function onnxCardPathsOf(file: string): string[] {
   const folder = dirname(file);
   return [...cardPathsOf(file), ...(existsSync(join(folder, 'model.onnx')) ? [] : [join(folder, 'model.json')])];
+}
+
+export function samplePathOf(file: string): string {
+  return `${file}.sample.csv`;
 }

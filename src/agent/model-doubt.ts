@@ -17,3 +17,13 @@ export function printDoubts(path: string, warnings: readonly string[]): void {
   // A warning quotes names from the file, which must not control the terminal.
   for (const warning of warnings) print(`${path}: ${warning}`.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' '));
 }
+
+/** One sentence for each of these models that has no sample. */
+export function uncomparedNotes(models: readonly Pick<Model, 'name' | 'sample'>[]): string[] {
+  return models
+    .filter(({ sample }) => sample === null)
+    .map(
+      ({ name }) =>
+        `${name} was never compared with Python's scores, because it has no sample: photon_quasar.save_model writes one.`,
+    );
+}

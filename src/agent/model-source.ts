@@ -16,12 +16,12 @@ export interface ModelSource {
 
 const keys = new WeakMap<Model, { readonly sha256: string; readonly key: string }>();
 
-/** Identifies a model together with its card: 32 hex digits. */
+/** Identifies a model together with its card and the fields that its sample requires: 32 hex digits. */
 export function modelKeyOf(model: Model): string {
-  const { sha256, kind, thresholds, source } = model;
+  const { sha256, kind, thresholds, source, sample } = model;
   const known = keys.get(model);
   if (known?.sha256 === sha256) return known.key;
-  const key = hashOfJson('sha256', [sha256, kind, thresholds, source?.card]).slice(0, 32);
+  const key = hashOfJson('sha256', [sha256, kind, thresholds, source?.card, ...(sample?.required ?? [])]).slice(0, 32);
   keys.set(model, { sha256, key });
   return key;
 }

@@ -1,6 +1,6 @@
 /** The trees of LightGBM or XGBoost, or a member's forest, as a judge of proposals. Large ones run in a pool. */
 import { createHash } from 'node:crypto';
-import { basename, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isPqError, PqError } from '../errors.ts';
 import { decodeText } from '../text.ts';
@@ -22,12 +22,14 @@ import { startSharedPool } from './processes/shared-pool.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
 import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-card.ts';
 import { withSpelling } from './records/spellings.ts';
+import { checkSample, type Sample } from './sample.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { formOf } from './trees/forms.ts';
 import type { TrainedTrees } from './trees/trained.ts';
 import { readTrees } from './trees/tree-file.ts';
-import { treePlanOf, useTreesOf } from './trees/tree-plan.ts';
+import { TREE_ENTRIES, treePlanOf, useTreesOf } from './trees/tree-plan.ts';
 import { type TreePlan, TreeScorer } from './trees/tree-scorer.ts';
+import { unreadEntryWarnings } from './unread-entries.ts';
 
 /** Options of {@link TreeModel.open}. */
 export type TreeModelOptions = Omit<OnnxModelOptions, 'allowOperators'>;
@@ -42,7 +44,6 @@ interface TreeFile {
 const NODES_PER_TURN = 2048;
 /** Trees with at most so many steps for a row run in this process, unless a pool is given. 128 rows then take about a millisecond. */
 const MAX_OWN_STEPS = 8192;
-const IF_CATEGORY = ' (if it was a category in training, write "categories" into the card)';
 
 /** A binary classifier of LightGBM (`model.txt`) or XGBoost (`model.json`, `model.ubj`), or a forest. It needs no card. */
 export class TreeModel implements Model {
@@ -62,21 +63,22 @@ export class TreeModel implements Model {
   readonly input: readonly string[];
   /** Properties that no card states and that were inferred, as text. */
   readonly inferred: readonly string[];
-  /** Reasons why it may score otherwise than in Python. Opening the model prints them as `MODEL_DOUBT`. */
-  readonly warnings: readonly string[];
+  /** The warnings that a comparison with Python settles. @internal */
+  readonly doubts: readonly string[];
+  /** @internal */
+  sample: Sample | null | undefined;
   /** @internal */
   readonly card: FoundCard | null;
   /** @internal */
   readonly plan: TreePlan;
-  /** The columns that seem to have been float32 in training. @internal */
-  readonly roundedColumns: readonly number[];
   /** Undefined if it runs in this process. @internal */
   readonly pool: ModelPool | undefined;
   /** @internal */
   readonly reportsWork = true;
   readonly #key: string;
   readonly #scorer: TreeScorer;
-  readonly #reader: FieldReader;
+  #reader: FieldReader;
+  readonly #cardWarnings: readonly string[];
 
   private constructor(
     { name, file, hash }: TreeFile,
@@ -95,14 +97,9 @@ export class TreeModel implements Model {
     this.library = trained.library;
     this.trees = trained.ensemble.roots.length;
     this.card = found;
-    this.roundedColumns = trained.rivals?.singlePrecision ?? [];
-    const warnings = [...(trained.warnings ?? [])];
-    this.plan = treePlanOf(trained, card, warnings);
-    const where =
-      found === null && typeof file === 'string'
-        ? ` The card is a JSON object in ${basename(file)}.json, beside the model.`
-        : '';
-    this.warnings = warnings.map((warning) => (warning.includes('into the card') ? warning + where : warning));
+    this.plan = treePlanOf(trained, card);
+    this.doubts = trained.warnings ?? [];
+    this.#cardWarnings = unreadEntryWarnings(card, TREE_ENTRIES);
     this.input = this.plan.columns.map((column) => column.name);
     this.inferred = [
       ...(card.output?.rejectClasses === undefined ? ['class 1 means "reject"'] : []),
@@ -117,9 +114,7 @@ export class TreeModel implements Model {
     this.#scorer = new TreeScorer(this.plan);
     const { fields, refusal } = this.#scorer.extractor;
     const isSpaced = trained.library === 'LightGBM' && card.input === undefined;
-    const unsure = this.plan.columns.filter(({ mayBeCodes, categories }) => mayBeCodes && categories === undefined);
-    const advice = new Map(unsure.map((column) => [column.name, IF_CATEGORY]));
-    this.#reader = new FieldReader(withSpelling(fields, isSpaced ? 'withoutSpaces' : undefined), refusal, advice);
+    this.#reader = new FieldReader(withSpelling(fields, isSpaced ? 'withoutSpaces' : undefined), refusal);
     requireWorded(
       this.reasonCard,
       this.input.flatMap((_, column) => this.#scorer.pathsOf(column)).map((path) => ({ path })),
@@ -128,8 +123,8 @@ export class TreeModel implements Model {
   }
 
   /**
-   * Reads a file, and its card if it has one. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_TREES_DAMAGED`, `MODEL_TREES_UNSUPPORTED`,
-   * `MODEL_NO_CARD`, `MODEL_CARD`, `MODEL_FEATURE`, `MODEL_HASH`, `FOREST_INVALID`.
+   * Reads a file, with its card and its sample if it has them. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_TREES_DAMAGED`, `MODEL_TREES_UNSUPPORTED`,
+   * `MODEL_NO_CARD`, `MODEL_CARD`, `MODEL_FEATURE`, `MODEL_HASH`, `MODEL_SAMPLE`, `FOREST_INVALID`.
    */
   static open(path: string, options: TreeModelOptions = {}): Promise<TreeModel> {
     return TreeModel.openWith(path, options, startSharedPool);
@@ -155,10 +150,18 @@ export class TreeModel implements Model {
     try {
       const model = new TreeModel({ name: options.name ?? path, file: resolve(file), hash }, trained, found, pool);
       await pool?.load(model.#key, new Uint8Array(0), model.plan);
-      printDoubts(path, model.warnings);
+      if (model.library !== 'forest')
+        model.sample = options.sample ?? (await checkSample(file, model, model.plan.calibration));
+      model.#reader = new FieldReader(
+        model.reader.fields,
+        model.extractor.refusal,
+        model.sample?.required,
+        model.sample === null,
+      );
+      printDoubts(path, options.isCompared ? model.#cardWarnings : model.warnings);
       return model;
     } catch (error) {
-      if (!isPqError(error)) throw error;
+      if (!isPqError(error) || error.code === 'MODEL_SAMPLE') throw error;
       throw new PqError(error.code, `${found?.source ?? `${file}.json`}: ${error.message}`, error.data, error);
     }
   }
@@ -174,6 +177,11 @@ export class TreeModel implements Model {
     const card = { ...this.card?.card, facts: { ...this.card?.card.facts, ...facts } };
     const trained = readTrees(await readBounded(file, MAX_TREE_FILE_BYTES), file, useTreesOf(card));
     return new TreeModel({ name: this.name, file, hash: this.sha256 }, trained, { card, source: 'given' });
+  }
+
+  /** Reasons why it may score otherwise than in Python. Opening the model prints them as `MODEL_DOUBT`. */
+  get warnings(): readonly string[] {
+    return [...(this.sample ? [] : this.doubts), ...this.#cardWarnings];
   }
 
   /** @internal */

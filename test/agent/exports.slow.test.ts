@@ -165,19 +165,29 @@ describe('an export is refused with advice', () => {
   });
 });
 
+test.each([
+  'hist-codes',
+  'hist-encoded',
+  'calibrated-lgb-one',
+  'calibrated-piped-lr',
+  'forest-missing',
+  'forest-other-imputed',
+  'forest-onehot',
+])('its sample refuses %s, whose export has lost a part of the model', async (name) => {
+  const { file } = copyOf(name);
+  cpSync(join(FOLDER, `${name}.csv`), `${file}.sample.csv`);
+  await expect(OnnxModel.open(file)).rejects.toMatchObject({
+    code: 'MODEL_SAMPLE',
+    message: expect.stringContaining('the model gives'),
+  });
+});
+
 describe('an export that may score wrongly loads with a warning', () => {
   test.each([
     { name: 'two-columns', says: '"scale": "logits"' },
     { name: 'torch', card: { input: INPUT, output: { rejectClasses: [0] } }, says: '["0"]' },
     { name: 'lightgbm', card: { input: INPUT, output: { scale: 'score' } }, says: 'already' },
     { name: 'scaled-trees', says: 'without the scaler' },
-    { name: 'hist-codes', says: 'categorical_features' },
-    { name: 'hist-encoded', says: 'categorical_features' },
-    { name: 'calibrated-lgb-one', says: 'decision_function of LightGBM' },
-    { name: 'calibrated-piped-lr', says: 'decision_function of the pipeline' },
-    { name: 'forest-missing', says: 'default(days, nan) gives' },
-    { name: 'forest-other-imputed', says: 'default(days, nan) gives' },
-    { name: 'forest-onehot', says: 'default(amount, nan) gives' },
     { name: 'discriminant', says: '"t": 2' },
     { name: 'classes-1-2', card: { input: INPUT, output: { rejectClasses: [1] } }, says: 'the class "2"' },
     { name: 'voting', card: { input: INPUT, output: { rejectClasses: ['0'] } }, says: 'the class "fraud"' },

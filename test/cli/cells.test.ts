@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { strToU8, zipSync } from 'fflate';
 import { expect, test } from 'vitest';
 import { checkCells } from '../../src/cli/model/cells.ts';
-import { readingFor } from '../../src/cli/model/records.ts';
+import { readingFor } from '../../src/tables/field-reading.ts';
 import { openTable } from '../../src/tables/table.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

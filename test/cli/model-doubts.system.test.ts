@@ -1,4 +1,4 @@
-import { copyFileSync, renameSync, writeFileSync } from 'node:fs';
+import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -23,6 +23,7 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     await pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
     await pq('genesis create alice/validator.json --chain loans');
     copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), join(folder, 'model.json'));
+    writeFileSync(join(folder, 'model.json.json'), '{"colour": "red"}');
     writeFileSync(
       join(folder, 'alice/config.yaml'),
       `${setting}\napi: ${api}\nrules: {order: [{otherwise: reject}]}\n`,
@@ -32,23 +33,25 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     await node.says(/"code":"RETENTION_UNSAVED"/);
     expect(node.output).toMatch(/"code":"POLICY_DOUBTFUL".*order has no schema/);
     const logged = node.output.split('\n').filter((line) => line.includes('MODEL_DOUBT'));
-    expect(logged.map((line) => JSON.parse(line))).toMatchObject(
-      ['"useTrees"', '"missingValue"'].map((entry) => ({
-        level: 'warn',
-        code: 'MODEL_DOUBT',
-        message: expect.stringContaining(entry),
-      })),
+    expect(logged.map((line) => JSON.parse(line))).toMatchObject([
+      { level: 'warn', code: 'MODEL_DOUBT', message: expect.stringContaining('"colour"') },
+    ]);
+    expect(node.output.match(/"info","code":"MODEL_UNCOMPARED"/g) ?? []).toHaveLength(
+      Number(setting.startsWith('models')),
     );
     const gauges = async () => {
       const text = await (await fetch(`http://127.0.0.1:${api}/metrics`)).text();
       return ['doubts', 'problems'].map((name) => new RegExp(`^pq_model_${name}\\S* (\\d+)`, 'm').exec(text)[1]);
     };
     for (const command of ['status', 'doctor', 'model reload'])
-      expect(await pq(`${command} --home alice`)).toMatch(/MODEL_DOUBT: .*"useTrees".*"missingValue":\s+null/s);
-    expect(await gauges()).toEqual(['2', problems]);
+      expect(await pq(`${command} --home alice`)).toMatch(/MODEL_DOUBT: .*"colour"/s);
+    expect(await gauges()).toEqual(['1', problems]);
     writeFileSync(join(folder, 'model.json.json'), '{"useTrees": "all", "missingValue": null}');
     expect(await pq('model reload --home alice')).not.toContain('MODEL_DOUBT');
     await expect.poll(gauges, { timeout: 20_000 }).toEqual(['0', problems]);
+    writeFileSync(join(folder, 'model.json.sample.csv'), 'other,python_p\n1,0.5\n');
+    expect(await pq('model reload --force --home alice')).toMatch(/previous models.*MODEL_SAMPLE.*line 2/s);
+    rmSync(join(folder, 'model.json.sample.csv'));
     renameSync(join(folder, 'model.json.json'), join(folder, 'card'));
     expect(await runPq(folder, 'model reload --home alice')).toMatchObject({
       code: 2,

@@ -8,13 +8,12 @@ import { TRANSFORMATION_TEXTS } from '../../src/agent/features/transformations.t
 import type { JsonObject } from '../../src/app/record-format.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 
-const page = readFileSync(fileURLToPath(new URL('../../docs/models.md', import.meta.url)), 'utf8');
-const section = page.slice(page.indexOf('### All features'));
-const data = JSON.parse(/```json\n(.*)\n```/.exec(section)![1]!) as JsonObject;
+const page = readFileSync(fileURLToPath(new URL('../../docs/reference/features.md', import.meta.url)), 'utf8');
+const data = JSON.parse(/```json\n(.*)\n```/.exec(page)![1]!) as JsonObject;
 /** Feature, meaning, value. */
-const rows = [...section.matchAll(/^\| (`.*`) \| (.*) \| ([-\d., ]+) \|$/gm)].map((match) => match.slice(1));
+const rows = [...page.matchAll(/^\| (`.*`) \| (.*) \| ([-\d., ]+) \|$/gm)].map((match) => match.slice(1));
 
-it('the table of features in docs/models.md has every transformation, as the code describes it', () => {
+it('the table of features in docs/reference/features.md has every transformation, as the code describes it', () => {
   const documented = rows.flatMap(([feature, meaning]) => {
     const name = /^`(\w+)\(/.exec(feature!)?.[1];
     return name === undefined ? [] : [[name, meaning]];

@@ -58,7 +58,7 @@ export function extractorFor(
   parameters: unknown,
   slots: readonly InputSlot[],
 ): Extractor {
-  if (typeof input !== 'string') return listExtractor(input, slots);
+  if (typeof input !== 'string') return listExtractor(input, slots, parameters);
   const make = Object.hasOwn(NAMED, input) ? NAMED[input] : undefined;
   if (make === undefined) {
     throw new PqError(

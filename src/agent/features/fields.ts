@@ -34,6 +34,10 @@ export const WHOLE_RECORD = 'text()';
 /** Number of proposals without an optional field after which the operator is told. */
 const OPTIONAL_PATIENCE = 100;
 
+export const IF_CODED =
+  ' (if training gave its texts codes, write "categories" into the card, or use photon_quasar.save_model)';
+const UNCOMPARED_GAP = "is missing, and the model's sample has no row without it";
+
 const ARTICLES: Readonly<Record<Wanted, string>> = { number: 'a number', text: 'a text', value: 'any value' };
 
 /** `applicant.risk (a number)`. */
@@ -47,7 +51,7 @@ export const unreadText = (unread: Unread): string =>
 /** Continues a sentence that begins with a model: `needs amount (a number), which the record does not have`. */
 export function cannotJudgeText(unread: readonly Unread[]): string {
   if (unread.every(({ problem }) => problem === undefined))
-    return `needs ${unread.map(fieldText).join(', ')}, which the record does not have`;
+    return `needs ${[...new Set(unread.map(fieldText))].join(', ')}, which the record does not have`;
   return `cannot read the record: ${[...new Set(unread.map(unreadText))].join('; ')}`;
 }
 
@@ -66,7 +70,8 @@ export function fieldValue(item: ProposalData, path: string): unknown {
 export class FieldReader {
   readonly fields: readonly Field[];
   readonly #refusal: Refusal | undefined;
-  readonly #advice: ReadonlyMap<string, string> | undefined;
+  readonly #required: readonly string[];
+  readonly #mayHaveCodes: boolean;
   readonly #reader: RecordReader;
   readonly #columns: readonly Column[];
   /** Fields of which no proposal has had a usable value yet, with the last problem of such a value. */
@@ -78,10 +83,12 @@ export class FieldReader {
   /** Why the model last refused a proposal that had all fields. Kept until it judges one. */
   #refused: Unread | null = null;
 
-  /** `advice`: by path, words to add to the problem of an unusable value. */
-  constructor(fields: readonly Field[], refusal?: Refusal, advice?: ReadonlyMap<string, string>) {
-    this.#advice = advice;
+  /** `required`: the optional fields that no row of the model's sample lacks. `mayHaveCodes`: true for trees without a sample. */
+  constructor(given: readonly Field[], refusal?: Refusal, required: readonly string[] = [], mayHaveCodes = false) {
+    const fields = given.map((field) => (required.includes(field.path) ? { ...field, isOptional: false } : field));
     this.fields = fields;
+    this.#required = required;
+    this.#mayHaveCodes = mayHaveCodes;
     this.#refusal = refusal;
     this.#reader = new RecordReader(fields);
     this.#columns = fields.map((field) => new Column(field.path, field.wants, field));
@@ -96,8 +103,9 @@ export class FieldReader {
       ? []
       : this.fields.flatMap((field, i): Unread[] => {
           const value = values[i];
-          if (value instanceof Unusable) return [{ ...field, problem: this.#problemOf(field, value) }];
-          return value === undefined && !field.isOptional ? [field] : [];
+          if (value instanceof Unusable) return [{ ...field, problem: this.#problemOf(value) }];
+          if (value !== undefined || field.isOptional) return [];
+          return [this.#required.includes(field.path) ? { ...field, problem: UNCOMPARED_GAP } : field];
         });
     const refused = unread.length === 0 ? this.#refusal?.(values) : null;
     return refused ? [refused] : unread;
@@ -138,7 +146,7 @@ export class FieldReader {
     const unseen = [...this.#unseen.keys()].filter(({ isOptional }) => !isOptional || this.#asked >= OPTIONAL_PATIENCE);
     if (unseen.length > 0) {
       const isMute = unseen.some(({ isOptional }) => !isOptional);
-      const names = unseen.map(fieldText).join(', ');
+      const names = [...new Set(unseen.map(fieldText))].join(', ');
       return `${isMute ? 'needs' : 'reads'} ${names}, which ${count} did not have${isMute ? ': it abstains' : ''}`;
     }
     if (this.#hasJudged) return null;
@@ -156,15 +164,15 @@ export class FieldReader {
       const value = values[i];
       if (value instanceof Unusable) {
         isComplete = false;
-        if (this.#unseen.has(field)) this.#unseen.set(field, this.#problemOf(field, value));
+        if (this.#unseen.has(field)) this.#unseen.set(field, this.#problemOf(value));
       } else if (value === undefined) isComplete &&= field.isOptional;
       else if (this.#unseen.size > 0) this.#unseen.delete(field);
     }
     return isComplete ? values : null;
   }
 
-  #problemOf({ path }: Field, { problem }: Unusable): string {
-    return problem + (this.#advice?.get(path) ?? '');
+  #problemOf({ problem }: Unusable): string {
+    return this.#mayHaveCodes && problem.startsWith('is text') ? problem + IF_CODED : problem;
   }
 
   #valuesOf(item: ProposalData): Row {

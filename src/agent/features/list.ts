@@ -2,8 +2,8 @@
 import { PqError } from '../../errors.ts';
 import { Unusable } from '../records/values.ts';
 import type { Extractor, FeatureTensor, InputSlot } from './extractor.ts';
+import { type Feature, numberFeature, textFeature } from './feature.ts';
 import type { Field, Row } from './fields.ts';
-import { type Feature, numberFeature, textFeature } from './transformations.ts';
 
 /** Maximum number of features of one model. */
 const MAX_FEATURES = 4096;
@@ -38,7 +38,7 @@ interface Column {
 }
 
 /** Throws `MODEL_FEATURE` for a feature that does not exist, `MODEL_INPUT` if the number of features does not fit the slots. */
-export function listExtractor(names: readonly string[], slots: readonly InputSlot[]): Extractor {
+export function listExtractor(names: readonly string[], slots: readonly InputSlot[], parameters?: unknown): Extractor {
   if (names.length === 0 || names.length > MAX_FEATURES) {
     throw new PqError(
       'MODEL_FEATURE',
@@ -54,7 +54,9 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
     for (let offset = 0; offset < width; offset += 1) {
       const name = names[columns.length]!;
       // The categories of a wider input may be those of another column.
-      const feature = isText ? textFeature(name, width === 1 ? categories : undefined) : numberFeature(name);
+      const feature = isText
+        ? textFeature(name, width === 1 ? categories : undefined)
+        : numberFeature(name, parameters);
       const places = feature.fields.map((field) => placeOf(field, fields));
       columns.push({ name, type, range: RANGES[type] ?? FLOAT64, feature, places, tensor, offset });
     }

@@ -1,23 +1,20 @@
-/**
- * Features of a list: a field by its name, or a field after one of a few fixed transformations. They have no fitted parameters,
- * and do not depend on the time.
- */
+/** The functions that a card can apply to fields. They do not depend on the time. */
 import { isDeepStrictEqual } from 'node:util';
-import { PqError } from '../../errors.ts';
 import { isScalar, scalarOf, Unusable, type Wanted, wrongType } from '../records/values.ts';
-import { type Field, WHOLE_RECORD } from './fields.ts';
 
 interface Transformation {
   /** The type of each argument. */
   readonly takes: readonly (Wanted | 'constant')[];
   /** True if the model need not abstain when a value is missing. */
   readonly isOptional?: boolean;
-  /** Description in docs/models.md. A test checks that the page has the same text. */
+  /** Description in docs/reference/features.md. A test checks that the page has the same text. */
   readonly gives: string;
   readonly apply: (...values: never[]) => number | Unusable;
 }
 
-const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
+const NO_LOGARITHM = new Unusable('is the logarithm of a number that is not positive');
+
+export const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
   log1p: {
     takes: ['number'],
     gives: 'ln(1 + x); for a negative x −ln(1 − x)',
@@ -31,8 +28,8 @@ const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
   default: {
     takes: ['number', 'constant'],
     isOptional: true,
-    gives: "x, or the constant if the record has no x: a number, `nan`, or for a text input a text such as ''",
-    apply: (x: number | undefined, otherwise: number) => x ?? otherwise,
+    gives: "x, or the constant a if the record has no x: a number, `nan`, or for a text input a text such as ''",
+    apply: (x: number | undefined, otherwise: number) => (x === undefined || Number.isNaN(x) ? otherwise : x),
   },
   present: {
     takes: ['value'],
@@ -52,7 +49,42 @@ const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
     gives: "1 if x is the same as y, else 0; y is a field, a number, `true`, `false`, or a text such as 'DE'",
     apply: equality,
   },
+  scale: {
+    takes: ['number', 'constant', 'constant'],
+    gives: '(x − a) / b',
+    apply: (x: number, a: number, b: number) => sum(x, -a) / b,
+  },
+  linear: {
+    takes: ['number', 'constant', 'constant'],
+    gives: 'x · a + b',
+    apply: (x: number, a: number, b: number) => sum(x * a, b),
+  },
+  log_plus: {
+    takes: ['number', 'constant'],
+    gives: 'ln(x + a); the model abstains unless x + a is positive',
+    apply: (x: number, a: number) => {
+      if (x + a <= 0) return NO_LOGARITHM;
+      return a === 1 ? Math.log1p(x) : Math.log(x + a);
+    },
+  },
+  clip: {
+    takes: ['number', 'constant', 'constant'],
+    gives: 'x, but at least a and at most b; `nan` is no bound',
+    apply: (x: number, a: number, b: number) => (x < a ? a : x > b ? b : x),
+  },
+  null_if: {
+    takes: ['number', 'constant'],
+    gives: 'x, or a missing value if x is a',
+    apply: (x: number, a: number) => (x === a ? Number.NaN : x),
+  },
+  float32: { takes: ['number'], gives: 'x, rounded to float32', apply: Math.fround },
+  constant: { takes: ['constant'], gives: 'a', apply: (a: number) => a },
 };
+
+/** Trees split at exactly 0, and the last bit of a logarithm differs between runtimes. So a sum that cancels up to rounding is 0. */
+function sum(x: number, y: number): number {
+  return Math.abs(x + y) <= 4 * Number.EPSILON * Math.abs(y) ? 0 : x + y;
+}
 
 function lengthOf(x: unknown): number | Unusable {
   if (x === undefined) return 0;
@@ -82,109 +114,7 @@ function equality(x: unknown, y: unknown): number | Unusable {
 /** Notation and description of each transformation. */
 export const TRANSFORMATION_TEXTS: readonly (readonly [string, string])[] = Object.entries(TRANSFORMATIONS).map(
   ([name, { takes, gives }]) => {
-    const names = takes.map((wants, i) => (wants === 'constant' ? 'constant' : 'xy'[i]));
+    const names = takes.map((wants, i) => (wants === 'constant' ? 'ab'[i - takes.indexOf(wants)] : 'xy'[i]));
     return [`${name}(${names.join(', ')})`, gives];
   },
 );
-
-/** One feature of a list. */
-export interface Feature {
-  readonly fields: readonly Field[];
-  /** Computes the feature from the values of its fields. The result may be {@link Unusable}. */
-  readonly valueOf: (values: readonly unknown[]) => unknown;
-  /** True if the feature is the value of its only field. */
-  readonly isField?: boolean;
-}
-
-/** `log1p(amount)`: name and arguments. */
-export const TRANSFORMATION_CALL = /^([a-z][a-z0-9_]*)\((.*)\)$/s;
-
-/** True if a name has the form of a function of fields. `isKnown`: it must also be one that exists. */
-export function isTransformation(text: string, isKnown: boolean): boolean {
-  const name = TRANSFORMATION_CALL.exec(text)?.[1];
-  return name !== undefined && (!isKnown || Object.hasOwn(TRANSFORMATIONS, name));
-}
-
-function refuse(name: string, message: string): never {
-  throw new PqError('MODEL_FEATURE', message, { name });
-}
-
-function plainFeature(field: Field): Feature {
-  return { fields: [field], valueOf: ([value]) => value, isField: true };
-}
-
-/** A feature for a numeric input. Throws `MODEL_FEATURE`. */
-export function numberFeature(text: string): Feature {
-  const [, name, list = ''] = TRANSFORMATION_CALL.exec(text) ?? [];
-  if (name === undefined) return plainFeature(fieldAt(text, 'number', text));
-  const transformation = Object.hasOwn(TRANSFORMATIONS, name) ? TRANSFORMATIONS[name] : undefined;
-  if (transformation === undefined) {
-    const known = Object.keys(TRANSFORMATIONS).join(', ');
-    refuse(text, `There is no transformation "${name}" for a number, as in "${text}": use a field or one of ${known}.`);
-  }
-  const { takes, isOptional = false, apply } = transformation;
-  const parts = argumentsOf(list);
-  if (parts.length !== takes.length)
-    refuse(text, `"${text}" must have ${takes.length} argument(s): see docs/models.md for what ${name} takes.`);
-  const compared = quotedText(parts[1] ?? '');
-  const known = compared ? { categories: [compared] } : {};
-  const fields: Field[] = [];
-  const sources = parts.map((part, i) => {
-    const wants = takes[i]!;
-    if (wants === 'constant') return { constant: constantOf(part, text) };
-    const literal = wants === 'value' && i > 0 ? (quotedText(part) ?? scalarOf(part)) : undefined;
-    if (literal !== undefined) return { constant: literal };
-    if (part.startsWith('"')) refuse(text, `Write a text in single quotes, as in equal(country, 'DE'), not ${text}.`);
-    return { field: fields.push({ ...fieldAt(part, wants, text), isOptional, ...known }) - 1 };
-  });
-  const call = apply as (...values: unknown[]) => number | Unusable;
-  return {
-    fields,
-    valueOf: (values) =>
-      call(...sources.map(({ constant, field }) => (field === undefined ? constant : values[field]))),
-  };
-}
-
-/**
- * A feature for an input that takes text: a field, `default(field, 'text')`, or `text()` for the whole record. `categories`: the
- * texts that the model knows. Throws `MODEL_FEATURE`.
- */
-export function textFeature(text: string, categories?: readonly string[]): Feature {
-  const fieldOf = (path: string): Field => ({ ...fieldAt(path, 'text', text), ...(categories && { categories }) });
-  const [, name, list = ''] = TRANSFORMATION_CALL.exec(text) ?? [];
-  if (name === undefined || text === WHOLE_RECORD) return plainFeature(fieldOf(text));
-  const [path = '', constant = '', ...rest] = argumentsOf(list);
-  const otherwise = quotedText(constant);
-  if (name !== 'default' || otherwise === undefined || rest.length > 0) {
-    const message = `"${text}" goes into an input for text: write a field, default(field, ''), or ${WHOLE_RECORD} for the record.`;
-    refuse(text, message);
-  }
-  return { fields: [{ ...fieldOf(path), isOptional: true }], valueOf: ([value]) => value ?? otherwise };
-}
-
-/** True for `default(field, 'text')`, which only an input for text takes. */
-export function isTextDefault(text: string): boolean {
-  const [, name, list = ''] = TRANSFORMATION_CALL.exec(text) ?? [];
-  return name === 'default' && quotedText(argumentsOf(list)[1] ?? '') !== undefined;
-}
-
-/** The text between single quotes; undefined for any other argument. */
-function quotedText(argument: string): string | undefined {
-  return /^'(.*)'$/s.exec(argument)?.[1];
-}
-
-function fieldAt(path: string, wants: Wanted, feature: string): Field {
-  if (path === '' || path.startsWith("'")) refuse(feature, `"${feature}" names no field: write one, such as amount.`);
-  return { path, wants, isOptional: false };
-}
-
-function constantOf(text: string, feature: string): number {
-  if (text === 'nan') return Number.NaN;
-  const value = text === '' ? Number.NaN : Number(text);
-  return Number.isFinite(value) ? value : refuse(feature, `The last argument of "${feature}" must be a number or nan.`);
-}
-
-/** Splits the arguments at commas outside of quotes. */
-function argumentsOf(list: string): string[] {
-  return (list.match(/(?:'[^']*'|[^,'])+/g) ?? []).map((part) => part.trim());
-}

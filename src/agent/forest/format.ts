@@ -4,8 +4,8 @@
  */
 import { PqError } from '../../errors.ts';
 import { parseUserJson, RefusedJson } from '../../json.ts';
+import { isTransformation } from '../features/feature.ts';
 import { WHOLE_RECORD } from '../features/fields.ts';
-import { isTransformation } from '../features/transformations.ts';
 import { KIND_NAME } from '../proposals.ts';
 import { EnsembleBuilder, READING, type TreeNode } from '../trees/ensemble.ts';
 import type { TrainedTrees } from '../trees/trained.ts';

@@ -2,9 +2,8 @@
 import { type GraphProto, type NodeProto, TensorProto_DataType, type ValueInfoProto } from 'onnx-buf';
 import { PqError } from '../../errors.ts';
 import { MAX_ROW_ELEMENTS } from '../limits.ts';
-import { type Categories, type Column, categoriesOf } from './categories.ts';
+import { type Categories, categoriesOf } from './categories.ts';
 import type { Classes } from './classes.ts';
-import { columnsWithoutDirection } from './lossy-exports.ts';
 import { type ScoreKind, scoreKindOf } from './margins.ts';
 import { type TensorFacts, widthOf } from './tensor-facts.ts';
 import { sizesFollowValues } from './value-sizes.ts';
@@ -37,8 +36,6 @@ export interface GraphFacts {
   readonly scores: Readonly<Record<string, ScoreKind>>;
   /** The columns that an encoder reads, for each input. */
   readonly categories: Readonly<Record<string, readonly Categories[]>>;
-  /** The columns in which a NaN takes other branches of the trees than in Python. */
-  readonly withoutDirection: readonly Column[];
   readonly unusedInputs: readonly string[];
   /** The steps that texts need before the graph gets them, for each input. */
   readonly textSteps: Readonly<Record<string, readonly TextStep[]>>;
@@ -105,7 +102,6 @@ export function graphFacts(graph: GraphProto, classes: Classes, float16: readonl
     madeBy: Object.fromEntries(makers.map(([name, node]) => [name, node ? operatorOf(node) : ''])),
     scores: Object.fromEntries(makers.map(([name, node]) => [name, scoreKindOf(node, wiring)])),
     categories: categoriesOf(wiring, widths),
-    withoutDirection: columnsWithoutDirection(wiring, widths),
     unusedInputs: unusedOf(wiring, inputs),
     textSteps: Object.fromEntries(inputs.map(({ name }) => [name, textStepsOf(wiring, name)])),
     mixesRows: graph.node.some(mixesRows),

@@ -1,7 +1,7 @@
 /** Decides which feature of a card goes into which input of a graph. */
 import { PqError } from '../../errors.ts';
+import { isTextDefault, numberFeature, TRANSFORMATION_CALL, textFeature } from '../features/feature.ts';
 import { WHOLE_RECORD } from '../features/fields.ts';
-import { isTextDefault, numberFeature, TRANSFORMATION_CALL, textFeature } from '../features/transformations.ts';
 import { exportedName } from '../records/spellings.ts';
 import { findMistakes } from './card-mistakes.ts';
 import type { OnnxFile } from './load.ts';
@@ -37,22 +37,26 @@ export function matchInputs(file: OnnxFile): MatchedInputs {
   // A card may list the unused inputs or leave them out. Any other number of features is refused later.
   const listed = stated.length === all.length ? all : inputs;
   if (stated.length !== listed.length) return { input: stated, inputs, inferred };
-  const ordered = inOrderOf(listed, stated);
+  const ordered = inOrderOf(listed, stated, file.card?.parameters);
   if (ordered !== stated) inferred.push('each feature goes into the input with the name of its field');
   return { input: ordered.filter((_, i) => isUsed(listed[i]!)), inputs, inferred };
 }
 
 /** The name that an exporter gives to the input of a feature, in lower case; null if the feature has several fields. */
-function inputNameOf(feature: string): string | null {
+function inputNameOf(feature: string, parameters: unknown): string | null {
   if (!TRANSFORMATION_CALL.test(feature) || feature === WHOLE_RECORD) return exportedName(feature).toLowerCase();
-  const [field, other] = (isTextDefault(feature) ? textFeature(feature) : numberFeature(feature)).fields;
+  const [field, other] = (isTextDefault(feature) ? textFeature(feature) : numberFeature(feature, parameters)).fields;
   return field === undefined || other !== undefined ? null : exportedName(field.path).toLowerCase();
 }
 
 /** The features stay in their order, unless one of them has the name of another input. Throws `MODEL_INPUT`. */
-function inOrderOf(inputs: readonly TensorFacts[], features: readonly string[]): readonly string[] {
+function inOrderOf(
+  inputs: readonly TensorFacts[],
+  features: readonly string[],
+  parameters: unknown,
+): readonly string[] {
   const wanted = inputs.map(({ name }) => exportedName(name).toLowerCase());
-  const given = features.map(inputNameOf);
+  const given = features.map((feature) => inputNameOf(feature, parameters));
   const isUnmatched = (i: number): boolean => given[i] !== wanted[i];
   const strays = [...given.keys()].filter(
     (i) => isUnmatched(i) && wanted.some((each, j) => each === given[i] && isUnmatched(j)),

@@ -7,7 +7,6 @@ import { classesOf } from './classes.ts';
 import { scaledIntegerWarnings } from './element-types.ts';
 import { inlineExternalData, ModelFolder } from './folder.ts';
 import { type GraphFacts, graphFacts } from './graph.ts';
-import { lossWarnings } from './lossy-exports.ts';
 import { checkModel, parseModel } from './parse.ts';
 import { readBounded } from './read-bounded.ts';
 import { rewriteGraph } from './rewrite.ts';
@@ -57,7 +56,7 @@ export async function loadOnnx(file: string, options: LoadOptions = {}): Promise
   const hasExternalData = await inlineExternalData(tensors, folder, raw.length);
   const exported = new Wiring(model.graph);
   const classes = classesOf(exported);
-  const warnings = [...scaledIntegerWarnings(exported), ...lossWarnings(exported)];
+  const warnings = scaledIntegerWarnings(exported);
   const { isChanged, float16 } = rewriteGraph(model);
   const facts = graphFacts(model.graph, classes, float16);
   const found: FoundCard | null = options.card ? { card: options.card, source: 'given' } : await findCard(file, model);

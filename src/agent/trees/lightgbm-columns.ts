@@ -4,27 +4,13 @@
  */
 import { parseUserJson } from '../../json.ts';
 import { MAX_TREE_COLUMNS, MAX_TREE_NODES } from '../limits.ts';
-import { scalarOf } from '../records/values.ts';
 import { damaged, type Ensemble } from './ensemble.ts';
-import { roundedColumns } from './float32.ts';
 import type { Section } from './lightgbm-lines.ts';
-import {
-  type Category,
-  categoriesIn,
-  type ListOwners,
-  looksLikeCode,
-  type TrainedColumn,
-  type TrainedTrees,
-} from './trained.ts';
+import { type Category, categoriesIn, type TrainedColumn } from './trained.ts';
 
 const PANDAS = '\npandas_categorical:';
 const NO_LISTS = 'the file lacks its last line, pandas_categorical, which says whether they have codes';
 const NO_OWNERS = 'the file has lists of categories from pandas, and does not say which columns they belong to';
-
-interface Assignment {
-  readonly found: readonly Omit<TrainedColumn, 'name'>[];
-  readonly owners?: ListOwners | undefined;
-}
 
 /** `tail`: the text after the trees. Throws `MODEL_TREES_DAMAGED`. */
 export function columnsOf(
@@ -32,7 +18,7 @@ export function columnsOf(
   header: Section,
   tail: string,
   ensemble: Ensemble,
-): Pick<TrainedTrees, 'columns' | 'rivals'> {
+): TrainedColumn[] {
   const used = new Set(ensemble.inputColumns);
   const isNamed = names.some((name, i) => name !== `Column_${i}`);
   const infos = header.get('feature_infos')?.split(' ', MAX_TREE_COLUMNS) ?? [];
@@ -40,12 +26,10 @@ export function columnsOf(
   const stated = /^\[categorical_feature: ([\d,]*)\]/m.exec(tail)?.[1]?.split(',', MAX_TREE_COLUMNS) ?? [];
   const isCategorical = infos.map((info, i) => /^-?\d/.test(info) || stated.includes(String(i)));
   const lists = pandasLists(tail);
-  const { found, owners }: Assignment = lists
-    ? assign(lists, infos.map(highestCode), isCategorical, used)
-    : { found: isCategorical.map((is) => (is ? { doubt: NO_LISTS } : {})) };
-  const columns = names.map((name, i) => ({ name: isNamed ? name : undefined, ...(used.has(i) && found[i]) }));
-  const rounded = roundedColumns(ensemble, infos);
-  return { columns, rivals: { categories: owners, singlePrecision: rounded.length > 0 ? rounded : undefined } };
+  const found = lists
+    ? assign(lists, infos.map(highestCode), isCategorical)
+    : isCategorical.map((is) => (is ? { doubt: NO_LISTS } : {}));
+  return names.map((name, i) => ({ name: isNamed ? name : undefined, ...(used.has(i) && found[i]) }));
 }
 
 /** The categories of each column that pandas held as a category, without the columns' names. Undefined if the file does not say. */
@@ -66,60 +50,29 @@ function assign(
   lists: readonly (readonly Category[])[],
   highest: readonly number[],
   isCategorical: readonly boolean[],
-  used: ReadonlySet<number>,
-): Assignment {
+): Omit<TrainedColumn, 'name'>[] {
   const fits = (list: number, column: number): boolean => highest[column]! < lists[list]!.length;
   const owners = ownersOf(lists, highest.length, fits);
   // By default, LightGBM makes exactly the columns with lists categorical.
   const usual = [...highest.keys()].filter((column) => isCategorical[column]);
-  // A model abstains on a word in a column of numbers, and 0, 1, 2 … are their own codes. Other lists can go wrong in silence.
-  const isRisky = lists.map(
-    (list) => list.some((each, code) => each !== code) && list.some((each) => scalarOf(String(each)) !== undefined),
-  );
-  // A record shows which column has the list, unless some category looks like a code.
-  const isSilent = lists.map((list, i) => isRisky[i] && list.some((each) => looksLikeCode(each, list)));
-  const isFull = (list: number, column: number): boolean => highest[column] === lists[list]!.length - 1;
-  const ownersIf = (isRival: (list: number, column: number) => boolean): number[][] =>
-    ownersOf(
-      lists,
-      highest.length,
-      (list, column) => column === usual[list] || (fits(list, column) && isRival(list, column)),
+  if (usual.length !== lists.length || !usual.every((column, list) => fits(list, column)))
+    return owners.map((possible) =>
+      possible.length === 1 ? { categories: lists[possible[0]!] } : { doubt: NO_OWNERS },
     );
-  const fitsBetter = (list: number, column: number): boolean =>
-    isSilent[list]! && used.has(usual[list]!) && isFull(list, column) && !isFull(list, usual[list]!);
-  const isUsual =
-    usual.length === lists.length &&
-    usual.every((column, list) => fits(list, column)) &&
-    ownersIf(fitsBetter).every((possible) => possible.length === 1);
-  if (!isUsual)
-    return {
-      found: owners.map((possible) =>
-        possible.length === 1 ? { categories: lists[possible[0]!] } : { doubt: NO_OWNERS },
-      ),
-    };
-  // A flag or a small count fits into every long list. That alone gets a warning, but changes no score.
-  const rivals = ownersIf((list, column) => {
-    const [own, other] = [highest[usual[list]!]!, highest[column]!];
-    if (!isSilent[list] || isFull(list, column)) return true;
-    return (own >= 0 && other >= own) || (other > 1 && 2 * (other + 1) > lists[list]!.length);
-  });
-  const columns = rivals.map((possible, column) => ({ own: usual.indexOf(column), possible }));
-  // In a column of numbers, an empty text passes as an absent field.
-  const isOpen = lists.map((list, i) => isSilent[i] || list.some((each) => String(each).trim() === ''));
-  const texts = lists.map(String);
-  const alike = Map.groupBy(texts, (text) => text);
-  const candidates = lists.map((list, i) => ({ list, copies: alike.get(texts[i]!)!.length }));
-  const found = columns.map(({ own }, column) => {
-    const possible = owners[column]!;
-    const isUncertain = possible.length > 1 && possible.some((list) => isOpen[list]);
-    return {
-      categories: lists[own],
-      mayBeCodes: possible.length > 1,
-      warning: isUncertain ? NO_OWNERS : undefined,
-      candidates: possible.flatMap((list) => candidates[list] ?? []),
-    };
-  });
-  return { found, owners: rivals.some((possible) => possible.length > 1) ? { lists, columns } : undefined };
+  const isOpen = lists.map(resemblesCodes);
+  const alike = Map.groupBy(lists, String);
+  const candidates = lists.map((list) => ({ list, copies: alike.get(String(list))!.length }));
+  return owners.map((possible, column) => ({
+    categories: lists[usual.indexOf(column)],
+    isUncertain: possible.length > 1 && possible.some((list) => isOpen[list]),
+    candidates: possible.flatMap((list) => candidates[list] ?? []),
+  }));
+}
+
+/** True if a category would pass in a column of plain codes: as another code, or as an absent field. */
+function resemblesCodes(list: readonly Category[]): boolean {
+  const passes = (each: Category): boolean => /^(?:\d+|\s*)$/.test(String(each)) && Number(each) < list.length;
+  return list.some(passes) && list.some((each, code) => each !== code);
 }
 
 /** For each of `width` columns, the lists that may be its own; −1 stands for none. */

@@ -45,7 +45,7 @@ export function readLightGbm(text: string): TrainedTrees {
   const [option] = checkTail(tail);
   const sign = format > FORMATS.NEWEST ? `the format v${format}` : option && `the option ${option}`;
   const warnings = sign ? [untested('LightGBM', `has ${sign}, so a newer version has written it`)] : [];
-  return { library: 'LightGBM', ensemble, ...columnsOf(names, header, tail, ensemble), notes: [], warnings };
+  return { library: 'LightGBM', ensemble, columns: columnsOf(names, header, tail, ensemble), notes: [], warnings };
 }
 
 /** The log-odds for a sum of 1. */

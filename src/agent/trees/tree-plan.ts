@@ -1,30 +1,18 @@
 /** Joins the content of a library's file with its card. */
 
 import { PqError } from '../../errors.ts';
-import { isTransformation } from '../features/transformations.ts';
+import { isTransformation } from '../features/feature.ts';
 import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
-import { unreadEntryWarnings } from '../unread-entries.ts';
-import {
-  type Category,
-  categoriesIn,
-  type ListOwners,
-  type TrainedColumn,
-  type TrainedTrees,
-  type UseTrees,
-} from './trained.ts';
+import { type Category, categoriesIn, type TrainedColumn, type TrainedTrees, type UseTrees } from './trained.ts';
 import { isFilled, type TreeColumn, type TreePlan } from './tree-scorer.ts';
 
 const LIST_THEM =
   'Write them into the card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.';
-const ASK_THE_FRAME =
-  ' It is enough to give all columns that frame.dtypes shows as category in your training frame. Do not guess: a wrong column gives wrong scores.';
-const STATE_MISSING =
-  'XGBoost does not save which values were missing in training. For the default, NaN, write "missingValue": null into the card. After training on a sparse matrix, write "missingValue": 0. If you set the option missing, write its number, such as "missingValue": -999, or [0, -999] for both.';
 
 /** The entries of a card that only trees read. */
-const TREE_ENTRIES = ['categories', 'useTrees', 'absentAsEmpty', 'missingValue', 'singlePrecision'];
+export const TREE_ENTRIES = ['categories', 'useTrees', 'absentAsEmpty', 'missingValue', 'singlePrecision'];
 
 /** Throws `MODEL_CARD`. */
 export function useTreesOf(card: Card | undefined): UseTrees | undefined {
@@ -33,29 +21,15 @@ export function useTreesOf(card: Card | undefined): UseTrees | undefined {
   throw new PqError('MODEL_CARD', 'The card\'s "useTrees" must be "all" or "best".', { field: 'useTrees' });
 }
 
-/**
- * Adds the questions that the card leaves open to `warnings`.
- * Throws `MODEL_CARD` for a card that does not fit, and `MODEL_NO_CARD` if the file needs a card that says more.
- */
-export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[] = []): TreePlan {
+/** Throws `MODEL_CARD` for a card that does not fit, and `MODEL_NO_CARD` if the file needs a card that says more. */
+export function treePlanOf(trained: TrainedTrees, card: Card): TreePlan {
   const mistakes = [...findMistakes(card).mistakes, ...misspeltFacts(card)];
   if (mistakes.length > 0) throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
-  warnings.push(...unreadEntryWarnings(card, TREE_ENTRIES));
-  const { categories, useTrees, missingValue, singlePrecision } = trained.rivals ?? {};
-  const named = withEmptyTexts(columnsOf(trained, card, warnings), card, warnings);
-  const columns = withRounding(named, singlePrecision, card, warnings);
-  const isMissingOpen = trained.library === 'XGBoost' && card.facts.missingValue === undefined;
-  if (isMissingOpen) warnings.push(STATE_MISSING);
   return {
     ensemble: trained.ensemble,
-    columns,
+    columns: withRounding(withEmptyTexts(columnsOf(trained, card), card), card),
+    parameters: card.parameters,
     missing: missingOf(trained, card),
-    rivals: {
-      categories: categories && narrowed(categories, columns),
-      useTrees,
-      missingValue: isMissingOpen ? missingValue : undefined,
-      singlePrecision: card.facts.singlePrecision === undefined ? singlePrecision : undefined,
-    },
     takesUnknown: trained.library !== 'XGBoost',
     sign: signOf(card),
     calibration: card.calibration ?? { method: 'none' },
@@ -68,17 +42,6 @@ function missingOf({ library, missing }: TrainedTrees, { facts: { missingValue }
     return [missing ?? [], stated].flat().map(Math.fround);
   const message = 'The card\'s "missingValue" must be a number, a list of numbers or null, and is only for XGBoost.';
   throw new PqError('MODEL_CARD', message, { field: 'missingValue' });
-}
-
-/** Leaves out the owners that the card contradicts. */
-function narrowed({ lists, columns }: ListOwners, stated: readonly TreeColumn[]): ListOwners {
-  const texts = lists.map(String);
-  const left = columns.map(({ own, possible }, i) => {
-    const text = stated[i]!.categories?.join();
-    const agreeing = stated[i]!.isStated ? possible.filter((list) => texts[list] === text) : [];
-    return { own, possible: agreeing.length > 0 ? agreeing : possible };
-  });
-  return { lists, columns: left };
 }
 
 /** A name that is nearly one of the card's entries is a mistake. Other unknown names get only a warning. */
@@ -103,11 +66,10 @@ function signOf({ output: { rejectClasses = [1], ...others } = {} }: Card): 1 | 
   throw new PqError('MODEL_CARD', message, { rejectClasses });
 }
 
-function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: string[]): TreeColumn[] {
+function columnsOf({ columns }: TrainedTrees, card: Card): TreeColumn[] {
   const names = namesOf(
     columns.map(({ name }) => name),
     card.input,
-    library === 'XGBoost' ? ` ${STATE_MISSING}` : '',
   );
   const { categories: written = {} } = card.facts;
   // LightGBM has no spaces in its names, and the card may use those of the table.
@@ -131,25 +93,11 @@ function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: str
   }
   const stated = columns.map((_, i) => categoriesIn(given.get(keyOf(i) ?? '')));
   for (const i of withoutList(columns, stated)) if (keyOf(i) === undefined) given.set(names[i]!, null);
-  const likely = [...columns.keys()].filter((i) => columns[i]!.warning !== undefined && keyOf(i) === undefined);
-  if (likely.length > 0)
-    warnings.push(
-      `The categories of ${likely.map((i) => names[i]).join(', ')} are not certain: ${columns[likely[0]!]!.warning}. ${LIST_THEM}${columns[likely[0]!]!.candidates ? ASK_THE_FRAME : ''}`,
-    );
   return names.map((name, i) => {
     const key = keyOf(i);
     const categories = key === undefined ? columns[i]!.categories : categoriesIn(given.get(key));
-    const mayBeCodes = key === undefined && columns[i]!.mayBeCodes === true;
-    const lacksCodes = key === undefined && columns[i]!.lacksCodes === true;
     // A column of the file may have any name. In a card, a name with brackets is a function or a mistake.
-    return {
-      name,
-      isFeature: isTransformation(name, card.input === undefined),
-      categories,
-      mayBeCodes,
-      lacksCodes,
-      isStated: key !== undefined,
-    };
+    return { name, isFeature: isTransformation(name, card.input === undefined), categories };
   });
 }
 
@@ -167,26 +115,18 @@ function withoutList(
   const owners = Map.groupBy(taken, (text) => text);
   return [...columns.keys()].filter(
     (i) =>
-      columns[i]!.warning !== undefined &&
+      columns[i]!.isUncertain &&
       columns[i]!.candidates?.every(({ list, copies }) => (owners.get(list.join())?.length ?? 0) >= copies),
   );
 }
 
 /** An empty cell of a table reaches the model as an absent field. Only the card can say whether that means the category "". */
-function withEmptyTexts(columns: TreeColumn[], { facts }: Card, warnings: string[]): TreeColumn[] {
+function withEmptyTexts(columns: TreeColumn[], { facts: { absentAsEmpty: written } }: Card): TreeColumn[] {
+  if (written === undefined) return columns;
   const knowing = columns.filter(({ categories = [] }) => {
     const texts = categories.map(String);
     return texts.includes('') || (isFilled(texts) && texts.some((each) => each.trim() === ''));
   });
-  const { absentAsEmpty: written } = facts;
-  if (written === undefined) {
-    const names = knowing.map(({ name }) => name);
-    if (names.length > 0)
-      warnings.push(
-        `The model knows the category "" in ${names.join(', ')}, but an empty cell of a table is a missing value. If an absent field means "", write "absentAsEmpty": ${JSON.stringify(names)} into the card. Otherwise write "absentAsEmpty": [].`,
-      );
-    return columns;
-  }
   const named = listedIn(written, columns);
   // A column that no split uses has no categories.
   if (named.some((column) => column === undefined || (column.categories && !knowing.includes(column)))) {
@@ -196,20 +136,8 @@ function withEmptyTexts(columns: TreeColumn[], { facts }: Card, warnings: string
   return columns.map((column) => ({ ...column, isAbsentEmpty: named.includes(column) }));
 }
 
-/** `likely`: the columns that seem to have been float32 in training. */
-function withRounding(
-  columns: TreeColumn[],
-  likely: readonly number[] | undefined,
-  { facts: { singlePrecision: written } }: Card,
-  warnings: string[],
-): TreeColumn[] {
-  if (written === undefined) {
-    if (likely !== undefined)
-      warnings.push(
-        `Some columns seem to have been rounded to float32 in training. LightGBM 3 does that itself to a frame that has booleans, or only integers. If they are also rounded when Python scores, write "singlePrecision": ${JSON.stringify(likely.map((i) => columns[i]!.name))} into the card. Otherwise write "singlePrecision": [].`,
-      );
-    return columns;
-  }
+function withRounding(columns: TreeColumn[], { facts: { singlePrecision: written } }: Card): TreeColumn[] {
+  if (written === undefined) return columns;
   const named = listedIn(written, columns);
   if (named.includes(undefined)) {
     const message = 'The card\'s "singlePrecision" must list columns of the model.';
@@ -225,10 +153,10 @@ function listedIn(written: unknown, columns: readonly TreeColumn[]): (TreeColumn
   return Array.isArray(written) ? written.map(columnOf) : [undefined];
 }
 
-function namesOf(written: readonly (string | undefined)[], input: Card['input'], advice: string): readonly string[] {
+function namesOf(written: readonly (string | undefined)[], input: Card['input']): readonly string[] {
   if (input === undefined && written.every((name) => name !== undefined)) return written;
   if (input === undefined) {
-    const message = `The model was trained without names for its ${written.length} columns. List their fields in this card as "input", in the order of training.${advice}`;
+    const message = `The model was trained without names for its ${written.length} columns. List their fields in this card as "input", in the order of training.`;
     throw new PqError('MODEL_NO_CARD', message, { columns: written.length });
   }
   if (typeof input === 'string' || input.length !== written.length) {

@@ -17,8 +17,6 @@ import {
 import type { Category, TrainedColumn, TrainedTrees, UseTrees } from './trained.ts';
 import { parseUbjson } from './ubjson.ts';
 import { isList, requireKnownKeys } from './xgboost-keys.ts';
-import { openMarkers } from './xgboost-markers.ts';
-import { seemsContinued } from './xgboost-signs.ts';
 
 /** A tree has fewer than 32 lists and objects. Each one costs memory, however short its text is. */
 const MAX_CONTAINERS = 32 * MAX_TREES + 4 * MAX_TREE_COLUMNS;
@@ -72,16 +70,9 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   if (trees.some((tree, i) => (at(tree, 'id') ?? i) !== i)) throw damaged('its trees are out of order');
   const count = useTrees === 'all' ? trees.length : countedTrees(learner, model, trees.length);
   const weight = weightsOf(booster, model, trees.length);
-  const wrapper = at(learner, 'attributes', 'scikit_learn');
-  const lists = trees.map((tree) => (key: string) => numbersIn(tree, key));
-  const isOpen = count < trees.length && useTrees === undefined;
-  // Further training inherits both the best iteration and the wrapper's attribute.
-  const mayUseAll = isOpen && (wrapper === undefined || seemsContinued(lists, count));
   const builder = new EnsembleBuilder(width);
-  for (const [i, tree] of (mayUseAll ? trees : trees.slice(0, count)).entries()) addTree(builder, tree, weight(i));
-  const whole = builder.finish(baseOf(parameters, objective, isBefore), true);
-  const ensemble = { ...whole, roots: whole.roots.slice(0, count) };
-  const isNamed = listAt(learner, 'feature_names').length > 0;
+  for (const [i, tree] of trees.slice(0, count).entries()) addTree(builder, tree, weight(i));
+  const ensemble = builder.finish(baseOf(parameters, objective, isBefore), true);
   const used = new Set(ensemble.inputColumns);
   const categorical = new Set(ensemble.inputColumns.filter((_, i) => ensemble.inputReadings[i] === READING.CATEGORY));
   const columns = Array.from({ length: width }, (_, i): TrainedColumn => {
@@ -89,24 +80,16 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
     const isCategorical = categorical.has(i) || listAt(learner, 'feature_types')[i] === 'c';
     return {
       name,
-      ...(used.has(i) && categoriesOf(listAt(at(model, 'cats'), 'enc')[i], isCategorical, isNamed, isBefore)),
+      ...(used.has(i) && categoriesOf(listAt(at(model, 'cats'), 'enc')[i], isCategorical, isBefore)),
     };
   });
   const notes = count < trees.length ? [`early stopping: the first ${count} of ${trees.length} trees count`] : [];
   const warnings: string[] = [];
-  if (isOpen)
-    warnings.push(
-      `Only the first ${count} of ${trees.length} trees count, because the file names a best iteration. If you score with predict_proba and did not train further after early stopping, write "useTrees": "best" into the card. Otherwise write "useTrees": "all", which is what Booster.predict uses.${mayUseAll ? ' Until then, the model abstains on nearly all records.' : ''}`,
-    );
   // Before 1.7.3, XGBoost took some categories as missing.
   if (!isBefore(TESTED.XGBoost[0], TESTED.XGBoost[1] + 1) || isBefore(1) || (isBefore(1, 7, 3) && categorical.size > 0))
     warnings.push(untested('XGBoost', `is of version ${version.join('.') || 'unknown'}, which may score differently`));
-  const missing = missingOf(wrapper);
-  const rivals = {
-    useTrees: mayUseAll ? whole.roots : undefined,
-    missingValue: openMarkers(lists, isNamed).filter(({ value }) => value !== missing),
-  };
-  return { library: 'XGBoost', ensemble, columns, notes, warnings, missing, rivals };
+  const missing = missingOf(at(learner, 'attributes', 'scikit_learn'));
+  return { library: 'XGBoost', ensemble, columns, notes, warnings, missing };
 }
 
 /** Before 2.0, the wrapper for scikit-learn stored its options as JSON. */
@@ -155,12 +138,6 @@ function listAt(holder: unknown, name: string): readonly unknown[] {
   const list = at(holder, name) ?? [];
   if (!isList(list)) throw damaged(`${name} is no list`);
   return list;
-}
-
-function numbersIn(holder: unknown, name: string): number[] {
-  return Array.from(listAt(holder, name), (value) =>
-    typeof value === 'number' || typeof value === 'boolean' ? Number(value) : Number.NaN,
-  );
 }
 
 /** Older versions write `default_left` as booleans. */
@@ -231,23 +208,9 @@ function below(condition: number): number {
 }
 
 /** `encoding`: the column's entry in `cats`. It is empty for a column that was no category in its data frame. */
-function categoriesOf(
-  encoding: unknown,
-  isCategorical: boolean,
-  isNamed: boolean,
-  isBefore: IsBefore,
-): Omit<TrainedColumn, 'name'> {
-  if (encoding === undefined) {
-    if (!isCategorical) return {};
-    if (isBefore(3, 1))
-      return { doubt: 'XGBoost stores them only since 3.1, and saving the model again does not add them' };
-    // Only a data frame has categories, and it also has names.
-    if (!isNamed) return {};
-    return {
-      warning: 'the model was trained on codes or by an older XGBoost, so it abstains on their values',
-      lacksCodes: true,
-    };
-  }
+function categoriesOf(encoding: unknown, isCategorical: boolean, isBefore: IsBefore): Omit<TrainedColumn, 'name'> {
+  if (encoding === undefined && isCategorical && isBefore(3, 1))
+    return { doubt: 'XGBoost stores them only since 3.1, and saving the model again does not add them' };
   const [values, offsets] = [listAt(encoding, 'values'), listAt(encoding, 'offsets')];
   if (values.length + offsets.length === 0) return {};
   requireAtMost(offsets.length || values.length, MAX_CATEGORIES, 'categories in a column');

@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { TRANSFORMATION_TEXTS } from '../../agent/features/transformations.ts';
+import { TOLERANCE } from '../../agent/score-agreement.ts';
 import { UsageError } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
 import { type CheckOptions, checkModelFile } from '../model/check.ts';
 import { allowMissingOption } from '../model/columns.ts';
-import { TOLERANCE } from '../model/expected.ts';
 import { type FeaturesOptions, printFeatures } from '../model/features.ts';
 import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';

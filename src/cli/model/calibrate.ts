@@ -6,13 +6,14 @@ import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { treeFormOf } from '../../agent/trees/forms.ts';
+import { readingFor } from '../../tables/field-reading.ts';
 import { KEPT, type Limits, STREAMED } from '../../tables/limits.ts';
 import { UsageError } from '../exit.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
 import { requireColumns } from './columns.ts';
 import { batchesOf, inBatches } from './file.ts';
 import { printRemarks } from './output.ts';
-import { type ModelRecord, readingFor, soundRecords } from './records.ts';
+import { type ModelRecord, soundRecords } from './records.ts';
 import type { ScoreOptions } from './score.ts';
 
 /** Minimum number of records for each label. With fewer, a calibration says nothing. */
@@ -66,7 +67,13 @@ async function uncalibrated(file: string, options: ScoreOptions): Promise<[OnnxM
   const { card } = await loadOnnx(file, loading);
   // A model with an anomaly score does not open without a calibration. This one is not used.
   const placeholder = { method: 'platt', a: 1, b: 0 } as const;
-  const model = await OnnxModel.open(file, { ...loading, card: { facts: {}, ...card, calibration: placeholder } });
+  // The sample may have calibrated scores, which the placeholder does not give.
+  const sample = card?.calibration && { rows: 0, required: [] };
+  const model = await OnnxModel.open(file, {
+    ...loading,
+    sample,
+    card: { facts: {}, ...card, calibration: placeholder },
+  });
   const scaled = (output: number): number =>
     model.head.scale === 'probability' && Number.isFinite(output) ? logit(output) : output;
   return [model, async (items, deadlineMs) => (await model.outputs(items, deadlineMs))?.map(scaled) ?? null];

@@ -54,13 +54,13 @@ export class CardSearch {
   }
 
   #candidates(): Entries[] {
-    const { library, roundedColumns, input } = this.#model;
+    const { library, plan } = this.#model;
     if (library === 'XGBoost')
       return [...new Set([null, 0, ...this.#frequentNumbers()])].flatMap((missingValue) =>
         ['best', 'all'].map((useTrees) => ({ missingValue, useTrees })),
       );
-    const rounded = roundedColumns.map((column) => input[column]);
-    return rounded.length === 0 ? [] : [{ singlePrecision: rounded }, { singlePrecision: [] }];
+    const numeric = plan.columns.filter(({ categories }) => categories === undefined).map(({ name }) => name);
+    return [{ singlePrecision: numeric }, { singlePrecision: [] }];
   }
 
   #frequentNumbers(): number[] {

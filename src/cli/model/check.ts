@@ -3,6 +3,7 @@ import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { exampleOr } from '../../agent/example-file.ts';
 import { type Field, fieldText, unreadText, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Model } from '../../agent/model.ts';
+import { uncomparedNotes } from '../../agent/model-doubt.ts';
 import { draftCard } from '../../agent/onnx/draft-card.ts';
 import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
@@ -53,8 +54,8 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     // JSON has no NaN: null says that the model abstains.
     const example = { data, reject: Number.isNaN(p) ? null : p };
     const { kind, sha256 } = model;
-    const { warnings = [] }: Model = model;
-    return terminal.line(JSON.stringify({ file, kind, sha256, reads, example, warnings }, null, 2));
+    const { warnings = [], sample }: Model = model;
+    return terminal.line(JSON.stringify({ file, kind, sha256, reads, example, warnings, sample }, null, 2));
   }
   const say = (name: string, text: string): void => terminal.line(`  ${name.padEnd(9)}  ${harmless(text)}`);
   const judged =
@@ -64,7 +65,7 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     'file',
     `${(await stat(model instanceof OnnxModel ? model.file.file : file)).size} bytes, sha256 ${model.sha256}`,
   );
-  say('reads', model.reader.fields.map(fieldText).join(', '));
+  say('reads', [...new Set(model.reader.fields.map(fieldText))].join(', '));
   if (model instanceof OnnxModel) {
     const { card, cardSource } = model.file;
     const others = Object.keys(card?.facts ?? {})
@@ -81,9 +82,13 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
       'says',
       `P(reject) from ${plural(model.trees, 'tree')} of ${model.library === 'forest' ? 'a forest' : model.library}; calibration ${model.plan.calibration.method}`,
     );
-    for (const [i, text] of model.inferred.entries()) say(i === 0 ? 'assumed' : '', text);
+    if (!model.sample) for (const [i, text] of model.inferred.entries()) say(i === 0 ? 'assumed' : '', text);
   }
-  const { thresholds }: Model = model;
+  const { thresholds, sample }: Model = model;
+  for (const note of uncomparedNotes([model])) say('sample', note);
+  if (sample) say('sample', `Python's scores of ${plural(sample.rows, 'row')} agree.`);
+  if (sample?.required.length)
+    say('', `No row lacks these fields, so the model abstains without them: ${sample.required.join(', ')}`);
   if (thresholds !== undefined)
     say('votes', `approve below ${thresholds.approveBelow}, reject above ${thresholds.rejectAbove}`);
   const threshold = thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;

@@ -23,11 +23,6 @@ export function allowMissingOption(): Option {
     .default([]);
 }
 
-/** The names by which a model may know a column: its own, that of an ONNX export, and that of LightGBM. */
-export function namesOfColumn(column: string): string[] {
-  return [column, exportedName(column), withoutSpaces(column)];
-}
-
 export function fills(column: string, { path, spelling }: Field): boolean {
   const spelt = spelling === undefined ? column : { exported: exportedName, withoutSpaces }[spelling]?.(column);
   return column === path || spelt === path || column.startsWith(`${path}.`);

@@ -1,26 +1,8 @@
 /** `pq model score --expect`: compares the scores of a model with those that it gave where it was trained. */
-import { logit } from '../../agent/calibration.ts';
+import { LOGIT_TOLERANCE, scoresAgree, TOLERANCE } from '../../agent/score-agreement.ts';
 import { valueIn } from '../../tables/row.ts';
 import { plural } from '../ui/format.ts';
 import type { RowRecord } from './records.ts';
-
-/** An export to float32 stays far below this. */
-export const TOLERANCE = 0.001;
-/** Where bad records are rare, all scores lie within `TOLERANCE` of 0. So their log-odds are compared too. */
-const LOGIT_TOLERANCE = 0.05;
-/** Float32 cannot tell scores near 1, or their complements, apart more finely. */
-const LEAST_DIFFERENCE = 1e-6;
-
-/** The most that rounding to its written digits can have changed a number. */
-function roundingOf(value: number): number {
-  const [digits, exponent] = value.toExponential().split('e');
-  return 0.5 * 10 ** (Number(exponent) - (digits!.split('.')[1]?.length ?? 0));
-}
-
-function differsInOdds(p: number, expected: number): boolean {
-  const isRounding = Math.abs(p - expected) <= LEAST_DIFFERENCE + roundingOf(expected);
-  return !isRounding && Math.abs(logit(p) - logit(expected)) > LOGIT_TOLERANCE;
-}
 
 /** A count of records, with the line of the first. */
 export class Occurrences {
@@ -58,7 +40,7 @@ export class ExpectedScores {
     else {
       const difference = Math.abs(p - expected);
       if (difference > TOLERANCE) this.#differing.add(line);
-      else if (differsInOdds(p, expected)) this.#otherOdds.add(line);
+      else if (!scoresAgree(p, expected)) this.#otherOdds.add(line);
       if (difference > (this.#largest?.difference ?? -1)) this.#largest = { difference, line, p, expected };
     }
     return this.#faults === before;

@@ -1,12 +1,13 @@
 /** `pq model features`: the values that a model gets for each row of a table, as CSV to train on. */
 
 import { allocateRows, type Extractor, type FeatureArray, type InputSlot } from '../../agent/features/extractor.ts';
+import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/feature.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { FieldReader } from '../../agent/features/fields.ts';
 import { listExtractor } from '../../agent/features/list.ts';
-import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/transformations.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { LearnedModel, openModelFile } from '../../node/features/learning/learned-model.ts';
+import { readingFor } from '../../tables/field-reading.ts';
 import { labelReader } from '../../tables/labels.ts';
 import { errorOf, ProblemSummary } from '../../tables/problem.ts';
 import { valueIn } from '../../tables/row.ts';
@@ -20,7 +21,7 @@ import { columnNotes } from './columns.ts';
 import { Occurrences } from './expected.ts';
 import { batchesOf } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
-import { DEFAULT_LABEL, type RecordOptions, readingFor, recordsOf } from './records.ts';
+import { DEFAULT_LABEL, type RecordOptions, recordsOf } from './records.ts';
 
 export interface FeaturesOptions extends TableFlags, WindowFlags {
   readonly allowOperator: readonly string[];

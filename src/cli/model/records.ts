@@ -1,14 +1,11 @@
 /** The rows of a table as records for a model, with their labels. */
-import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
-import { scalarOf } from '../../agent/records/values.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
-import { type TableOptions, type TableRow, valueIn, without } from '../../tables/row.ts';
+import { type TableRow, valueIn, without } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
-import { namesOfColumn } from './columns.ts';
 
 export interface ModelRecord {
   readonly item: ProposalData;
@@ -41,43 +38,6 @@ export const DEFAULT_LABEL = 'label';
 export const DEFAULT_KIND = 'record';
 /** With a larger share of rows that cannot be read, the others are no fair sample of the file. */
 const MAX_SKIPPED_SHARE = 0.05;
-
-/** How to read a table for a model with these fields. A CSV file does not tell numbers from texts. */
-export function readingFor(
-  fields: readonly Field[],
-): Required<Pick<TableOptions, 'expects' | 'uses'> & Pick<RecordOptions, 'needs'>> {
-  const types = new Map<string, 'number' | 'text'>();
-  // To a model, a text with outer blanks is another category.
-  const padded = new Map<string, string[]>();
-  for (const { path, wants, use, categories: named = [], isAbsentEmpty } of fields) {
-    const categories = isAbsentEmpty ? [...named, ''] : named;
-    if (wants === 'text' && categories.length > 0)
-      padded.set(path, [
-        ...(padded.get(path) ?? []),
-        ...categories.filter((text) => text === '' || text !== text.trim()),
-      ]);
-    // A rule also takes seconds since 1970 as a time, so the cells decide.
-    if (use === 'time') continue;
-    // `equal(children, 'none')` looks for a word, which a column of numbers would lose.
-    const type = wants === 'value' && categories.some((text) => scalarOf(text) === undefined) ? 'text' : wants;
-    if (type !== 'value' && types.get(path) !== 'number') types.set(path, type);
-  }
-  const uses = new Map(fields.flatMap(({ path, use }) => (use === undefined ? [] : [[path, use] as const])));
-  return {
-    uses: (name) => uses.get(name),
-    // A model without a card knows its fields by the names that the exporter gave them.
-    expects: (name) => {
-      const names = namesOfColumn(name);
-      const type = names.map((each) => types.get(each)).find((each) => each !== undefined);
-      const hasCategories = type === 'text' && names.some((each) => padded.has(each));
-      return hasCategories ? new Set(names.flatMap((each) => padded.get(each) ?? [])) : type;
-    },
-    needs: (name) => {
-      const names = [WHOLE_RECORD, ...namesOfColumn(name)];
-      return fields.some(({ path }) => names.includes(path) || name.startsWith(`${path}.`));
-    },
-  };
-}
 
 /** One record for each row. Throws `USAGE_LABEL`, and `RECORD_HEADER` if labels are named and their column is missing. */
 export function recordsOf(table: Table, options: RecordOptions): AsyncIterable<RowRecord> {

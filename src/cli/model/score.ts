@@ -2,10 +2,14 @@
 
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
+import { IF_CODED, unreadText } from '../../agent/features/fields.ts';
+import { GapFinder } from '../../agent/features/gap-finder.ts';
 import type { Model } from '../../agent/model.ts';
+import { printDoubts, uncomparedNotes } from '../../agent/model-doubt.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
-import { ProblemSummary } from '../../tables/problem.ts';
+import { readingFor } from '../../tables/field-reading.ts';
+import { listed, ProblemSummary } from '../../tables/problem.ts';
 import type { Table } from '../../tables/table.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import type { TableFlags } from '../table-options.ts';
@@ -19,7 +23,7 @@ import { contributionColumns } from './contributions.ts';
 import { ExpectedScores, Occurrences } from './expected.ts';
 import { batchesOf, inBatches, verdictText } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
-import { DEFAULT_LABEL, readingFor, recordsOf } from './records.ts';
+import { DEFAULT_LABEL, recordsOf } from './records.ts';
 
 export interface ScoreOptions extends TableFlags, WindowFlags {
   readonly allowOperator: readonly string[];
@@ -39,8 +43,9 @@ type Verdict = ReturnType<typeof verdictText>;
  * and otherwise 1 if the scores are not as expected.
  */
 export async function scoreRecords(file: string, path: string, options: ScoreOptions): Promise<ExitCode> {
-  const model = await openModelFile(file, { allowOperators: options.allowOperator });
-  const { reader, kind, thresholds }: Model & Pick<typeof model, 'reader'> = model;
+  const isCompared = options.expect !== undefined;
+  const model = await openModelFile(file, { allowOperators: options.allowOperator, isCompared });
+  const { reader, kind, thresholds, sample }: Model & Pick<typeof model, 'reader'> = model;
   const contributions = options.contributions === true ? contributionColumns(model) : undefined;
   const threshold = options.threshold ?? thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;
   const { expects, needs } = readingFor(reader.fields);
@@ -51,6 +56,8 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
   const verdicts = new VerdictCounts();
   const problems = new ProblemSummary();
   const fields = new FieldTally(reader);
+  const gaps = new GapFinder(isCompared && !sample ? reader.fields : []);
+  const advice = new Set<string>();
   const unexplained = new Occurrences();
   const expected = options.expect === undefined ? null : new ExpectedScores(options.expect);
   const search =
@@ -68,9 +75,13 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
       lines.push([line, Number.isNaN(p) ? '' : p.toFixed(6), verdict, ...cells].join());
       verdicts.add(verdict, label);
       const agrees = expected?.add(record, p) ?? true;
+      gaps.add(item.data);
       search?.add(record, agrees);
       for (const problem of record.problems) problems.add(problem);
       if (labelProblem !== null) problems.add(labelProblem);
+      if (!isRead)
+        for (const unread of reader.missing(item))
+          if (unread.problem?.endsWith(IF_CODED)) advice.add(`${unreadText(unread)}.`);
       fields.add(item, line, !isRead || !Number.isNaN(p));
       if (isRead && Number.isNaN(p) && reader.missing(item).length === 0) unexplained.add(line);
     }
@@ -80,16 +91,23 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
   printRemarks([
     verdicts.total(),
     ...problems.lines(),
+    ...advice,
     ...fields.lines(),
     ...columnNotes(table, [reader.fields], options),
     ...(await checkCells(table, [reader.fields.filter(({ categories }) => categories)], options, false)),
     ...unexplained.lines('for which the model gave no number'),
     ...verdicts.byLabel(),
-    ...(expected?.lines() ?? []),
+    ...(expected?.isMet ? gapNotes(gaps.unseen) : []),
+    ...(expected?.lines() ?? uncomparedNotes([model])),
     ...((await search?.lines()) ?? []),
   ]);
+  if (expected?.isMet === false && 'doubts' in model) printDoubts(file, model.doubts);
   if (problems.hasBrokenRow) return EXIT.USAGE;
   return expected?.isMet === false ? EXIT.NEGATIVE : EXIT.OK;
+}
+
+function gapNotes(paths: readonly string[]): string[] {
+  return paths.length === 0 ? [] : [`No row lacks these fields, so their gaps were not compared: ${listed(paths)}.`];
 }
 
 function labelNotes(table: Table, label: string): string[] {

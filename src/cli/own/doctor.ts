@@ -5,7 +5,7 @@ import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
 import type { Model } from '../../agent/model.ts';
-import { doubtsOf, sendDoubtsTo } from '../../agent/model-doubt.ts';
+import { doubtsOf, sendDoubtsTo, uncomparedNotes } from '../../agent/model-doubt.ts';
 import type { PolicyReaders, ReadingModel } from '../../agent/records/kind-readers.ts';
 import { checkPolicy, policyAdvice } from '../../agent/records/policy-check.ts';
 import { readSchemas } from '../../agent/records/schema.ts';
@@ -157,7 +157,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     await add(`model ${file}`, async () => {
       const model = await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
       onOpened(model);
-      doubts.push(...doubtsOf([model]));
+      doubts.push(...doubtsOf([model]), ...uncomparedNotes([model]));
       return null;
     });
     findings.push(...doubts.map((mend): Finding => ({ about: 'models', mend, isWarning: true })));

@@ -2,7 +2,7 @@
 import { existsSync, statSync, utimesSync } from 'node:fs';
 import { dirname, extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { parseDocument } from 'yaml';
-import { cardPathsOf, likelyCardPathsOf } from '../../agent/card-paths.ts';
+import { cardPathsOf, likelyCardPathsOf, samplePathOf } from '../../agent/card-paths.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -19,7 +19,7 @@ const MODELS: readonly unknown[] = ['models', 'shadowModels', 'review'];
 export interface NamedFiles {
   /** Relative to the home. */
   readonly copied: readonly string[];
-  /** The places where the copied models have or may get a card, relative to the home. */
+  /** The places where the copied models have or may get a card or a sample, relative to the home. */
   readonly cards: readonly string[];
   /** The paths are spelt as in the settings. */
   readonly leftOut: readonly string[];
@@ -49,8 +49,8 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     const file = join(home, inside);
     const files = statSync(file).isDirectory() ? filesIn(file).map((name) => join(file, name)) : [file];
     if (MODELS.includes(setting)) {
-      files.push(...(await companionsOf(file, operators)));
-      cards.push(...likelyCardPathsOf(file).map((card) => withSlashes(relative(home, card))));
+      files.push(samplePathOf(file), ...(await companionsOf(file, operators)));
+      cards.push(...[...likelyCardPathsOf(file), samplePathOf(file)].map((card) => withSlashes(relative(home, card))));
     }
     for (const each of files.map((one) => withSlashes(relative(home, one)))) {
       // The manifest alone decides about its files.

@@ -1,7 +1,7 @@
 /** Notices that the files of a validator's policy have changed since it read them. Until a reload, a new entry of a list stops nothing. */
 import { statSync } from 'node:fs';
 import { basename } from 'node:path';
-import { likelyCardPathsOf } from '../../agent/card-paths.ts';
+import { likelyCardPathsOf, samplePathOf } from '../../agent/card-paths.ts';
 import { checksumOf } from '../../disk/folders.ts';
 import type { Settings } from '../../library/settings.ts';
 import type { Log } from '../../node/log.ts';
@@ -88,7 +88,7 @@ export class PolicyFiles {
       const { thresholds, confidenceThreshold, windows, schemas, rules, lists } = more;
       const all = [...models, ...shadowModels, ...Object.values(review).flatMap((each) => each.models ?? [])];
       const policy = { models: all, voting: models, thresholds, confidenceThreshold, windows, schemas, rules, lists };
-      const cards = all.flatMap(likelyCardPathsOf);
+      const cards = all.flatMap((file) => [...likelyCardPathsOf(file), samplePathOf(file)]);
       return { text: JSON.stringify(policy), files: [...filesNamedIn(policy).map(({ path }) => path), ...cards] };
     } catch (error) {
       // Settings that cannot be read are not the loaded ones. A reload says what is wrong with them.

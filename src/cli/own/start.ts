@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { sendDoubtsTo } from '../../agent/model-doubt.ts';
+import { sendDoubtsTo, uncomparedNotes } from '../../agent/model-doubt.ts';
 import { policyAdvice } from '../../agent/records/policy-check.ts';
 import { equalBytes } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
@@ -83,6 +83,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
       code: 'STARTED',
       message: `${name} listens at ${listen}${programs}. Ctrl-C stops it.`,
     });
+    for (const message of uncomparedNotes(agent.models())) log({ level: 'info', code: 'MODEL_UNCOMPARED', message });
     for (const message of policyAdvice(agent.readers.policy)) log({ level: 'warn', code: 'POLICY_DOUBTFUL', message });
     for (const message of unsavedRetentionWarnings(givenSettings(home, options, process.env)))
       log({ level: 'warn', code: 'RETENTION_UNSAVED', message });

@@ -3,13 +3,13 @@
 import { schemaOf } from '../../agent/records/schema.ts';
 import { readWindowSets, sourcesOf } from '../../agent/windows/window-set.ts';
 import type { JsonObject } from '../../app/record-format.ts';
+import { readingFor } from '../../tables/field-reading.ts';
 import { holdsAmounts } from '../../tables/ids.ts';
 import { labelColumnOf } from '../../tables/labels.ts';
 import { listed, ProblemSummary, quoted } from '../../tables/problem.ts';
 import { kindIn, without } from '../../tables/row.ts';
 import { openTable } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
-import { readingFor } from '../model/records.ts';
 import type { TableFlags } from '../table-options.ts';
 import { FieldShape } from './field-shape.ts';
 

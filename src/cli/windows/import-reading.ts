@@ -6,8 +6,8 @@ import { readSchema } from '../../agent/records/schema.ts';
 import { sourceSchemaOf } from '../../agent/windows/source-schema.ts';
 import { sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import type { HttpNode } from '../../client/http-node.ts';
+import { readingFor } from '../../tables/field-reading.ts';
 import type { TableOptions } from '../../tables/row.ts';
-import { readingFor } from '../model/records.ts';
 import { askForReadings, willNotTell } from '../propose/readings.ts';
 
 /** The types with which `pq propose` reads the same table. The schema in `file` replaces the node's. Throws `SCHEMA_INVALID`, and the node's errors. */

@@ -6,10 +6,9 @@ import { MAX_TREE_LIST } from '../../../src/agent/limits.ts';
 import { openModel } from '../../../src/agent/model-file.ts';
 import { readTrees } from '../../../src/agent/trees/tree-file.ts';
 import { treePlanOf } from '../../../src/agent/trees/tree-plan.ts';
-import { openMarkers } from '../../../src/agent/trees/xgboost-markers.ts';
 import { checkCells } from '../../../src/cli/model/cells.ts';
-import { readingFor } from '../../../src/cli/model/records.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
+import { readingFor } from '../../../src/tables/field-reading.ts';
 import { openTable } from '../../../src/tables/table.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 
@@ -23,7 +22,6 @@ function fileOf(name: string, content: string | Uint8Array): string {
   writeFileSync(file, content);
   return file;
 }
-/** XGBoost warns without this entry. */
 const DENSE = { missingValue: null };
 const opened = (content: string | Uint8Array, facts = {}) => openModel(fileOf('saved', content), { card: { facts } });
 const scoreOf = async (model, data) => (await model.score([recordData({ kind: 'loan', data })], 60_000))[0];
@@ -32,6 +30,8 @@ const refusal = (code: string, text: string) =>
 
 test.each([
   [XGBOOST, DENSE],
+  [XGBOOST, {}],
+  ['empty.txt', {}],
   [LIGHTGBM, {}],
   ['xgboost-1.7.ubj', DENSE],
   ['unsigned.ubj', DENSE],
@@ -76,9 +76,6 @@ test.each([
   [XGBOOST, '"version":[3,4', '"version":[4,0', '--expect'],
   [LIGHTGBM, 'version=v3', 'version=v5', '--expect'],
   [LIGHTGBM, '[boosting:', '[novelty: 1]\n[boosting:', '--expect'],
-  ['ordered.txt', '[0:4]', '[0:3]', '"categories"'],
-  ['continued.json', '', '', '"useTrees"'],
-  ['empty.txt', '', '', '"absentAsEmpty": ["employer"]'],
 ])('%s with %j as %j loads with a warning', async (name, from, to, advice) => {
   expect((await opened(changed(name, from, to), DENSE)).warnings).toEqual([expect.stringContaining(advice)]);
 });
@@ -103,170 +100,59 @@ test('a tree of DART without a weight counts fully', () => {
   expect(leavesWith('0.5')).not.toEqual(leavesWith('1'));
 });
 
-test('a list of numbers that fits another column better needs a card', () =>
-  expect(opened(bytesOf('ordered.txt'))).rejects.toMatchObject({
-    code: 'MODEL_NO_CARD',
-    data: { fields: ['rating', 'channel'] },
-  }));
-
 const RIVALS = JSON.parse(String(bytesOf('rivals.json')));
+const UNSTATED = JSON.parse(String(bytesOf('unstated.json')));
+const WORDS = ['NA', 'None', '', 'a "b"', ' padded ', 'shop', 'bank', 'c,d'];
+const rowsOf = (name) => RIVALS[name]?.rows ?? UNSTATED[name] ?? PYTHON[name];
+
+function withSample(name) {
+  const file = fileOf(name, bytesOf(name));
+  // CSV cannot tell an empty text from a gap, and the reader of tables takes JSON under any name.
+  writeFileSync(`${file}.sample.csv`, JSON.stringify(rowsOf(name).map(({ data, p }) => ({ ...data, python_p: p }))));
+  return file;
+}
 
 test.each([
-  ['resumed.json', { useTrees: 'all' }, 1],
-  ['one-hot.json', { missingValue: 0 }, 1],
-  ['unseen-top.txt', { categories: { ratrare: [1, 2, 3, 4, 5], chan: null } }, 1],
-  ['classes.txt', { categories: { pclass: [1, 2, 3], parch: null } }, 1],
-  ['resaved.json', { categories: { pclass: [1, 2, 3] } }, 1],
-  ['resaved-umlauts.json', { categories: { uni: ['Bern', 'Genève', 'Zürich'] } }, 0],
-])(
-  '%s never gives another score than Python, and abstains with advice until its card has %j',
-  async (name, facts, doubts) => {
-    const { input, rows } = RIVALS[name];
-    const file = fileOf(name, bytesOf(name));
-    const others = 'missingValue' in facts ? {} : DENSE;
-    const [open, settled] = [
-      await openModel(file, { card: { input, facts: others } }),
-      await openModel(file, { card: { input, facts: { ...others, ...facts } } }),
-    ];
-    expect([open.warnings.length, settled.warnings.length]).toEqual([doubts, 0]);
-    const advice = new Set();
-    for (const { data, p } of rows) {
-      expect(await scoreOf(settled, data)).toBeCloseTo(p, 5);
-      const score = await scoreOf(open, data);
-      if (Number.isNaN(score))
-        advice.add(/write "(\w+)"/.exec(open.reader.missing(recordData({ kind: 'loan', data }))[0].problem)[1]);
-      else expect(score).toBeCloseTo(p, 5);
-    }
-    expect([...advice]).toEqual(Object.keys(facts));
-  },
-);
+  ['ordered.txt', { categories: { rating: [1, 2, 3, 4, 5], channel: null } }],
+  ['resumed.json', { useTrees: 'all' }],
+  ['one-hot.json', { missingValue: 0 }],
+  ['unseen-top.txt', { categories: { ratrare: [1, 2, 3, 4, 5], chan: null } }],
+  ['resaved.json', { categories: { pclass: [1, 2, 3] } }],
+  ['resaved-umlauts.json', { categories: { uni: ['Bern', 'Genève', 'Zürich'] } }],
+  ['missing.json', { missingValue: -999 }],
+  ['missing.json', { missingValue: [7, -999] }],
+  ['like-flag.txt', { categories: { rating: [1, 2, 3], channel: null } }],
+  ['like-flag.txt', { categories: { rating: [1, 2, 3] } }],
+  ['empty-owner.txt', { categories: { 'rate (%)': WORDS, 'k=v': null }, absentAsEmpty: [] }],
+  ['float32.txt', { singlePrecision: ['k=v'] }],
+])('its sample refuses %s, until the card has %j', async (name, facts) => {
+  const file = withSample(name);
+  const input = RIVALS[name]?.input;
+  await expect(openModel(file, { card: { input, facts: {} } })).rejects.toMatchObject({ code: 'MODEL_SAMPLE' });
+  const model = await openModel(file, { card: { input, facts } });
+  expect(model.warnings).toEqual([]);
+  for (const { data, p } of rowsOf(name)) expect(await scoreOf(model, data)).toBeCloseTo(p, 5);
+});
 
 test.each([
   ['stopped.json', { missingValue: null, useTrees: 'best' }],
   ['rare-word.txt', {}],
+  ['classes.txt', { categories: { pclass: [1, 2, 3], parch: null } }],
   ['months.txt', { categories: { month: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12] } }],
-])('the default model %s keeps its scores, and warns until its card has %j', async (name, facts) => {
-  const [open, settled] = [await opened(bytesOf(name)), await opened(bytesOf(name), facts)];
-  const asked = open.warnings.map((warning) => /"(\w+)":/.exec(warning)[1]);
-  expect([asked.sort(), settled.warnings]).toEqual([Object.keys(facts), []]);
-  for (const { data, p } of RIVALS[name].rows)
-    for (const model of [open, settled]) expect(await scoreOf(model, data)).toBeCloseTo(p, 5);
+  ['codes.json', { ...DENSE, categories: { sex: null } }],
+  ['two-classes.txt', { categories: { sex: [1, 2] } }],
+])('the usual model %s is right and silent, with and without the card %j', async (name, facts) => {
+  for (const model of [await opened(bytesOf(name)), await opened(bytesOf(name), facts)]) {
+    expect(model.warnings).toEqual([]);
+    for (const { data, p } of rowsOf(name)) expect(await scoreOf(model, data)).toBeCloseTo(p, 5);
+  }
 });
 
-const UNSTATED = JSON.parse(String(bytesOf('unstated.json')));
-const WORDS = ['NA', 'None', '', 'a "b"', ' padded ', 'shop', 'bank', 'c,d'];
+test('its sample refuses a model whose list of categories belongs to an unusual column', () =>
+  expect(openModel(withSample('absent-owner.txt'))).rejects.toMatchObject({ code: 'MODEL_SAMPLE' }));
 
-test.each([
-  ['missing.json', { missingValue: -999 }, '"missingValue": -999'],
-  ['missing.json', { missingValue: [7, -999] }, 'saved.json, beside the model'],
-  ['codes.json', { ...DENSE, categories: { sex: null } }, 'Give null'],
-  ['two-classes.txt', { categories: { sex: [1, 2] } }, 'in your training frame'],
-  ['like-flag.txt', { categories: { rating: [1, 2, 3], channel: null } }, 'rating, channel are not certain'],
-  ['like-flag.txt', { categories: { rating: [1, 2, 3] } }, 'Do not guess'],
-  ['empty-owner.txt', { categories: { 'rate (%)': WORDS, 'k=v': null }, absentAsEmpty: [] }, '"categories"'],
-])('%s warns and abstains on some rows, until its card has %j', async (name, facts, advice) => {
-  const [open, settled] = [await openModel(fileOf('saved', bytesOf(name))), await opened(bytesOf(name), facts)];
-  const outcomeOf = (score: number, p: number) => (Number.isNaN(score) ? 'none' : Math.abs(score - p) < 1e-6);
-  const outcomes = (model) =>
-    Promise.all(UNSTATED[name].map(async ({ data, p }) => outcomeOf(await scoreOf(model, data), p)));
-  expect([open.warnings.join(), settled.warnings]).toEqual([expect.stringContaining(advice), []]);
-  expect(await outcomes(open)).toContain('none');
-  // These two files look like ordinary ones, and some of their rows do not contradict the usual reading.
-  expect((await outcomes(open)).includes(false)).toBe(/like-flag|empty-owner/.test(name));
-  expect(new Set(await outcomes(settled))).toEqual(new Set([true]));
-});
-
-test('the warning on categories favours no column, and ends once each list has its owner', async () => {
-  const text = changed('like-flag.txt', '', '');
-  const [warning] = (await opened(text)).warnings;
-  expect(warning.replace('rating, channel', '')).not.toMatch(/rating|channel/);
-  expect((await opened(text, { categories: { channel: null } })).warnings).toHaveLength(1);
-  expect((await opened(text, { categories: { rating: [7, 8, 9] } })).warnings).toHaveLength(1);
-  // A third column might have the list too, and the card does not name it.
-  const wider = text
-    .replace('max_feature_idx=1', 'max_feature_idx=2')
-    .replace(/feature_names=.*/, '$& count')
-    .replace(/feature_infos=.*/, '$& [0:2]')
-    .replace(/split_feature=\d/, 'split_feature=2');
-  expect((await opened(wider)).warnings).toEqual([expect.stringContaining('count')]);
-  expect((await opened(wider, { categories: { rating: [1, 2, 3], channel: null } })).warnings).toEqual([]);
-});
-
-test('a value that float32 moves across a threshold gets no score, until the card settles it', async () => {
-  const { data, p } = UNSTATED['float32.txt'].at(-1);
-  const [open, rounded, exact] = await Promise.all(
-    [undefined, ['k=v'], []].map((singlePrecision) => opened(bytesOf('float32.txt'), { singlePrecision })),
-  );
-  expect(open.warnings).toEqual([expect.stringContaining('"singlePrecision": ["k=v"]')]);
-  expect([...rounded.warnings, ...exact.warnings]).toEqual([]);
-  expect([await scoreOf(open, data), open.contributions(recordData({ kind: 'loan', data }))]).toEqual([
-    Number.NaN,
-    null,
-  ]);
-  expect(await scoreOf(rounded, data)).toBeCloseTo(p, 6);
-  expect(await scoreOf(exact, data)).toBeLessThan(p - 0.1);
-});
-
-test('a model without a warning abstains on a category in a column of numbers', async () => {
-  const model = await opened(bytesOf('absent-owner.txt'), { singlePrecision: ['größe'] });
-  const { data } = UNSTATED['absent-owner.txt'].at(-1);
-  expect([model.warnings, await scoreOf(model, data)]).toEqual([[], Number.NaN]);
-  expect(model.reader.missing(recordData({ kind: 'loan', data }))[0].problem).toContain('"categories"');
-});
-
-test('a sparse model with names abstains on some zeros, and never scores them too low', async () => {
-  const [document, { input, rows }] = [JSON.parse(String(bytesOf('one-hot.json'))), RIVALS['one-hot.json']];
-  document.learner.feature_names = input;
-  const model = await opened(JSON.stringify(document));
-  const scores = await Promise.all(rows.map(({ data }) => scoreOf(model, data)));
-  expect(scores.some(Number.isNaN)).toBe(true);
-  expect(rows.filter(({ p }, i) => scores[i] < p - 1e-6)).toEqual([]);
-});
-
-test.each([
-  [
-    'a column with gaps',
-    [
-      [7, 0],
-      [9, 1],
-    ],
-    [-999],
-  ],
-  [
-    'a column that had the number',
-    [
-      [-999, 0],
-      [9, 1],
-    ],
-    [],
-  ],
-  [
-    'a column with lower values',
-    [
-      [-2000, 0],
-      [9, 1],
-    ],
-    [],
-  ],
-  ['a flag with only ones and gaps', [[2.00001, 1]], [0, -999]],
-  ['a flag with only zeros and gaps', [[0.00001, 1]], [1, -999]],
-  ['many splits without gaps', Array(32).fill([7, 0]), []],
-])('after %s, the open markers of a missing value are as the splits show', (_, splits, open) => {
-  const trees = splits.map(([condition, isLeft]) => {
-    const lists = {
-      left_children: [1, -1, -1],
-      split_indices: [0],
-      split_conditions: [condition],
-      default_left: [isLeft],
-    };
-    return (key: string) => lists[key] ?? [];
-  });
-  const values = openMarkers(trees, true).map(({ value }) => value);
-  expect([0, 1, -999].filter((value) => values.includes(value))).toEqual(open);
-});
-
-test('the refusal of XGBoost without names also asks about a sparse matrix', () =>
-  expect(opened(bytesOf('one-hot.json'))).rejects.toEqual(refusal('MODEL_NO_CARD', '"missingValue": 0')));
+test('the refusal of XGBoost without names asks for its fields', () =>
+  expect(opened(bytesOf('one-hot.json'))).rejects.toEqual(refusal('MODEL_NO_CARD', '"input"')));
 
 test('weights of DART in two places are refused', () =>
   expect(opened(changed(XGBOOST, '"model":', '"weight_drop":[],"model":'))).rejects.toEqual(
@@ -278,12 +164,11 @@ test('an unknown beginning is refused by name', async () => {
     await expect(opened(text)).rejects.toEqual(refusal('MODEL_TREES_UNSUPPORTED', 'bias'));
 });
 
-test('a model abstains on a plain code in a column whose list might belong to another one', async () => {
+test('LightGBM takes an unknown category as missing, also if it looks like a code', async () => {
   const model = await opened(bytesOf(LIGHTGBM));
-  expect(await scoreOf(model, { job: 2, flag: 1 })).toBeNaN();
-  expect(await scoreOf(model, { job: 'new', flag: 1 })).toBeGreaterThan(0);
-  const worded = recordData({ kind: 'loan', data: { job: 2, flag: 'a' } });
-  expect(model.reader.missing(worded)[0].problem).toContain('"categories"');
+  const missing = await scoreOf(model, { flag: 1 });
+  expect(missing).toBeGreaterThan(0);
+  for (const job of [2, 'new']) expect(await scoreOf(model, { job, flag: 1 })).toBe(missing);
 });
 
 test('an empty cell is refused for a model with the category "", until its meaning is stated', async () => {
@@ -319,18 +204,11 @@ test.each([deflateSync, gzipSync])('a compressed pickle gets the advice to use s
 
 test('a category of blanks is not the empty one, unless all categories are filled to one width', () => {
   const trained = readTrees(bytesOf('empty.txt'), 'model');
-  const warningsWith = (employer: string[]) => {
-    const warnings = [];
-    treePlanOf(trained, { facts: { categories: { employer } } }, warnings);
-    return warnings.filter((each) => each.includes('absentAsEmpty')).length;
-  };
-  expect(
-    [
-      ['', 'ab', 'c'],
-      [' ', 'ab', 'c'],
-      ['  ', 'ab', 'c '],
-    ].map(warningsWith),
-  ).toEqual([1, 0, 1]);
+  const planWith = (employer) =>
+    treePlanOf(trained, { facts: { categories: { employer }, absentAsEmpty: ['employer'] } });
+  for (const empty of ['', '  '])
+    expect(planWith([empty, 'ab', 'c ']).columns).toContainEqual(expect.objectContaining({ isAbsentEmpty: true }));
+  expect(() => planWith([' ', 'ab', 'c'])).toThrow(refusal('MODEL_CARD', 'absentAsEmpty'));
 });
 
 test.each([[[]], [['employer']]])(

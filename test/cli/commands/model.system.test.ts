@@ -36,7 +36,7 @@ test("a column's name cannot control the terminal or add a line", () => {
 test.each([
   ['missing.json', 'unstated.json', '"missingValue": -999', {}],
   ['resumed.json', 'rivals.json', '"useTrees": "all"', {}],
-  ['float32.txt', 'unstated.json', '"singlePrecision": ["k=v"]', { singlePrecision: [] }],
+  ['float32.txt', 'unstated.json', '"singlePrecision": [', {}],
 ])('--expect names the card with which %s agrees', (name, scores, entry, card) => {
   const folder = join(import.meta.dirname, '../../agent/fixtures/tree-releases');
   const stored = JSON.parse(readFileSync(join(folder, scores), 'utf8'))[name];

@@ -17,7 +17,7 @@ const KEY = /^[0-9a-f]{32}$/;
 /** With more open copies, all are closed when no explanation uses them. */
 const MAX_OPEN_MODELS = MAX_MODELS_PER_KIND;
 
-export interface Manifest extends Pick<ModelSource, 'card' | 'operators'> {
+export interface Manifest extends Pick<ModelSource, 'card' | 'operators'>, Pick<Model, 'sample'> {
   /** The model's own file comes first. */
   readonly files: readonly { readonly name: string; readonly sha256: string }[];
 }
@@ -45,7 +45,8 @@ export class KeptModels {
     await mkdir(join(unfinished, 'files'), { recursive: true, mode: 0o700 });
     for (const { name, bytes } of files) await writeFile(join(unfinished, 'files', name), bytes, { flush: true });
     const { card, operators } = source;
-    const manifest = { files: files.map(({ name, sha256 }) => ({ name, sha256 })), card, operators };
+    const sample = model.sample ?? undefined;
+    const manifest = { files: files.map(({ name, sha256 }) => ({ name, sha256 })), card, operators, sample };
     await writeFile(join(unfinished, 'model.json'), jsonFileOf(manifest), { flush: true });
     this.#inventory?.remove(join(folder, 'model.json'));
     await rm(folder, { recursive: true, force: true });
@@ -65,9 +66,9 @@ export class KeptModels {
   }
 
   async #openCopy(key: string, name: string): Promise<Model | undefined> {
-    const { files, card, operators = [] } = (await this.#wholeCopy(key)) ?? {};
+    const { files, card, sample, operators = [] } = (await this.#wholeCopy(key)) ?? {};
     if (files === undefined) return undefined;
-    const options = { name, pool: this.#pools.main, allowOperators: operators, ...(card && { card }) };
+    const options = { name, pool: this.#pools.main, allowOperators: operators, sample, ...(card && { card }) };
     return openModelFile(join(this.#folder, key, 'files', files[0]!.name), options);
   }
 

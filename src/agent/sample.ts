@@ -1,0 +1,79 @@
+/**
+ * A model's sample: rows as clients send them, each with the score that Python gave. No file of a model tells how its columns were
+ * prepared, so every load compares these scores. The rows are customers' data, and no message quotes them.
+ */
+import { existsSync } from 'node:fs';
+import { recordText } from '../app/record-format.ts';
+import { PqError } from '../errors.ts';
+import { readingFor } from '../tables/field-reading.ts';
+import { type TableRow, valueIn, without } from '../tables/row.ts';
+import { type Calibration, calibrate } from './calibration.ts';
+import { samplePathOf } from './card-paths.ts';
+import { cannotJudgeText, type Field } from './features/fields.ts';
+import { GapFinder } from './features/gap-finder.ts';
+import type { Model } from './model.ts';
+import { ANY_KIND, LazyData } from './proposals.ts';
+import { scoresAgree } from './score-agreement.ts';
+
+const SCORE_COLUMN = 'python_p';
+/** Of a longer table, a load scores this many rows, and the first gap of each field. */
+const MAX_SCORED_ROWS = 1000;
+/** Time for these rows, milliseconds. A text model can need half a second for one. */
+const SAMPLE_MS = 1_000_000;
+
+export interface Sample {
+  /** The number of rows that were compared. */
+  readonly rows: number;
+  /** The fields that the model could do without, but that no row lacks. Python's score without them is not known. */
+  readonly required: readonly string[];
+}
+
+type Sampled = Required<Pick<Model, 'kind' | 'reader' | 'score'>>;
+
+/** Null if the model has no sample. Its scores may be those before or after the calibration. Throws `MODEL_SAMPLE`. */
+export async function checkSample(file: string, model: Sampled, calibration: Calibration): Promise<Sample | null> {
+  const path = samplePathOf(file);
+  if (!existsSync(path)) return null;
+  const { rows, column, required } = await readSample(path, model.reader.fields).catch((error: unknown) => {
+    const reason = (error as { code?: string }).code ?? String(error);
+    throw refusal(path, `cannot be read as a table (${reason})`);
+  });
+  const kind = model.kind === ANY_KIND ? 'record' : model.kind;
+  const items = rows.map((row) => {
+    const data = without(row.data, column);
+    return new LazyData(kind, data, () => recordText({ kind, data }));
+  });
+  const scores = await model.score(items, SAMPLE_MS);
+  for (const [i, row] of rows.entries()) {
+    const expected = Number(valueIn(row, column));
+    const p = scores?.[i] ?? Number.NaN;
+    if (!(expected >= 0 && expected <= 1))
+      throw refusal(
+        path,
+        `has no probability in line ${row.line}, in a column ${SCORE_COLUMN} or in the last one`,
+        row,
+      );
+    if (scoresAgree(p, expected) || scoresAgree(p, calibrate(calibration, 'probability', expected))) continue;
+    const unread = model.reader.missing(items[i]!);
+    const result = unread.length > 0 ? cannotJudgeText(unread) : `gives ${p.toFixed(6)}`;
+    throw refusal(path, `has ${column} ${expected.toFixed(6)} in line ${row.line}, but the model ${result}`, row);
+  }
+  return { rows: rows.length, required };
+}
+
+async function readSample(
+  path: string,
+  fields: readonly Field[],
+): Promise<{ rows: TableRow[]; column: string; required: string[] }> {
+  const { openTable } = await import('../tables/table.ts');
+  const table = await openTable(path, { expects: readingFor(fields).expects });
+  const gaps = new GapFinder(fields);
+  const rows: TableRow[] = [];
+  for await (const row of table.rows()) if (gaps.add(row.data) || rows.length < MAX_SCORED_ROWS) rows.push(row);
+  return { rows, column: table.has(SCORE_COLUMN) ? SCORE_COLUMN : table.columns.at(-1)!.name, required: gaps.unseen };
+}
+
+function refusal(path: string, problem: string, row?: TableRow): PqError {
+  const message = `The sample ${path} ${problem}. Write the model, its card and its sample together with photon_quasar.save_model, and copy all three.`;
+  return new PqError('MODEL_SAMPLE', message, { file: path, line: row?.line });
+}

@@ -1,0 +1,47 @@
+/** The types of a table's columns, as the fields of models and rules need them. */
+import { type Field, WHOLE_RECORD } from '../agent/features/fields.ts';
+import { exportedName, withoutSpaces } from '../agent/records/spellings.ts';
+import { scalarOf } from '../agent/records/values.ts';
+import type { TableOptions } from './row.ts';
+
+/** The names by which a model may know a column: its own, that of an ONNX export, and that of LightGBM. */
+function namesOfColumn(column: string): string[] {
+  return [column, exportedName(column), withoutSpaces(column)];
+}
+
+/** How to read a table for a model with these fields. A CSV file does not tell numbers from texts. */
+export function readingFor(
+  fields: readonly Field[],
+): Required<Pick<TableOptions, 'expects' | 'uses'>> & { readonly needs: (column: string) => boolean } {
+  const types = new Map<string, 'number' | 'text'>();
+  // To a model, a text with outer blanks is another category.
+  const padded = new Map<string, string[]>();
+  for (const { path, wants, use, categories: named = [], isAbsentEmpty } of fields) {
+    const categories = isAbsentEmpty ? [...named, ''] : named;
+    if (wants === 'text' && categories.length > 0)
+      padded.set(path, [
+        ...(padded.get(path) ?? []),
+        ...categories.filter((text) => text === '' || text !== text.trim()),
+      ]);
+    // A rule also takes seconds since 1970 as a time, so the cells decide.
+    if (use === 'time') continue;
+    // `equal(children, 'none')` looks for a word, which a column of numbers would lose.
+    const type = wants === 'value' && categories.some((text) => scalarOf(text) === undefined) ? 'text' : wants;
+    if (type !== 'value' && types.get(path) !== 'number') types.set(path, type);
+  }
+  const uses = new Map(fields.flatMap(({ path, use }) => (use === undefined ? [] : [[path, use] as const])));
+  return {
+    uses: (name) => uses.get(name),
+    // A model without a card knows its fields by the names that the exporter gave them.
+    expects: (name) => {
+      const names = namesOfColumn(name);
+      const type = names.map((each) => types.get(each)).find((each) => each !== undefined);
+      const hasCategories = type === 'text' && names.some((each) => padded.has(each));
+      return hasCategories ? new Set(names.flatMap((each) => padded.get(each) ?? [])) : type;
+    },
+    needs: (name) => {
+      const names = [WHOLE_RECORD, ...namesOfColumn(name)];
+      return fields.some(({ path }) => names.includes(path) || name.startsWith(`${path}.`));
+    },
+  };
+}
