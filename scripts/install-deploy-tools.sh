@@ -122,7 +122,7 @@ install_grpcio() {
 
 install_lightgbm() {
   debian libgomp1
-  python_with lightgbm --requirement "$(dirname "$0")/../examples/policy/requirements.txt"
+  python_with lightgbm "$(dirname "$0")/../python" --requirement "$(dirname "$0")/../examples/policy/requirements.txt"
 }
 
 install_buildah() {

@@ -1,16 +1,14 @@
-"""Trains a model that judges loans, and exports it with a card that names the fields that it reads.
+"""Trains a model that judges loans, and saves it for a validator.
 
-    pip install -r requirements.txt
+    pip install ../../python -r requirements.txt
     python train.py
 
-Writes loans.onnx, its card loans.onnx.json, and held-out.csv: labelled loans that the model was not trained on.
+Writes loans.onnx with its card and sample, and held-out.csv: labelled loans that the model was not trained on.
 """
-import json
 
 import numpy as np
 import pandas as pd
-from skl2onnx import to_onnx
-from skl2onnx.common.data_types import FloatTensorType, StringTensorType
+from photon_quasar import save_model
 from sklearn.compose import ColumnTransformer
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import train_test_split
@@ -42,10 +40,5 @@ columns = ColumnTransformer(
 model = make_pipeline(columns, LogisticRegression()).fit(train, train_label)
 print(f"right for {model.score(held_out, held_out_label):.1%} of the loans that it was not trained on")
 
-# One input for each field, in the order of the card's "input": the export may change names such as applicant.risk.
-types = [(name, (FloatTensorType if name in numbers else StringTensorType)([None, 1])) for name in loans.columns]
-with open("loans.onnx", "wb") as file:
-    file.write(to_onnx(model, initial_types=types, target_opset=17).SerializeToString())
-with open("loans.onnx.json", "w") as file:
-    json.dump({"kind": "loan", "input": list(loans.columns)}, file)
+save_model(model, "loans.onnx", kind="loan", records=loans)
 held_out.assign(label=held_out_label).to_csv("held-out.csv", index=False)

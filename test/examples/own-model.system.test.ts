@@ -11,10 +11,10 @@ import { temporaryDirectory } from '../node/temporary.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/own-model', import.meta.url));
 const MAIN = mainFile();
-const hasPackages = spawnSync('python3', ['-c', 'import pandas, sklearn, skl2onnx']).status === 0;
+const hasPackages = spawnSync('python3', ['-c', 'import photon_quasar, onnxruntime, skl2onnx']).status === 0;
 
 test.skipIf(!hasPackages)(
-  'a model trained in Python judges loans as it does there (skipped without pandas, scikit-learn and skl2onnx)',
+  'a model trained in Python judges loans as it does there (skipped without the Python package and its extra onnx)',
   { timeout: 240_000 },
   async () => {
     const folder = temporaryDirectory();

@@ -19,6 +19,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const MAX_TARBALL_BYTES = 7 * 1024 * 1024;
 /** All that a package consists of. */
 const SHIPPED = [
+  /^python\/(?:pyproject\.toml|README\.md|LICENSE|src\/[\w/]+\.(?:py|typed))$/,
   /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md)$/,
   /^build\/(?:[\w-]+\/)*[\w-]+\.(?:js|d\.ts)$/,
   /^build\/core(?:\.scalar)?\.wasm$/,

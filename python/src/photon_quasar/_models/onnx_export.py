@@ -1,0 +1,98 @@
+"""Exports the models of scikit-learn and CatBoost to ONNX."""
+
+from collections.abc import Iterator
+from copy import deepcopy
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import numpy as np
+
+from .._errors import PqError
+from .export import Export, library_of
+from .features import Array
+from .pipelines import final_step, parts
+from .sklearn_trees import trees_as_onnx
+
+OPSETS = {"": 18, "ai.onnx.ml": 3}
+MAX_GRAPH_BYTES = 64 * 2**20
+
+
+def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator[Export]:
+    """An export in float32, and then one in float64 if there is one."""
+    try:
+        import onnxruntime
+        import skl2onnx  # noqa: F401
+    except ImportError as error:
+        raise PqError("MODEL_LIBRARY", "This model is saved as ONNX: run pip install skl2onnx onnxruntime.") from error
+    options = onnxruntime.SessionOptions()
+    options.log_severity_level = 4
+    for precision in (np.float32, np.float64):
+        try:
+            proto = _catboost(model) if library_of(model) == "catboost" else trees_as_onnx(model, OPSETS)
+            proto = proto or _sklearn(model, names, columns, precision)
+            content = proto.SerializeToString()
+            session = onnxruntime.InferenceSession(content, options, providers=["CPUExecutionProvider"])
+        except Exception as error:
+            # The exporters raise errors of many types. Few operators take float64.
+            if precision is np.float64:
+                return
+            advice = "Give it numbers, such as dummies, or use LightGBM or XGBoost."
+            message = f"{type(final_step(model)).__name__} has no export to ONNX: {str(error)[:300]} {advice}"
+            raise PqError("MODEL_UNSUPPORTED", message) from error
+        if len(content) > MAX_GRAPH_BYTES:
+            raise PqError(
+                "MODEL_UNSUPPORTED", "The model has more than 64 MiB: train a smaller one, as with max_depth."
+            )
+        read = {name for node in proto.graph.node for name in node.input}
+        inputs = proto.graph.input
+        used = {place for place in range(len(names)) if len(inputs) == 1 or inputs[place].name in read}
+        has_loop = any(node.op_type == "Scan" for node in proto.graph.node)
+        warning = "This model has a loop. Give each command that loads it --allow-operator Scan." if has_loop else None
+        output = {"tensor": proto.graph.output[-1].name, "scale": "probability"}
+        yield Export(content, {"output": output}, partial(_scores, session), used, warning)
+
+
+def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type) -> Any:
+    from skl2onnx import convert_sklearn
+    from skl2onnx.common.data_types import DoubleTensorType, FloatTensorType, StringTensorType
+
+    texts = [column.dtype == object for column in columns]
+    has_gaps = any(column.dtype != object and np.isnan(column).any() for column in columns)
+    # skl2onnx never finishes a tree that splits off the gaps of a column.
+    if has_gaps and not any(hasattr(part, "missing_values") for part in parts(model)):
+        raise ValueError("Its columns have gaps, which must be filled.")
+    number = FloatTensorType if precision is np.float32 else DoubleTensorType
+    inputs = [("features", number([None, len(names)]))]
+    model = deepcopy(model)
+    if any(texts) or any(hasattr(part, "transformers_") for part in parts(model)):
+        types = [StringTensorType if is_text else number for is_text in texts]
+        inputs = [(name, kind([None, 1])) for name, kind in zip(names, types, strict=True)]
+    for part in parts(model):
+        # A text of ONNX cannot be NaN.
+        if any(isinstance(fill, str) for fill in getattr(part, "statistics_", [])):
+            part.missing_values = ""
+        # skl2onnx refuses this default of VotingClassifier, which changes no score.
+        if hasattr(part, "flatten_transform"):
+            part.flatten_transform = False
+    options = {id(final_step(model)): {"zipmap": False}}
+    return convert_sklearn(model, "model", inputs, options=options, target_opset=OPSETS)
+
+
+def _catboost(model: Any) -> Any:
+    import onnx
+
+    with TemporaryDirectory() as folder:
+        path = str(Path(folder, "model.onnx"))
+        model.save_model(path, format="onnx")
+        return onnx.load(path)
+
+
+def _scores(session: Any, columns: list[Array]) -> Array:
+    types = {"tensor(float)": np.float32, "tensor(double)": np.float64, "tensor(string)": object}
+    inputs = session.get_inputs()
+    tensors = [np.column_stack(columns)] if len(inputs) == 1 else [column[:, None] for column in columns]
+    feeds = {each.name: tensor.astype(types[each.type]) for each, tensor in zip(inputs, tensors, strict=True)}
+    (rows,) = session.run([session.get_outputs()[-1].name], feeds)
+    return np.array([list(row.values()) for row in rows] if isinstance(rows, list) else rows, dtype=float)[:, 1]

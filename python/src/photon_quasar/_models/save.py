@@ -1,0 +1,169 @@
+"""Saves a model, so that a validator computes Python's scores from records as clients send them."""
+
+import re
+import warnings
+from collections.abc import Iterator, Mapping
+from os import PathLike
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pandas as pd
+
+from .._errors import PqError
+from .classes import rejected_class
+from .columns import MAX_NOVELTY, MAX_NUMBER_KEYS
+from .conversion import EXACT, Conversion, convert
+from .export import library_of
+from .features import Array, Field
+from .files import earlier_card, sample_of, write_files
+from .pipelines import final_step, splits, with_all_categories
+from .trees import booster_of, booster_scores
+
+NUMBER = re.compile(r"\s*(-?(0|[1-9]\d*)(\.\d+)?)?\s*")
+
+
+def save_model(
+    model: Any,
+    path: str | PathLike[str],
+    *,
+    kind: str,
+    records: Any,
+    features: Any = None,
+    scores: Any = None,
+    thresholds: Mapping[str, float] | tuple[float, float] | None = None,
+    reject: Any = None,
+) -> None:
+    """Writes the model to PATH, its card to PATH.json, and about 100 of the records to PATH.sample.csv.
+
+    Args:
+        model: A fitted binary classifier of LightGBM, XGBoost, scikit-learn or CatBoost, or a pipeline.
+        path: Such as model.txt for LightGBM, model.json for XGBoost, and model.onnx for the others.
+        kind: The kind of the records that the model judges.
+        records: A data frame or a list of dicts, with rows as clients send them. Give all that you have: the card
+            knows only the gaps and categories that they show.
+        features: The same rows as the model takes them. Default: the records.
+        scores: Your probabilities of a rejection for these rows. Default: those of `predict_proba`, or of a booster's
+            plain `predict`. Give them if you score with `iteration_range`, or with `missing` in a DMatrix.
+        thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier card's.
+        reject: The class that means "reject". Default: 1, or a name such as "fraud".
+
+    Raises:
+        PqError: If a validator would not give Python's scores. No file is written then.
+    """
+    path = Path(path)
+    library = library_of(final_step(model))
+    is_trees = library in ("lightgbm", "xgboost")
+    if not is_trees and path.suffix == ".json":
+        raise PqError("MODEL_ARGUMENT", f"This model is saved as ONNX: name its file {path.with_suffix('.onnx')}.")
+    if not re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind):
+        raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
+    card = earlier_card(path) | {"kind": kind} | ({} if thresholds is None else _thresholds(thresholds))
+    records = pd.json_normalize(records) if isinstance(records, list) else _table(records)
+    features = _in_order(model, records if features is None else _table(features))
+    records = pd.DataFrame(records).reset_index(drop=True)
+    if not 0 < len(records) == features.shape[0]:
+        message = f"records has {len(records)} rows, and features has {features.shape[0]}."
+        raise PqError("MODEL_ARGUMENT", f"{message} Give the same rows, such as records=raw.loc[X.index].")
+    with warnings.catch_warnings():
+        # The libraries warn of the rows and exports that are tried here.
+        warnings.simplefilter("ignore")
+        p = _scores(model, features, scores)
+        records, features = with_all_categories(model, records, features)
+        fields = list(_fields(records))
+        found = _converted(model, features, fields, p, path.suffix)
+    classes = np.asarray(getattr(model, "classes_", [0, 1])).tolist()
+    rejected = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
+    card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
+    read = list({feature.field.name: feature.field for feature in found.read}.values())
+    if not read:
+        raise PqError("MODEL_UNSUPPORTED", "The model gives all records the same score: train it on more rows.")
+    sample = sample_of(read, p if rejected == found.scored_class else 1 - p, is_trees)
+    write_files(path, found.export.content, card, sample)
+    for warning in dict.fromkeys(_warnings(found)):
+        warnings.warn(warning, stacklevel=2)
+
+
+def _thresholds(given: Any) -> dict[str, Any]:
+    try:
+        low, high = (given["approveBelow"], given["rejectAbove"]) if isinstance(given, Mapping) else given
+        is_valid = 0 <= low <= high <= 1
+    except (KeyError, TypeError, ValueError):
+        is_valid = False
+    if not is_valid:
+        message = 'Give thresholds={"approveBelow": LOW, "rejectAbove": HIGH}, with 0 <= LOW <= HIGH <= 1.'
+        raise PqError("MODEL_ARGUMENT", message)
+    return {"thresholds": {"approveBelow": float(low), "rejectAbove": float(high)}}
+
+
+def _table(given: Any) -> Any:
+    table = given.to_pandas() if hasattr(given, "to_pandas") else np.array(given) if isinstance(given, list) else given
+    if not hasattr(table, "ndim"):
+        raise PqError("MODEL_ARGUMENT", f"Give a data frame or an array in place of the {type(given).__name__}.")
+    return table
+
+
+def _in_order(model: Any, features: Any) -> Any:
+    """The columns of the training, if the frame has them all. LightGBM would take others by their places."""
+    if not isinstance(features, pd.DataFrame):
+        return features
+    names = getattr(model, "feature_names_in_", getattr(model, "feature_names", None))
+    if library_of(model) == "lightgbm" and hasattr(booster_of(model), "feature_name"):
+        spaced = {str(name).replace(" ", "_"): name for name in features.columns}
+        names = [spaced.get(name) for name in booster_of(model).feature_name()]
+    return features[list(names)] if names is not None and set(names) <= set(features.columns) else features
+
+
+def _scores(model: Any, features: Any, given: Any) -> Array:
+    is_booster = type(model).__name__ == "Booster"
+    if not library_of(final_step(model)) or not (is_booster or hasattr(model, "predict_proba")):
+        message = f"{type(model).__name__} is no classifier of LightGBM, XGBoost, scikit-learn or CatBoost"
+        raise PqError("MODEL_UNSUPPORTED", f"{message} with probabilities. docs/models.md says how to export others.")
+    try:
+        own = booster_scores(model, features) if is_booster else model.predict_proba(features.copy())
+    except Exception as error:
+        raise PqError("MODEL_ARGUMENT", f"The model must be fitted, and take the features: {error}") from error
+    if np.shape(own)[1:] != (() if is_booster else (2,)):
+        raise PqError("MODEL_UNSUPPORTED", "A validator approves or rejects: train a binary model, on two classes.")
+    p = np.asarray(own if given is None else given, dtype=float)
+    p = p[:, -1] if p.ndim == 2 else p
+    if p.shape != (len(own),):
+        raise PqError("MODEL_ARGUMENT", "scores must have one probability for each row of the records.")
+    return p
+
+
+def _fields(records: pd.DataFrame) -> Iterator[Field]:
+    for name, cells in records.items():
+        # The reader of tables trims names too.
+        field = Field(str(name).strip(), cells)
+        # One blank cell makes `read_csv` take a column of numbers as text.
+        if field.is_text and len(field.keys) > MAX_NUMBER_KEYS and all(map(NUMBER.fullmatch, field.keys)):
+            yield Field(field.name, pd.to_numeric(cells.astype(object), errors="coerce"), was_text=True)
+        yield field
+
+
+def _converted(model: Any, features: Any, fields: list[Field], scores: Array, suffix: str) -> Conversion:
+    """The card takes as many steps of a pipeline as it can, and the export takes the others."""
+    refusals = []
+    for rest, table, names in splits(model, features):
+        try:
+            return convert(rest, table, names, fields, scores, suffix)
+        except PqError as refusal:
+            refusals.append(refusal)
+    raise refusals[0]
+
+
+def _warnings(found: Conversion) -> Iterator[str]:
+    if found.export.warning:
+        yield found.export.warning
+    if found.difference > EXACT:
+        yield f"The saved model differs from Python by up to {found.difference:.1g}."
+    for feature in found.read:
+        field = feature.field
+        if field.was_text:
+            yield f"{field.name} is text in the records. Clients must send it as a number, or the model abstains."
+        if field.novelty > MAX_NOVELTY and any("otherwise" not in table for table in (feature.table or {}).values()):
+            yield (
+                f"About {field.novelty:.0%} of new records will have a {field.name} that no given row has, and the "
+                "model abstains on them. Give more rows, or train without this field."
+            )

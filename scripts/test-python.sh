@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Installs the Python package from its wheel, and runs ruff, mypy and pytest. The tests start the built `pq`.
+# Usage: scripts/test-python.sh FOLDER [PYTEST_ARGUMENT...], where FOLDER gets the virtual environment.
+set -euo pipefail
+python3 -m venv "$1"
+folder=$(cd "$1" && pwd)
+shift
+cd "$(dirname "$0")/../python"
+export PATH=$folder/bin:$PATH PIP_DISABLE_PIP_VERSION_CHECK=1 OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1
+
+pip install --quiet --no-compile --requirement requirements-dev.txt
+rm -f "$folder"/*.whl
+pip wheel --quiet --no-deps --wheel-dir "$folder" .
+pip install --quiet --no-deps --force-reinstall "$folder"/*.whl
+ruff check
+ruff format --check
+mypy
+pytest --quiet --disable-warnings "$@"
