@@ -29,6 +29,7 @@ import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import { CONSENSUS_OPTION, type ConsensusRules } from '../consensus-option.ts';
+import { curlLine, exampleRecord } from '../devnet/example-record.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
 import { launchNode } from '../devnet/launch.ts';
 import { freePorts, isFree } from '../devnet/ports.ts';
@@ -49,7 +50,7 @@ import {
   usualApiPort,
   writeLayout,
 } from '../devnet/testnet-layout.ts';
-import { EXIT, UsageError } from '../exit.ts';
+import { EXIT, errorLine, UsageError } from '../exit.ts';
 import { POOLED_OPTION } from '../kind-options.ts';
 import { collect, integer } from '../options.ts';
 import { addNodeFlags } from '../own/settings.ts';
@@ -62,7 +63,7 @@ const READY_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
 /** The kind of the sample records, and one on which the shipped models are in doubt. */
 const SAMPLE_KIND = 'order';
-const DOUBTFUL = '{"origin":"bank.example","amount":50}';
+const DOUBTFUL = { origin: 'bank.example', amount: 50 };
 
 interface InitOptions extends RetentionSettings {
   readonly validators?: number;
@@ -233,22 +234,19 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   await printStatus(terminal, false);
   const all = members();
   const wait = readLayout().openMs === undefined ? '10s' : '30s';
-  const record = `{"record":{"kind":"order","data":{"origin":"app.uniswap.org","amount":50}},"wait":"${wait}"}`;
-  const url = `localhost:${all[0]!.launch.api}/pq.v1.Decisions/Propose`;
   terminal.line(`Watch it in a browser: http://localhost:${all[0]!.launch.api}`);
   const { review } = readLayout();
   if (review !== undefined) return showReviewSteps(terminal, all, review, wait);
-  const { ruled } = readLayout();
-  const [kind] = Object.keys(ruled?.rules ?? {});
-  // The user's own policy would not judge the sample record.
-  if (kind !== undefined && (!hasShippedModel(ruled) || readLayout().models !== undefined)) {
-    terminal.line('Let it decide on a table of your own, or stop it:');
-    terminal.command(`npx pq propose FILE --kind ${kind}`);
-    return terminal.command('npx pq testnet stop');
-  }
-  terminal.line('Let it decide on a record of your own (docs/api.md), or on ten sample payments; or stop it:');
-  terminal.command(`curl -s ${url} -H 'Content-Type: application/json' -d '${record}'`);
-  terminal.command(`npx pq client --endpoint ${all[0]!.endpoint}`);
+  const own = await exampleRecord(all[0]!.launch).catch((error: unknown) => {
+    // Running nodes keep their policy, even if its files are gone.
+    terminal.line(harmless(errorLine(error)));
+    return { kind: 'KIND', data: undefined };
+  });
+  const { kind, data } = own ?? { kind: SAMPLE_KIND, data: { origin: 'app.uniswap.org', amount: 50 } };
+  const other = own ? 'a table' : 'ten sample payments';
+  terminal.line(`Let it decide on a record of your own (docs/api.md), or on ${other}; or stop it:`);
+  if (data !== undefined) terminal.command(curlLine(all[0]!.launch, { kind, data }, wait));
+  terminal.command(own ? `npx pq propose FILE --kind ${kind}` : `npx pq client --endpoint ${all[0]!.endpoint}`);
   terminal.command('npx pq testnet stop');
 }
 
@@ -292,14 +290,13 @@ async function showReviewSteps(terminal: Terminal, all: readonly Member[], kind:
   const node = new HttpNode(`http://127.0.0.1:${all[0]!.launch.api}`, undefined);
   if (all.every(({ process: running }) => running.state === 'running'))
     await untilReviewing(() => node.call('ListReviews', {}, 0));
-  const record = `{"record":{"kind":"${kind}","data":${DOUBTFUL}},"wait":"${wait}"}`;
   terminal.line(
     `Undecided records of the kind ${kind} are reviewed (docs/reviews.md). Propose one, and find its case:`,
   );
   // The user's own model would refuse the fields of the sample.
-  if (kind !== SAMPLE_KIND && (readLayout().models ?? readLayout().ruled) !== undefined)
+  if (kind !== SAMPLE_KIND && (readLayout().models ?? readLayout().ruled ?? readLayout().schemas) !== undefined)
     terminal.command(`npx pq propose FILE --kind ${kind}`);
-  else terminal.command(`curl -s ${api}/pq.v1.Decisions/Propose -H 'Content-Type: application/json' -d '${record}'`);
+  else terminal.command(curlLine(all[0]!.launch, { kind, data: DOUBTFUL }, wait));
   terminal.command('npx pq review list');
   terminal.line(
     `Answer it for all members, and see the ruling. Each member's queue is in its page too: http://${api}/#/reviews`,

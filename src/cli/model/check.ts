@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { exampleOr } from '../../agent/example-file.ts';
-import { type Field, fieldText, unreadText, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import { fieldText, unreadText } from '../../agent/features/fields.ts';
 import type { Model } from '../../agent/model.ts';
 import { uncomparedNotes } from '../../agent/model-doubt.ts';
 import { draftCard } from '../../agent/onnx/draft-card.ts';
@@ -10,17 +10,14 @@ import { OnnxModel } from '../../agent/onnx-model.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { treeFormOf } from '../../agent/trees/forms.ts';
-import type { Json, JsonObject } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { proposalData, recordData } from '../../node/drive/described.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
-import { type MutableObject, put, stepsOf } from '../../tables/row.ts';
 import { plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
+import { exampleData } from './example-data.ts';
 import { inBatches, verdictText } from './file.ts';
 
-/** Example texts by field name, for fields of which the model has no example. */
-const EXAMPLE_TEXTS: ReadonlyMap<string, string> = new Map([['origin', 'shop.example']]);
 const PAYMENT = {
   kind: 'transaction',
   read: () => ({ from: 'aa', to: 'bb', amount: 1, fee: 1, origin: 'shop.example', nonce: 1 }),
@@ -103,17 +100,6 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
       : `they have no ${unread.map(fieldText).join(', no ')}`;
     say('payments', unread.length === 0 ? 'are judged too' : `are not judged: ${reason}`);
   }
-}
-
-/** Data with a value in every field, to show what a record may look like. `categories`: values that the model knows, by field. */
-function exampleData(fields: readonly Field[], categories: ReadonlyMap<string, Json>): JsonObject {
-  const data: MutableObject = {};
-  const paths = new Set(fields.map(({ path }) => path));
-  for (const { path, wants, categories: texts } of fields) {
-    const text = texts?.[0] ?? EXAMPLE_TEXTS.get(path) ?? 'text';
-    if (path !== WHOLE_RECORD) put(data, stepsOf(path, paths), categories.get(path) ?? (wants === 'text' ? text : 1));
-  }
-  return data;
 }
 
 function saysText({ head, rejected, file }: OnnxModel): string {

@@ -1,0 +1,51 @@
+/** The record that `pq testnet start` suggests. */
+import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
+import { fieldUsersOf } from '../../agent/records/kind-readers.ts';
+import { readSchemas } from '../../agent/records/schema.ts';
+import { readWindowSets } from '../../agent/windows/window-set.ts';
+import { withAnyWindows } from '../../agent/windows/window-values.ts';
+import type { JsonObject, JsonRecord } from '../../app/record-format.ts';
+import { openRules } from '../../library/rules.ts';
+import { recordData } from '../../node/drive/described.ts';
+import { openModelFile } from '../../node/features/learning/learned-model.ts';
+import { EXAMPLE_TIME, exampleData, fittedTo } from '../model/example-data.ts';
+import { DEFAULT_KIND } from '../model/records.ts';
+import { harmless } from '../ui/terminal.ts';
+import { NO_MODEL, type NodeLaunch } from './launch.ts';
+
+/** Undefined if the user gave no policy. It has no data if the policy would refuse the invented values. Throws the errors of the policy's files. */
+export async function exampleRecord(launch: NodeLaunch): Promise<{ kind: string; data?: JsonObject } | undefined> {
+  const [shipped, ...files] = launch.models ?? [];
+  const models = await Promise.all(files.map((file) => openModelFile(file, {})));
+  const windows = await readWindowSets(launch.windows ?? []);
+  const schemas = await readSchemas(launch.schemas);
+  const { rulebook } = await openRules(launch, {}, windows);
+  const kinds = [...models, ...rulebook.rules, ...windows].map(({ kind }) => kind).concat(...schemas.keys());
+  if (kinds.length === 0) return undefined;
+  if (models.length === 0 && shipped !== NO_MODEL) models.push(await openModelFile(shipped!, {}));
+
+  const kind = kinds.find((each) => each !== ANY_KIND) ?? DEFAULT_KIND;
+  const judges = judgesOf(models, kind);
+  const set = windows.find((each) => each.kind === kind);
+  const schema = schemas.get(kind);
+  const fields = fieldUsersOf({ models, rulebook, windows, schemas }, kind)
+    .flatMap((user) => user.fields)
+    .filter(({ path }) => !set?.windows.some(({ name }) => name === path));
+  // The last field of a path sets its value, so those that take any value come first.
+  fields.sort((a, b) => Number(b.wants === 'value') - Number(a.wants === 'value'));
+  const categories = judges.flatMap((model) => ('exampleCategories' in model ? [...model.exampleCategories] : []));
+  const wanted = exampleData(fields, new Map(categories));
+  const data = schema === undefined ? wanted : (fittedTo(schema, wanted) as JsonObject);
+  if (schema?.breachOf(data) !== undefined) return { kind };
+  const item = withAnyWindows(recordData({ kind, data }), set);
+  const outcome = rulebook.judge(item);
+  const isUnread = judges.some(({ reader }) => reader.missing(item).length > 0);
+  return isUnread || outcome?.failed || outcome?.verdict === 'veto' ? { kind } : { kind, data };
+}
+
+/** The shell fills in the time, because windows may refuse an old record. */
+export function curlLine({ api }: NodeLaunch, record: JsonRecord, wait: string): string {
+  const quoted = harmless(JSON.stringify({ record, wait })).replaceAll("'", String.raw`'\''`);
+  const body = quoted.replaceAll(EXAMPLE_TIME, "'$(date -u +%FT%TZ)'");
+  return `curl -s localhost:${api}/pq.v1.Decisions/Propose -H 'Content-Type: application/json' -d '${body}'`;
+}
