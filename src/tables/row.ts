@@ -60,6 +60,8 @@ export interface TableOptions {
   readonly key?: string | undefined;
   readonly label?: string | false | undefined;
   readonly time?: string | undefined;
+  /** True if the rows will be decided. A note then names every column that the schema keeps out of them. */
+  readonly isProposed?: boolean;
   /** Columns that stay in the data, although the schema forbids them. */
   readonly keep?: readonly string[];
   readonly decimal?: DecimalMark;

@@ -58,8 +58,11 @@ export async function schemaRows(rows: Rows, options: ReadOptions, notes: string
         forEachValue(row.data, (name) => (fitterOf(kindIn(row))?.forbidden.has(name) ? aside : kept).add(name));
   } else for (const { name } of rows.columns) if (fitterOf(undefined)?.forbidden.has(name)) aside.add(name);
   if (options.label) aside.delete(options.label);
-  if (aside.size > 0)
-    notes.unshift(`The schema does not declare these columns, so the records do not have them: ${listed([...aside])}.`);
+  const unused = [...aside].filter((name) => name !== options.key && name !== options.time);
+  const lacksColumn = (path: string): boolean => !rows.columns.some(({ name }) => `${name}.`.startsWith(`${path}.`));
+  const mayBeMisspelt = fitters.keys().some(({ fields }) => fields.keys().filter(Boolean).some(lacksColumn));
+  if (unused.length > 0 && (options.isProposed || mayBeMisspelt))
+    notes.unshift(`The schema does not declare these columns, so the records do not have them: ${listed(unused)}.`);
   const gone = aside.difference(kept);
   return { ...fitted, columns: rows.columns.filter(({ name }) => !gone.has(name)), asideNames: [...gone] };
 }

@@ -2,7 +2,7 @@
 import { timeOf } from '../agent/records/time.ts';
 import { Unreadable } from './column-type.ts';
 import { isMissing } from './numbers.ts';
-import { listed, problemAt, quoted } from './problem.ts';
+import { problemAt, quoted } from './problem.ts';
 import { forEachValue, kindIn, mappedRows, namedType, type ReadOptions, type Rows, type TableRow } from './row.ts';
 import { DayOrder, readingsOf, type WrittenTime } from './times.ts';
 import type { Zone } from './zone.ts';
@@ -32,8 +32,6 @@ export async function zonedRows(
   };
   const orders = await timeColumnsOf(rows, isTime);
   if (zone !== undefined && orders.size === 0) notes.push('--zone finds no column of times in the first rows.');
-  else if (zone !== undefined)
-    notes.push(`Times without a zone are read in ${options.zone}: ${listed([...orders.keys()])}.`);
   const places = new Map(rows.columns.map(({ name, column }) => [name, column || 1]));
   return mappedRows(rows, (row) => {
     let { problems } = row;

@@ -76,7 +76,6 @@ test('a rehearsal says that its table is shorter than its windows, until a histo
   const filled = await rehearse({}, '--history', tableOf([row(-2000, 1), row(-60, 500)]));
   expect(filled.decisions).toBe('REJECTED REJECTED REJECTED');
   expect(filled.text).not.toContain('--history');
-  expect(filled.text).toContain('pq windows import gives it to one');
 });
 
 test('an unsorted table is counted in the order of time, and its decisions keep the order of the file', async () => {
@@ -117,7 +116,6 @@ test('windows of another kind are refused, also if rules judge that kind', async
 });
 
 test.each([
-  ['a limit on lateness', { set: { late: '10min' } }, 'older than "late"'],
   ['rows without their id', { rows: [...ROWS, row(4, 1, 0, '')] }, '1 record without card'],
   ['a limit beyond its window', { set: { windows: { spent: { ...SPENT, value: 'distinct(amount)' } } } }, 'at 64'],
 ])('a rehearsal names %s', async (_, given, note) => {
@@ -165,8 +163,14 @@ test('a history without earlier rows or without labels is refused, and its unusa
   const withHistory = (rows: readonly object[]) => features(ROWS, '--history', tableOf(rows));
   await expect(withHistory(ROWS)).rejects.toMatchObject({ code: 'USAGE_WINDOWS' });
   await expect(withHistory([{ ...row(0, 1), label: undefined }])).rejects.toMatchObject({ code: 'RECORD_LABEL' });
-  expect(await withHistory([row(0, 1), row(0, 1, 0, '')])).toMatch(/The history .*line 2, because a field of "by"/);
+  expect(await withHistory([row(0, 1), row(0, 1, 0, '')])).not.toContain('The history');
   expect(await withHistory([row(0, 1), row(0, '9')])).toMatch(/The history .*line 2, because amount is text/);
+});
+
+test('the order of a history does not change the windows', async () => {
+  const history = [row(-5000, 1, 1), row(-3000, 2), row(-600, 4, 1), row(-1, 8, 1)];
+  const sorted = await features(ROWS, '--history', tableOf(history));
+  expect(await features(ROWS, '--history', tableOf(history.toReversed()))).toBe(sorted);
 });
 
 test('labels that arrive after their window get a warning', async () => {

@@ -1,11 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { recordTimeOf } from '../../src/agent/records/time.ts';
 import { generator } from '../../src/agent/training/random.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet, readWindowSets } from '../../src/agent/windows/window-set.ts';
+import { DelayedLabels } from '../../src/cli/windows/delayed-labels.ts';
+import { counterOf } from '../../src/cli/windows/placed-rows.ts';
 import { TablePages } from '../../src/cli/windows/table-pages.ts';
 import { TemporaryPages } from '../../src/cli/windows/temporary-pages.ts';
 import { openWindowed } from '../../src/cli/windows/windowed-table.ts';
@@ -86,7 +88,7 @@ function seededTable(seed) {
 }
 
 test.each(Array.from({ length: 12 }, (_, seed) => seed))(
-  'the windows of table %i equal a naive count',
+  'the windows of table %i equal a naive count in the order of time, and each row keeps its place',
   async (seed) => {
     const { windows, rows, delayMs } = seededTable(seed);
     const lines = rows.map(({ ms, a, b, x, y, fraud }) => [new Date(ms).toISOString(), a, b, x, y, fraud].join());
@@ -96,11 +98,27 @@ test.each(Array.from({ length: 12 }, (_, seed) => seed))(
       labelDelay: delayMs,
     });
     const read = await Array.fromAsync(table.rows());
+    const sorted = rows.toSorted((a, b) => a.ms - b.ms);
     expect(read.map(({ data }) => Object.keys(windows).map((name) => data[name]))).toEqual(
-      rows.map((_, at) => Object.values(windows).map((window) => naive(rows, at, window, delayMs))),
+      rows.map((row) => Object.values(windows).map((window) => naive(sorted, sorted.indexOf(row), window, delayMs))),
     );
   },
 );
+
+test.each([0, 3, 6, 9])('a counter that gets the records of table %i out of order equals a naive count', (seed) => {
+  const { windows, rows, delayMs } = seededTable(seed);
+  const counter = counterOf(parseWindowSet({ kind: 'card', windows }), new TemporaryPages());
+  const labels = new DelayedLabels(counter, delayMs);
+  for (const [at, row] of rows.entries()) {
+    const record = counter.place(counter.read(row), row.ms, true);
+    labels.showUpTo(row.ms);
+    expect(counter.valuesOf(record)).toEqual(
+      Object.values(windows).map((window) => naive(rows, at, window, delayMs) ?? null),
+    );
+    for (const place of counter.series.keys()) counter.count(record, place, 0);
+    if (row.fraud === 1) labels.add(record);
+  }
+});
 
 test.each([
   ['a node', () => new PageTable(new RunLog(new SimArchiveDisk(), []), { generation: 100, changedEntries: 7 })],
@@ -147,15 +165,9 @@ describe('a table with windows', () => {
     ]);
   });
 
-  test.each([
-    [['12:00', '11:00', '10:00'], [expect.stringMatching(/backwards in 2 rows, first in line 3/)]],
-    [['12:00', '11:58', '12:01'], []],
-  ])('the times %j get at most one warning about their order', async (times, warnings) => {
-    const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-    onTestFinished(() => written.mockRestore());
-    const table = await open(`time,a\n${times.map((time) => `2020-01-01T${time},7`).join('\n')}`);
-    for (const _ of [1, 2]) await Array.fromAsync(table.rows());
-    expect(written.mock.calls.flat()).toEqual(warnings);
+  test('it is refused if sorting its rows would need too much memory', async () => {
+    const rows = [`2020-01-02,7,${'x'.repeat(60_000)}`, ...Array(3000).fill('2020-01-01,7,x')];
+    await expect(open(`time,a,memo\n${rows.join('\n')}`)).rejects.toMatchObject({ code: 'RECORD_ORDER' });
   });
 
   test.each([

@@ -192,6 +192,7 @@ async function readRecords(
     ...readingByTerms(terms, kind ?? DEFAULT_KIND, expects),
     label,
     text,
+    isProposed: true,
     limits: { ...STREAMED, rows: MAX_ROWS },
   });
   for (const note of table.notes) say(note);
@@ -233,6 +234,7 @@ async function readRecords(
     key,
     sheet,
     label: unsent,
+    schema: options.schema,
     terms,
     allowMissing: options.allowMissing,
   });

@@ -33,7 +33,7 @@ export function ruleColumnNotes(table: Table, fields: readonly Field[], options:
     : [`No column is called ${listed(paths)}, which a rule reads and takes as missing. ${columnsText(table)}`];
 }
 
-/** Counts the rows that lack a field. */
+/** Counts the rows that lack a field. A kind with a schema needs no count, because its schema allows or refuses each gap. */
 export class Absences {
   readonly #rows = new Map<string, Occurrences>();
 

@@ -26,6 +26,7 @@ export interface RecordOptions {
   /** The column that is left out. */
   readonly label: string | undefined;
   readonly sheet: string | undefined;
+  readonly schema?: string | undefined;
   readonly terms?: ReadonlyMap<string, KindTerms>;
   readonly allowMissing?: readonly string[] | undefined;
 }
@@ -77,9 +78,11 @@ export class TableRecords {
       const { line } = row;
       const record = this.#recordOf(row, ++counts.rows);
       if (this.kinds.size < MAX_KINDS) this.kinds.add(record.kind);
-      const { counted = [], vetoed = [] } = terms?.get(record.kind) ?? {};
-      absences.add(row, counted, 'window');
-      absences.add(row, vetoed, 'veto');
+      const { counted = [], vetoed = [], schema = this.#options.schema } = terms?.get(record.kind) ?? {};
+      if (schema === undefined) {
+        absences.add(row, counted, 'window');
+        absences.add(row, vetoed, 'veto');
+      }
       const isKeyless = this.#options.key === undefined && row.envelope?.key == null;
       const name = hashOf(JSON.stringify([record.kind, isKeyless ? record.data : record.key]), 'binary');
       const first = lines.get(name);

@@ -109,7 +109,7 @@ export async function judgeTable(
     isBad.push(...records.map(({ label }) => label === true));
     for (const record of records) {
       measures.add(record);
-      absences.add(record.row, ofVetoes, 'veto');
+      if (!view.hasSchema) absences.add(record.row, ofVetoes, 'veto');
     }
     const [own, foreign] = view.itemsOf(records);
     const refused = own.map((item) => rulebook.vetoOn(item) !== undefined);

@@ -16,6 +16,7 @@ export class MembersView implements Receiver {
   readonly set: WindowSet | undefined;
   /** The table checks the schema, before windows are added. */
   readonly reader: RecordReader;
+  readonly hasSchema: boolean;
   readonly #policy: RehearsedPolicy;
   readonly #schema: RecordSchema | undefined;
 
@@ -24,6 +25,7 @@ export class MembersView implements Receiver {
     const [checking, schema] = [readers.of(kind), readers.policy.schemas.get(kind)];
     this.set = readers.policy.windows[0];
     this.reader = checking.withoutSchema();
+    this.hasSchema = schema !== undefined;
     this.#policy = policy;
     // A validator's check is stricter than the schema alone: it refuses an empty id.
     this.#schema = schema && { ...schema, breachOf: (data) => checking.of({ data }).breach };

@@ -4,7 +4,7 @@ import { ANY_KIND } from '../../agent/proposals.ts';
 import { fieldUsersOf, KindReaders, type PolicyReaders } from '../../agent/records/kind-readers.ts';
 import { checkPolicy } from '../../agent/records/policy-check.ts';
 import { readSchema } from '../../agent/records/schema.ts';
-import { lateMsOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import type { WindowSet } from '../../agent/windows/window-set.ts';
 import { UsageError } from '../exit.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
 
@@ -21,7 +21,6 @@ export interface RehearsedPolicy {
 interface PolicyFlags {
   readonly kind?: string;
   readonly schema?: string;
-  readonly history?: string;
 }
 
 /** Throws `MODEL_KINDS`, `WINDOWS_KIND` and `SCHEMA_…`. */
@@ -46,7 +45,7 @@ export async function rehearsedPolicy(
     );
   if (set !== undefined) {
     requireKind(policy, set, rehearsed);
-    notes.push(...assumptionsAbout(set, flags));
+    notes.push(...assumptionsAbout(set));
   }
   return { kind, isAnyKind: named === ANY_KIND, readers: new KindReaders(policy), notes };
 }
@@ -69,16 +68,12 @@ function requireKind(policy: PolicyReaders, set: WindowSet, kind: string): void 
   throw new UsageError('WINDOWS_KIND', message, { kind: set.kind });
 }
 
-function assumptionsAbout(set: WindowSet, { history }: PolicyFlags): string[] {
+function assumptionsAbout(set: WindowSet): string[] {
   const own = set.windows.flatMap(({ name, isOwn }) => (isOwn ? name : []));
   return [
     own.length > 0 &&
       `Only the member that proposes a record counts it in ${own.join(', ')} ("from": "own"). Here the first member proposes all rows, so the others see none and can outvote it. Their figures and thresholds do not hold for records of their own. A rule with the verdict veto cannot be outvoted.`,
-    lateMsOf(set) !== undefined &&
-      'The rehearsal takes each row as sent at its own time. In a network, the windows of a row that is older than "late" are unknown.',
     set.time === undefined &&
       'These windows name no "time". A network counts a row when it is decided, so sending this table at once gives other values.',
-    history !== undefined &&
-      'The rehearsal gives the history to every member, but pq windows import gives it to one. Members without it count less at first, and may approve more.',
   ].filter((note) => note !== false);
 }

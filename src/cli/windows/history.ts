@@ -93,8 +93,6 @@ async function historyOf(rows: PlacedRows, counter: Counter, start: Start): Prom
       continue;
     }
     for (const cause of record.unusable ?? []) problems.add(unknownWindow(row, cause.join(' ')));
-    if (record.unusable === undefined && record.groups.includes(undefined))
-      problems.add(unknownWindow(row, 'a field of "by" is missing'));
     [counted, firstMs, lastMs] = [counted + 1, Math.min(firstMs, record.timeMs), Math.max(lastMs, record.timeMs)];
   }
   const notes = problems.lines();
@@ -106,13 +104,11 @@ async function historyOf(rows: PlacedRows, counter: Counter, start: Start): Prom
     const message = `No row can be counted. It needs rows of the kind ${rows.set.kind} from before the table.`;
     throw new UsageError('USAGE_WINDOWS', [message, ...notes].join(' '));
   }
+  if (counted + overlapping < read) notes.unshift(`The windows count ${counted} of ${plural(read, 'row')}.`);
   return {
     firstMs,
     lastMs,
-    notes: [
-      `The windows count ${counted} of ${plural(read, 'row')}, from ${timeText(firstMs)} to ${timeText(lastMs)}.`,
-      ...notes,
-    ],
+    notes,
     async *rows(filled) {
       let place = 0;
       for await (const placed of rows.read(filled)) {

@@ -74,7 +74,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
   const table = await openSources(file, set, { ...options, ...reading, text });
   for (const name of [options.key, options.label]) if (name !== undefined) table.require(name);
   for (const note of table.notes) say(note);
-  const span = await requireRows(table, set, { ...options, reader }, say);
+  const span = await requireRows(table, set, { ...options, reader, hasSchema: reading.schema !== undefined }, say);
   const { takesTable } = await node!.call<{ readonly takesTable?: boolean }>('ImportWindows', {}, 0);
   if (options.label === undefined && set.windows.some(countsLabels))
     say('No labels are imported. If the table has some, name their column with --label.');
@@ -149,7 +149,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
 async function requireRows(
   table: Table,
   set: TimedSet,
-  options: RowOptions,
+  options: RowOptions & { readonly hasSchema: boolean },
   say: (text: string) => void,
 ): Promise<Span> {
   const span: Span = { rows: 0 };
@@ -168,7 +168,7 @@ async function requireRows(
     span.rows++;
     if (span.oldest === undefined || time < span.oldest) span.oldest = time;
     if (span.newest === undefined || time > span.newest) span.newest = time;
-    absences.add({ data: row.json.record.data, line: row.line }, columns, 'window');
+    if (!options.hasSchema) absences.add({ data: row.json.record.data, line: row.line }, columns, 'window');
     const { key } = row.json.record;
     if (key === undefined) continue;
     if (isFormattedNumber(key)) formatted.add(row.line);

@@ -1,18 +1,21 @@
-/** Lets a rehearsal count the rows of a table in the order in which `pq propose` would send them. */
+/** Lets windows count the rows of a table in the order in which `pq propose` would send them. */
 
+import { Column } from '../../agent/records/column.ts';
 import type { RecordReader } from '../../agent/records/reader.ts';
 import type { TimedSet } from '../../agent/windows/window-set.ts';
 import { isPqError } from '../../errors.ts';
 import { kindIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
+import { UsageError } from '../exit.ts';
 import { Timeline } from '../propose/timeline.ts';
 
-/** The places of the rows in that order. Undefined if the table has it already, or if `pq propose` would refuse to sort it. */
+/** The places of the rows in that order. Undefined if the table has it already. Throws `RECORD_ORDER`. */
 export async function sendingOrder(
   table: Table,
   { kind, time }: TimedSet,
   reader: RecordReader,
 ): Promise<Uint32Array | undefined> {
+  if (await isSorted(table, new Column(time, 'time'), reader)) return undefined;
   const timeline = new Timeline(table.count, new Map([[kind, { time, reader }]]));
   let [place, largestBytes] = [0, 1];
   for await (const row of table.rows()) {
@@ -23,9 +26,22 @@ export async function sendingOrder(
   try {
     return timeline.order(largestBytes);
   } catch (error) {
-    if (isPqError(error, 'RECORD_ORDER')) return undefined;
-    throw error;
+    if (!isPqError(error, 'RECORD_ORDER')) throw error;
+    const message = `Rows are more than ${error.data.limit} places out of the order of time: sort the table by ${time}, oldest first.`;
+    throw new UsageError('RECORD_ORDER', message, error.data);
   }
+}
+
+/** Unlike a timeline, this check needs no memory for each row. */
+async function isSorted(table: Table, time: Column<'time'>, reader: RecordReader): Promise<boolean> {
+  let newestMs = -Infinity;
+  for await (const row of table.rows()) {
+    const timeMs = reader.of(row).value(time);
+    if (typeof timeMs !== 'number') continue;
+    if (timeMs < newestMs) return false;
+    newestMs = timeMs;
+  }
+  return true;
 }
 
 /** Gives the items at the places of `order`. Each waits in memory until its turn. */

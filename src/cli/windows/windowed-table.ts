@@ -1,4 +1,4 @@
-/** A table with one more column for each window. Its rows are counted in their order, as a node would have seen them. */
+/** A table with one more column for each window. Its rows are counted in the order of time, and come out in the order of the file. */
 import type { RecordReader } from '../../agent/records/reader.ts';
 import { readWindowSets, type TimedSet, type WindowSet } from '../../agent/windows/window-set.ts';
 import { dataWithWindows, unusableIn, type WindowValue } from '../../agent/windows/window-values.ts';
@@ -24,6 +24,7 @@ export interface WindowedRow extends TableRow {
 export interface Receiver {
   readonly set: WindowSet | undefined;
   readonly reader: RecordReader;
+  readonly hasSchema: boolean;
   /** A refused row never reaches the network, so no window counts it. */
   refuses(data: TableRow['data'], values: readonly WindowValue[]): boolean;
 }
@@ -40,7 +41,7 @@ interface Counting {
   hasRemarked: boolean;
 }
 
-/** As `openTable`, with the windows of `--windows`. Throws `USAGE_WINDOWS`, `WINDOWS_INVALID`, and the errors of the table. */
+/** As `openTable`, with the windows of `--windows`. Throws `USAGE_WINDOWS`, `WINDOWS_INVALID`, `RECORD_ORDER`, and the errors of the table. */
 export async function openWindowed(
   path: string,
   options: TableOptions & WindowFlags,
@@ -63,8 +64,8 @@ export async function openWindowed(
   const isReplaced = (name: string): boolean => names.includes(name.split('.')[0]!);
   for (const { name } of table.columns) if (isReplaced(name)) notes.push(`A window replaces the column ${name}.`);
   const history = options.history === undefined ? undefined : await openHistory(options.history, rows, options);
-  const order = receiver && (await sendingOrder(table, set, receiver.reader));
-  if (order !== undefined) notes.push(`The table is not sorted. The windows count its rows in the order of ${time}.`);
+  const order = await sendingOrder(table, set, rows.reader);
+  if (order !== undefined) notes.push(`The table is not sorted by ${time}. Only the windows use that order.`);
   const counting = { set, order, rows, history, receiver, delayMs: options.labelDelay ?? 0, hasRemarked: false };
   const added = names.map((name) => ({ name, type: 'number', column: 0 }) as const);
   return {
@@ -82,7 +83,7 @@ async function* windowedRows(counting: Counting): AsyncGenerator<WindowedRow> {
   const disk = new TemporaryPages();
   const counter = counterOf(set, disk);
   const labels = new DelayedLabels(counter, counting.delayMs);
-  const remarks = new CountRemarks(set, receiver !== undefined, history?.firstMs);
+  const remarks = receiver && new CountRemarks(set, receiver.hasSchema, history?.firstMs);
   const count = ({ record, isReported }: PlacedRow): void => {
     for (const place of counter.series.keys()) counter.count(record!, place, 0);
     if (isReported) labels.add(record!);
@@ -98,7 +99,7 @@ async function* windowedRows(counting: Counting): AsyncGenerator<WindowedRow> {
         yield row;
         continue;
       }
-      remarks.add(record, row);
+      remarks?.add(record, row);
       labels.showUpTo(record.timeMs);
       const values = counter.valuesOf(record);
       const isRefused = receiver?.refuses(row.data, values);
@@ -107,12 +108,11 @@ async function* windowedRows(counting: Counting): AsyncGenerator<WindowedRow> {
       if (unknown === undefined) yield { ...row, data: dataWithWindows(row.data, set, values), values };
       else {
         const problem = unknownWindow(row, unusableIn(unknown) ?? 'its sum is too large');
-        if (receiver !== undefined) remarks.unknown.add(problem);
+        remarks?.unknown.add(problem);
         yield receiver === undefined ? { ...row, problems: [...row.problems, problem] } : { ...row, values };
       }
     }
-    const lines = counting.hasRemarked ? [] : remarks.lines();
-    if (lines.length > 0) printRemarks(lines);
+    if (remarks !== undefined && !counting.hasRemarked) printRemarks(remarks.lines());
     counting.hasRemarked = true;
   } finally {
     await disk.close();

@@ -17,8 +17,8 @@ const POLICY = {
   },
 };
 
-async function commands() {
-  const { node } = await policyNode({ windows: [SET], ...POLICY });
+async function commands(schema?: object) {
+  const { node } = await policyNode({ windows: [SET], ...POLICY, schemas: schema && { a: schema } });
   const [api, windows] = [`--kind a --api ${node.api}`, `--windows ${jsonFile(SET)}`];
   const command =
     (words) =>
@@ -29,7 +29,9 @@ async function commands() {
   return {
     imported: command(`windows import ${api}`),
     propose: command(`propose ${api}`),
-    rehearse: command(`rehearse ${windows} --rules ${jsonFile(POLICY)}`),
+    rehearse: command(
+      `rehearse ${windows} --rules ${jsonFile({ ...POLICY, schemas: schema && { a: jsonFile(schema) } })}`,
+    ),
     features: command(`model features ${windows}`),
   };
 }
@@ -50,15 +52,32 @@ test('a table needs exactly one column for the field of a veto', async () => {
   }
 });
 
-test('every command names the rows that lack a field, and refuses two different columns for a window', async () => {
+test('without a schema, commands that judge or import name the gaps, and every command refuses two different columns for a window', async () => {
   for (const [name, run] of Object.entries(await commands())) {
+    expect((await run('card,amount,payee,amount', ['A,1,Y,900'])).stderr).toContain('differ in line 2');
+    if (name === 'features') continue;
     const { stderr } = await run('card,amount,payee', ['A,1,', 'A,#N/A,Y', ',1,Y']);
     expect(stderr).toContain('1 record without amount, which a window reads, first in line 3');
     expect(stderr).toContain('1 record without card, which a window reads, first in line 4');
     if (name === 'imported') expect.soft(stderr).toContain('Known already: 0');
-    else if (name !== 'features') expect(stderr).toContain('1 record without payee, which a veto reads');
-    expect((await run('card,amount,payee,amount', ['A,1,Y,900'])).stderr).toContain('differ in line 2');
+    else expect(stderr).toContain('1 record without payee, which a veto reads');
   }
+});
+
+test('no note repeats a flag, or names a gap that the schema allows', async () => {
+  const text = { type: 'string' };
+  const number = { type: 'number', minimum: 0 };
+  const properties = { time: text, card: text, payee: text, amount: number, tip: number };
+  const all = await commands({ type: 'object', properties, additionalProperties: false });
+  for (const [name, run] of Object.entries(all)) {
+    const flags = `--zone Asia/Tokyo ${['imported', 'propose'].includes(name) ? '--key ref' : ''}`;
+    const { code, stderr } = await run('ref,card,amount,payee,tip', ['a,A,1,,1', 'b,,1,Y,1'], flags);
+    expect(code, stderr).toBe(0);
+    expect(stderr, name).not.toMatch(/Tokyo|record without|does not declare/);
+  }
+  const rows = ['A,1,Y,1,1', 'A,1,Y,1,1'];
+  expect((await all.propose('card,amount,payee,tip,memo', rows)).stderr).toContain('do not have them: memo');
+  expect((await all.rehearse('card,amount,payee,tipp,memo', rows)).stderr).toMatch(/do not have them: .*tipp/);
 });
 
 test('a first import with keys calls no row known', async () => {

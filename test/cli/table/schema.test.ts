@@ -122,7 +122,7 @@ describe('a table with a schema', async () => {
     const { data, rows, notes, problems } = await read(csv, { schema });
     expect(data).toEqual([{ card: '7', amount: 7, online: true, time: '2026-03-01T03:00:00Z', shop: { id: '1.10' } }]);
     expect([valueIn(rows[0], 'ref'), problems]).toEqual(['P-1', []]);
-    expect(notes).toEqual([expect.stringContaining('ref, shop.owner, home.city')]);
+    expect(notes).toEqual([]);
   });
 
   test.each([
