@@ -46,7 +46,10 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
     'NODE_BUSY',
     'This node has too much work of this kind, or too few members can approve it at the moment: call again in a second.',
   ],
-  ['NODE_NO_MODELS', 'This validator has no model or rule, or too many members have none: pq status names them.'],
+  [
+    'NODE_NO_MODELS',
+    'This validator has no usable model or rule, or too many members have none: pq status names them.',
+  ],
   ['POLICY_CHANGED', 'Files of the policy have changed since the validator read them: run pq model reload.'],
   ['POLICY_DOUBTFUL', 'The policy lacks a protection, or its parts do not fit: the message says what to change.'],
   [

@@ -48,7 +48,7 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
     `commit time is ahead of this machine's clock until ${new Date(status?.clock?.commitMs ?? 0).toISOString()}`,
   WINDOWS_UNKNOWN: () =>
     'records of some kind need windows that are unknown here or at too many members: see pq status',
-  NODE_NO_MODELS: () => 'this node or too many members have no model or rule: see pq status',
+  NODE_NO_MODELS: () => 'this node or too many members have no usable model or rule: see pq status',
   MODEL_UNREACHABLE: () => 'too many members get no answer from a language model: see pq status',
   NODE_FEW_VOTERS: () => 'too few validators sign for the votes that an approval needs',
   HISTORY_WANTED: () => 'the node lacks old decisions, so it takes no record with a key: see pq status',

@@ -43,6 +43,7 @@ import { KindGate } from './monitor/kind-gate.ts';
 import type { MemberNote } from './monitor/member-notes.ts';
 import { connectedStake, QuorumWatch } from './monitor/quorum-watch.ts';
 import { Reporter } from './monitor/reporter.ts';
+import { ScoreWatch } from './monitor/score-watch.ts';
 import { type OwnReason, SignerWatch } from './monitor/signer-watch.ts';
 import { ownKindsOf, type Shortage, shortageOf } from './monitor/voters.ts';
 import type { NodeParts } from './node-parts.ts';
@@ -96,6 +97,7 @@ export class NodeCore<Features extends FeatureHooks> {
   readonly evidence: EvidenceBook;
   readonly signerWatch: SignerWatch;
   readonly kindGate: KindGate;
+  readonly scoreWatch: ScoreWatch = new ScoreWatch(this);
   readonly diskWatch: DiskWatch | undefined;
   readonly timeWatch: TimeWatch;
   readonly archivedProposals: ArchivedProposals;
@@ -177,7 +179,7 @@ export class NodeCore<Features extends FeatureHooks> {
     });
     this.peerRules = new PeerRules(this.sessions.channel, this.consensus);
     this.diskWatch = parts.checkDisk && new DiskWatch(clock, log, parts.checkDisk);
-    this.kindGate = new KindGate(clock, () => this.shortage);
+    this.kindGate = new KindGate(clock, log, () => this.shortage);
     this.signerWatch = new SignerWatch({
       clock,
       makeRounds,
@@ -318,7 +320,9 @@ export class NodeCore<Features extends FeatureHooks> {
   }
 
   get #ownNote(): MemberNote {
-    return { kinds: ownKindsOf(this.parts, this.features.all), followsCommits: this.parts.clock.followsCommits };
+    const kinds = ownKindsOf(this.parts, this.features.all);
+    this.scoreWatch.mark(kinds);
+    return { kinds, followsCommits: this.parts.clock.followsCommits };
   }
 
   get #reasonNotToSign(): OwnReason {
@@ -389,6 +393,7 @@ export class NodeCore<Features extends FeatureHooks> {
       windowMs: openMs,
       pooledKinds: pooledKindsOf(this.application.rules ?? {}),
       policies: this.features.policies,
+      scoreWatch: this.scoreWatch,
       windows: this.features.windows,
       onFailure: (error) => this.warn('MODELS_FAILED', 'The models failed; no vote is cast', error),
     });

@@ -106,7 +106,7 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
     'the clock of this machine differs from those of the others: set it only if an independent clock shows that it is wrong',
   COMMIT_TIME_AHEAD: 'it takes no records, because commit time is ahead of its clock',
   WINDOWS_UNKNOWN: 'records of some kind need windows that are unknown here or at too many members',
-  NODE_NO_MODELS: 'it has no model or rule, or too many members have none',
+  NODE_NO_MODELS: 'it has no usable model or rule, or too many members have none',
   MODEL_UNREACHABLE: 'too many members get no answer from a language model',
   NODE_FEW_VOTERS: 'too few validators sign for the votes that an approval needs',
   HISTORY_WANTED: 'it lacks old decisions, and takes no record with a key until a peer has supplied them',

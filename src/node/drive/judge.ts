@@ -128,6 +128,7 @@ export interface JudgeParts {
   readonly policies?:
     | { noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined, isOwn: boolean): void }
     | undefined;
+  readonly scoreWatch?: { voted(records: readonly JudgedRecord[], basis: Basis): void };
   /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -342,6 +343,7 @@ export class Judge {
         records.push({ id: proposals[place]!.id, verdict: (verdict & ~WITHOUT_LOGITS) as Verdict, by });
     }
     if (records.length > 0) this.#parts.policies?.noteVotes(records, said.basis, author === OWN);
+    if (said.basis !== undefined) this.#parts.scoreWatch?.voted(records, said.basis);
   }
 
   /** Asks the models, and asks again if their time ran out while a vote would still count. */

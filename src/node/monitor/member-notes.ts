@@ -3,8 +3,8 @@ import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../../agent/proposals.ts';
 import { utf8 } from '../../bytes.ts';
 import { parseJson } from '../../json.ts';
 
-/** `REVIEW_ONLY`: it has no model or rule for the kind, but its people review it. */
-const HINDRANCES = ['MODEL_UNREACHABLE', 'WINDOWS_UNKNOWN', 'REVIEW_ONLY'] as const;
+/** `REVIEW_ONLY`: it has no model or rule for the kind, but its people review it. Release 0.3.0 reads `NO_SCORES` as no hindrance. */
+const HINDRANCES = ['MODEL_UNREACHABLE', 'WINDOWS_UNKNOWN', 'REVIEW_ONLY', 'NO_SCORES'] as const;
 export type Hindrance = (typeof HINDRANCES)[number];
 
 export interface MemberNote {

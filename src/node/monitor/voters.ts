@@ -18,6 +18,7 @@ const CAUSES: Readonly<Record<Cause, string>> = {
   NODE_NO_MODELS: 'has no model or rule for them',
   MODEL_UNREACHABLE: 'gets no answer from its language model',
   WINDOWS_UNKNOWN: 'does not know a window',
+  NO_SCORES: 'has a model that has scored none of them',
 };
 
 export interface Voters {
@@ -39,13 +40,15 @@ export interface Shortage {
   readonly stoppedKinds?: readonly string[];
   /** For each kind that a ready node takes, the refusal of its records, or null. {@link ANY_KIND} stands for all other kinds. */
   readonly refusals?: ReadonlyMap<string, Refusal | null>;
+  /** The kinds that are stopped by models that give no scores. An unready node has refusals for these too. */
+  readonly unscored?: readonly string[];
 }
 
 /** The kinds of this node's note. */
 export function ownKindsOf(
   { agent, review = {} }: Pick<NodeParts, 'agent' | 'review'>,
   features: readonly Pick<Feature, 'kindsWithoutWindows'>[],
-): MemberNote['kinds'] {
+): Map<string, Hindrance | null> {
   const kinds = new Map<string, Hindrance | null>();
   for (const [kind, isOut] of judgedBy(agent)) kinds.set(kind, isOut ? 'MODEL_UNREACHABLE' : null);
   if (!agent.isIdle && !kinds.has(ANY_KIND))
@@ -100,28 +103,30 @@ export function shortageOf({ committee, self, signers, notes, agent, review = {}
     short.length === taken.length
       ? (short.findLast(isInUse) ?? short.at(-1))
       : short.find((kind) => isInUse(kind) && isOwnFault(kind));
-  if (fatal !== undefined) {
-    const code = hinderedOf(fatal).find(({ cause }) => cause !== 'NODE_NO_MODELS')?.cause ?? 'NODE_NO_MODELS';
-    return { code, messages: [messageOf(fatal)] };
-  }
+  const unscored = short.filter((kind) => isInUse(kind) && hinderedOf(kind).some(({ cause }) => cause === 'NO_SCORES'));
   const refusalOf = (kind: string): Refusal | null => {
     // A hindered member may abstain.
     const mayAbstain = (member: AuthorIndex): boolean =>
-      isAble(member, kind) || (Object.hasOwn(review, kind) && causeOf(member, kind) !== 'NODE_NO_MODELS');
+      isAble(member, kind) || (Object.hasOwn(review, kind) && isOutage(causeOf(member, kind)));
     // The votes of a quorum are enough for a case, and for a pooled score.
     if (stakeOf(signers.filter(mayAbstain)) >= quorum) return null;
     // The clients of every release repeat a record after NODE_BUSY, as they do after a timeout.
     const code = kind !== ANY_KIND && !isInUse(kind) ? 'KIND_UNJUDGED' : 'NODE_BUSY';
     return { code, message: `${messageOf(kind)} Tell the operators, and send the record again later.` };
   };
+  const refused = fatal === undefined ? short : unscored;
+  const refusals = new Map(taken.map((kind) => [kind, refused.includes(kind) ? refusalOf(kind) : null]));
+  if (fatal !== undefined) {
+    const causes = hinderedOf(fatal).map(({ cause }) => cause);
+    return { code: causes.find(isOutage) ?? 'NODE_NO_MODELS', messages: [messageOf(fatal)], refusals, unscored };
+  }
   // A model for every kind may only be meant for the kinds that other members name.
   const stoppedKinds = short.filter((kind) => kind !== ANY_KIND && own.has(kind));
-  return {
-    code: null,
-    messages: stoppedKinds.map(messageOf),
-    stoppedKinds,
-    refusals: new Map(taken.map((kind) => [kind, short.includes(kind) ? refusalOf(kind) : null])),
-  };
+  return { code: null, messages: stoppedKinds.map(messageOf), stoppedKinds, refusals, unscored };
+}
+
+function isOutage(cause: Cause | null): cause is 'MODEL_UNREACHABLE' | 'WINDOWS_UNKNOWN' {
+  return cause === 'MODEL_UNREACHABLE' || cause === 'WINDOWS_UNKNOWN';
 }
 
 function judgedBy(agent: Voters['agent']): Map<string, boolean> {

@@ -317,7 +317,7 @@ export class RecordService {
     if (repeat.becomes !== 'new') return repeat;
     if (key !== undefined) freshness.require('this key is free');
     this.#requireJudged(record);
-    requireNo(this.#parts.kindGate.refusalOf(record.kind));
+    requireNo(this.#parts.kindGate.refusalOf(record, sender.caller.host));
     if (key !== undefined) pending.add(proposal, sender.caller.owner);
     return repeat;
   }
