@@ -7,7 +7,7 @@ import { simulate } from './run.ts';
 
 const STEP_MS = 10_000;
 const READY = [null, null, null, null];
-const UNREADY = Array(4).fill('NODE_NO_MODELS');
+const UNREADY = [null, null, 'NODE_NO_MODELS', 'NODE_NO_MODELS'];
 const VETO = { kind: 'card', name: 'limit', when: 'a > 5', verdict: 'veto' };
 
 /** Its score is the number in one field. */

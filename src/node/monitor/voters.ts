@@ -98,12 +98,13 @@ export function shortageOf({ committee, self, signers, notes, agent, review = {}
     return `Too few members can approve ${kind === ANY_KIND ? 'records' : `records of kind ${kind}`}: ${causes.join('; ')}.`;
   };
   const isOwnFault = (kind: string): boolean => ![null, 'NODE_NO_MODELS'].includes(causeOf(self, kind));
+  const unscored = short.filter((kind) => isInUse(kind) && hinderedOf(kind).some(({ cause }) => cause === 'NO_SCORES'));
   // While another kind works, only this node's own hindrance makes it unready. Otherwise one member could take all of them out of service.
+  // The same holds if other members score nothing: a load balancer must still bring the record that can end this.
   const fatal =
-    short.length === taken.length
+    short.length === taken.length && unscored.length === 0
       ? (short.findLast(isInUse) ?? short.at(-1))
       : short.find((kind) => isInUse(kind) && isOwnFault(kind));
-  const unscored = short.filter((kind) => isInUse(kind) && hinderedOf(kind).some(({ cause }) => cause === 'NO_SCORES'));
   const refusalOf = (kind: string): Refusal | null => {
     // A hindered member may abstain.
     const mayAbstain = (member: AuthorIndex): boolean =>
