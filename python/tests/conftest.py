@@ -56,7 +56,7 @@ def table(request):
 @pytest.fixture
 def pq(tmp_path):
     def run(*words):
-        command = [ROOT / "node_modules/.bin/node", ROOT / "build/cli/main.js", *words]
+        command = [ROOT / "node_modules/.bin/node", ROOT / "build/cli/pq.js", *words]
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, env=os.environ | {"NO_COLOR": "1"})
         assert done.returncode == 0, done.stderr
         return done

@@ -152,6 +152,16 @@ def test_trees_keep_the_categories_and_the_order_of_their_training(model, table,
     np.testing.assert_allclose(validator_scores("model", raw), model.predict_proba(X)[:, 1], atol=1e-5)
 
 
+def test_the_example_of_pq_model_check_has_categories_that_the_model_knows(table, save, pq):
+    raw, y = table
+    raw = raw.assign(branch=raw.campaign**3 + 100)
+    X = pd.get_dummies(raw[["marital"]]).assign(branch=raw.branch.factorize()[0], job=raw.job.factorize()[0])
+    save(trees(X, y), raw, X)
+    example = json.loads(pq("model", "check", "model", "--json").stdout)["example"]
+    assert example["reject"] is not None
+    assert all(value in set(raw[name]) for name, value in example["data"].items())
+
+
 def test_a_number_that_the_records_have_as_text_gets_a_warning(table, save):
     raw, y = table
     X = raw[["balance", "age"]]

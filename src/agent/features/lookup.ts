@@ -22,6 +22,8 @@ export function lookupFeature(path: string, name: string, parameters: unknown): 
   }
   const table = new Map<unknown, number>(keys.map((key, i) => [key, values[i] ?? Number.NaN]));
   const unknown = otherwise === undefined ? UNKNOWN : (otherwise ?? Number.NaN);
-  const type = isTexts(keys) ? ({ wants: 'text', categories: keys } as const) : ({ wants: 'number' } as const);
-  return { fields: [{ path, isOptional: false, ...type }], valueOf: ([value]) => table.get(value) ?? unknown };
+  return {
+    fields: [{ path, wants: isTexts(keys) ? 'text' : 'number', isOptional: false, categories: keys.map(String) }],
+    valueOf: ([value]) => table.get(value) ?? unknown,
+  };
 }

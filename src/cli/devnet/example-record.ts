@@ -31,8 +31,6 @@ export async function exampleRecord(launch: NodeLaunch): Promise<{ kind: string;
   const fields = fieldUsersOf({ models, rulebook, windows, schemas }, kind)
     .flatMap((user) => user.fields)
     .filter(({ path }) => !set?.windows.some(({ name }) => name === path));
-  // The last field of a path sets its value, so those that take any value come first.
-  fields.sort((a, b) => Number(b.wants === 'value') - Number(a.wants === 'value'));
   const categories = judges.flatMap((model) => ('exampleCategories' in model ? [...model.exampleCategories] : []));
   const wanted = exampleData(fields, new Map(categories));
   const data = schema === undefined ? wanted : (fittedTo(schema, wanted) as JsonObject);

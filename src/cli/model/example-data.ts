@@ -15,10 +15,13 @@ const MAX_DEPTH = 8;
 export function exampleData(fields: readonly Field[], categories: ReadonlyMap<string, Json>): JsonObject {
   const data: MutableObject = {};
   const paths = new Set(fields.map(({ path }) => path));
-  for (const { path, wants, use, categories: texts } of fields) {
+  // The last field of a path sets its value, so those that take any value come first.
+  const sorted = fields.toSorted((a, b) => Number(b.wants === 'value') - Number(a.wants === 'value'));
+  for (const { path, wants, use, categories: texts } of sorted) {
     const isTime = use === 'time' || /time|date|_at$/i.test(path);
     const text = texts?.[0] ?? (isTime ? EXAMPLE_TIME : path === 'origin' ? 'shop.example' : 'text');
-    if (path !== WHOLE_RECORD) put(data, stepsOf(path, paths), categories.get(path) ?? (wants === 'text' ? text : 1));
+    const value = wants === 'text' || (wants === 'value' && texts) ? text : Number(texts?.[0] ?? 1);
+    if (path !== WHOLE_RECORD) put(data, stepsOf(path, paths), categories.get(path) ?? value);
   }
   return data;
 }

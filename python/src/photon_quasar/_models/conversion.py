@@ -41,7 +41,7 @@ def convert(
     columns = _columns(table, names, trained_categories(model) if is_trees else None)
     features = explain(columns, fields)
     texts = [not is_trees and column.categories is not None for column in columns]
-    features = [_text(*each) if is_text else each[1] for is_text, *each in zip(texts, columns, features, strict=True)]
+    features = [_text(columns[place], each) if texts[place] else each for place, each in enumerate(features)]
     lacking = [place for place, feature in enumerate(features) if feature is None]
     _require_explained([columns[place] for place in lacking if texts[place] or np.ptp(columns[place].values) != 0])
     values = [(each.column() if each else columns[place].values)[: len(scores)] for place, each in enumerate(features)]
