@@ -82,10 +82,17 @@ export class DecisionsService {
   readonly #service: () => NodeService;
   readonly #stopping: AbortSignal;
   readonly #access: Pick<Access, 'named'>;
+  readonly #reportAnyMember: boolean;
 
   /** `service` throws while there is none. `stopping` ends event streams and waits. */
-  constructor(service: () => NodeService, stopping: AbortSignal, access: Pick<Access, 'named'>) {
+  constructor(
+    service: () => NodeService,
+    stopping: AbortSignal,
+    access: Pick<Access, 'named'>,
+    reportAnyMember: boolean,
+  ) {
     this.#access = access;
+    this.#reportAnyMember = reportAnyMember;
     this.#service = service;
     this.#stopping = stopping;
   }
@@ -222,7 +229,12 @@ export class DecisionsService {
     const service = this.#service();
     const results = await service.labels.reportMany(
       labels.map(namedLabelOf),
-      { by: caller.client ?? '', publish, anyMember, visibility: this.#visibilityOf(caller) },
+      {
+        by: caller.client ?? '',
+        publish,
+        anyMember: anyMember || this.#reportAnyMember,
+        visibility: this.#visibilityOf(caller),
+      },
       sample,
     );
     const kinds = service.namedKinds().filter((kind) => hasKind(caller, kind));

@@ -41,6 +41,8 @@ import { Tls, type TlsFiles } from './tls.ts';
 export interface ApiOptions extends Partial<Omit<DoorOptions, 'scheme'>> {
   /** Default: no TLS. */
   readonly tls?: TlsFiles | undefined;
+  /** Every call of `ReportMany` counts as one with `anyMember`. */
+  readonly reportAnyMember?: boolean | undefined;
   /** 0 takes a free one. */
   readonly port: number;
   /** Gets the errors that no client has caused. */
@@ -84,6 +86,7 @@ export async function openApi({
   port,
   access = new Access(),
   origins,
+  reportAnyMember = false,
   tls: files,
   log,
 }: ApiOptions): Promise<Api> {
@@ -102,7 +105,7 @@ export async function openApi({
     if (service === undefined) throw new PqError('NODE_STARTING', 'This node is starting: ask again soon.');
     return service;
   };
-  const decisions = new DecisionsService(serviceNow, stopping.signal, access);
+  const decisions = new DecisionsService(serviceNow, stopping.signal, access, reportAnyMember);
   const count: Count = (caller, method, error) =>
     service?.metrics.called(caller, method, error?.metadata.get('pq-code') ?? undefined);
   const connect = connectHandler(decisions, log, count);

@@ -121,6 +121,11 @@ export const SETTINGS = {
     read: read.listOf(read.text),
     alias: 'api-origin',
   },
+  reportAnyMember: {
+    what: "if this member has no record under a key, its label goes to another member's record; only for members that never use the same keys (docs/learning.md)",
+    example: 'true',
+    read: read.onOrOff,
+  },
   maxProposalsPerSec: {
     what: `proposals a second that this validator takes from its clients; default: ${DEFAULT_AGENT_CONFIG.maxProposalsPerSec}`,
     example: '500',

@@ -183,8 +183,8 @@ export function apiTlsOf({ apiCert: cert, apiKey: key, apiClientCa: clientCa }: 
 }
 
 async function openApiOf({ settings, log }: ValidatorConfig, access: Access): Promise<Api | undefined> {
-  const { api, apiOrigins: origins } = settings;
-  return api && openApi({ ...api, access, origins, tls: apiTlsOf(settings), log });
+  const { api, apiOrigins: origins, reportAnyMember } = settings;
+  return api && openApi({ ...api, access, origins, reportAnyMember, tls: apiTlsOf(settings), log });
 }
 
 async function openMetricsOf({ settings, log }: ValidatorConfig): Promise<MetricsPort | undefined> {

@@ -21,6 +21,7 @@ export const SETTINGS_HELP: Readonly<Record<string, Readonly<Partial<Record<Sett
     apiKey: 'file',
     apiClientCa: 'file',
     apiOrigins: 'url',
+    reportAnyMember: '',
     maxProposalsPerSec: 'n',
   },
   'Judging:': {

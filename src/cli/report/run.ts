@@ -102,6 +102,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   const nameColumn = options.id === undefined ? 'key' : 'id';
   const list = json ? jsonList(print) : csvList(print, [nameColumn, 'line', 'problem']);
   const [tally, problems] = [new Tally(), new ProblemSummary()];
+  let isOtherRefused = false;
   const send = async (batch: readonly LabelRow[]): Promise<void> => {
     const results = await sender.send(
       batch.map((row) => ({
@@ -111,6 +112,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
       })),
     );
     for (const result of results) tally.add(result);
+    isOtherRefused ||= results.some(({ code }) => code === 'REPORT_OTHER_MEMBER');
     list.add(
       batch.flatMap(({ name, line }, i) => {
         const { code, message } = results[i]!;
@@ -137,7 +139,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   }
   terminal.clearStatus();
   list.end({ ...(kind && { kind }), ...counts, ...tally, unanswered: total - tally.answered });
-  for (const line of [...problems.lines(), ...summaryOf(tally, kind, publish, anyMember)]) say(line);
+  for (const line of [...problems.lines(), ...summaryOf(tally, kind, publish, isOtherRefused)]) say(line);
   if (stopped === undefined) return tally.kept === total && tally.unpublished === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
   say(`${total - tally.answered} labels have no answer. ${RUN_AGAIN}`);
@@ -150,7 +152,7 @@ function onlyKindOf(kinds: readonly string[]): string {
   throw new UsageError('USAGE_KIND', `A key belongs to a kind: give --kind. This node judges ${kinds.join(', ')}.`);
 }
 
-function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, anyMember: boolean): string[] {
+function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, isOtherRefused: boolean): string[] {
   const { kept, same, corrected, notFound, notTaken, learned, published, publishedWrong, unpublished } = tally;
   return [
     `Your node has ${kept} of the labels: ${tally.new} new, ${corrected} corrected, ${same} as before.`,
@@ -160,9 +162,9 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, any
       'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros, or added .0 or commas. Imported history gets its labels from pq windows import.',
     notTaken > 0 && `Not taken for other reasons: ${notTaken}.`,
     tally.otherMember > 0 &&
-      (anyMember
-        ? `Labels that went to a record which another member has proposed: ${tally.otherMember}.`
-        : `Keys under which only another member has a record: ${tally.otherMember}. Members may use one key for different records. Give --any-member only if you mean theirs.`),
+      (isOtherRefused
+        ? `Keys under which only another member has a record: ${tally.otherMember}. Members may use one key for different records. Give --any-member only if you mean theirs.`
+        : `Labels that went to a record which another member has proposed: ${tally.otherMember}.`),
     learned > 0 &&
       !publish &&
       `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them.`,

@@ -161,7 +161,7 @@ export class LabelService {
     const meant = typeof which === 'string' ? found : ownUnderKey(this.#parts, found, visibility);
     if (meant === undefined && !anyMember) {
       const proposer = firstProposalOf(this.#parts, found).proposer || 'a member that this node cannot name';
-      const message = `The record under this key was proposed by ${proposer}, and may not be the one that you mean. To label it on purpose, report its id.`;
+      const message = `The record under this key was proposed by ${proposer}, and may not be the one that you mean. To label it on purpose, report its id. If no two members use the same keys, set reportAnyMember: true in this node's config.yaml, and restart it.`;
       throw new PqError('REPORT_OTHER_MEMBER', message);
     }
     const decision = meant ?? found;

@@ -1997,7 +1997,8 @@ export type ReportManyRequest = Message<"pq.v1.ReportManyRequest"> & {
   sample: boolean;
 
   /**
-   * If this member has no record under a key, label that of another member. Otherwise such a label gets REPORT_OTHER_MEMBER.
+   * If this member has no record under a key, label that of another member. Otherwise such a label gets REPORT_OTHER_MEMBER,
+   * unless the node has the setting `reportAnyMember`.
    *
    * @generated from field: bool any_member = 4;
    */
@@ -2124,7 +2125,7 @@ export type ReportManyResponse_Result = Message<"pq.v1.ReportManyResponse.Result
   message: string;
 
   /**
-   * With `any_member`: the key has led to a record that is not known to be this member's.
+   * With `any_member` or `reportAnyMember`: the key has led to a record that is not known to be this member's.
    *
    * @generated from field: bool other_member = 8;
    */
