@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { publicInterface } from '../../scripts/public-interface.ts';
+import { givenSettings } from '../../src/cli/own/settings.ts';
+import { parseSettings } from '../../src/library/settings.ts';
 import { filesOf } from './release.ts';
 
 const lines = publicInterface();
@@ -10,6 +13,7 @@ test.for([
   ['export, argument, command, flag, call and field', '4606d6c0', 'interface.txt'],
   ['metric and label', '4606d6c0', 'metrics.txt'],
   ['export, argument, command, flag, call, field and metric', '6a719d6f', 'interface.txt'],
+  ['export, argument, command, flag, call, field and metric', 'cb91f39a', 'interface.txt'],
 ])('every %s of release %s still exists', async ([, release, list]) => {
   const present = new Set(await lines);
   // A type that has become a value too is no break.
@@ -23,4 +27,11 @@ test('every name that release 0.1.0-a exported still exists', async () => {
   const present = new Set((await lines).map((line) => /^(?:export|type) (\S+ \w+)/.exec(line)?.[1]));
   const names = readFileSync(new URL('fixtures/03e62a6/exports.txt', import.meta.url), 'utf8');
   expect(names.split('\n').filter((name) => name !== '' && !present.has(name))).toEqual([]);
+});
+
+test('every setting of release 0.3.0 is read with the value of its example', () => {
+  const { path } = filesOf('cb91f39a');
+  const names = Object.keys(parse(readFileSync(path('config.yaml'), 'utf8')));
+  const settings = parseSettings(givenSettings(path(''), {}, {}));
+  expect(names.filter((name) => settings[name] === undefined)).toEqual([]);
 });

@@ -1,0 +1,149 @@
+/** The tests that the home of each release from 0.2.0 on must pass. One validator runs on it. */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { HttpNode } from '../../src/client/http-node.ts';
+import { Running } from '../cli/running.ts';
+import { filesOf } from './release.ts';
+
+/** A few minutes after the home was stopped. Its windows are a week long. */
+const THEN_MS = Date.parse('2024-06-03T09:10:00Z');
+const POLL = { timeout: 50_000, interval: 100 };
+
+/** The last tests add records, and stop the validator. Returns the tools for further tests. */
+export function testReleasedHome(version: string, commit: string) {
+  const files = filesOf(commit);
+  const tokens = files.json('tokens.json');
+  const calls = files.json('calls.json');
+  let folder = '';
+  let url = '';
+  let node: Running;
+
+  const call = (method, request, client = 'desk') => new HttpNode(url, tokens[client]).call(method, request, 30_000);
+  const valuesOf = ({ windows }) => Object.fromEntries(windows.map(({ name, value = null }) => [name, value]));
+
+  async function pq(...args: string[]): Promise<string> {
+    const run = new Running(args, folder);
+    expect(await run.code(), run.output).toBe(0);
+    return run.output;
+  }
+
+  async function expectReleasedWindows(): Promise<void> {
+    for (const { request, values } of files.json('windows.json'))
+      expect.soft(valuesOf(await call('ShowWindows', request)), JSON.stringify(request.data)).toEqual(values);
+  }
+
+  function unpack(to: string): void {
+    execFileSync('tar', ['-x', '-C', to], { input: brotliDecompressSync(readFileSync(files.path('home.tar.br'))) });
+  }
+
+  async function start(home: string): Promise<void> {
+    const [own, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    url = `http://${api}`;
+    node = new Running(['start', '--home', home, '--listen', own, '--advertise', own, '--api', api], folder);
+    await vi.waitFor(async () => expect((await fetch(`${url}/readyz`)).status).toBe(200), POLL);
+  }
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'pq-released-'));
+    unpack(folder);
+    vi.stubEnv('PQ_PASSWORD', 'fixture password');
+    vi.stubEnv('CLOCK_SHIFT_MS', String(THEN_MS - Date.now()));
+    vi.stubEnv('NODE_OPTIONS', `--import=${new URL('shifted-clock.ts', import.meta.url)}`);
+    await start('alice');
+  });
+
+  afterAll(async () => {
+    await node.stop('SIGKILL');
+    rmSync(folder, { recursive: true });
+  });
+
+  test(`the audit log of release ${version} keeps its entries`, async () => {
+    const entries = (await pq('audit', '--home', 'alice', '--json')).trimEnd().split('\n');
+    expect(entries.map((line) => JSON.parse(line))).toMatchObject(
+      files.lines('audit.jsonl').map((line) => JSON.parse(line)),
+    );
+  });
+
+  test(`decisions, owners, cases, reasons and labels of release ${version} give the answers that they gave`, async () => {
+    for (const { client, method, request, answer } of calls) {
+      // A list's cursor moves with each commit.
+      const { cursor: _, ...kept } = answer;
+      expect.soft(await call(method, request, client), `${method} by ${client}`).toMatchObject(kept);
+    }
+  });
+
+  test(`a client of release ${version} keeps its roles and its kinds`, async () => {
+    const denied = { code: 'CLIENT_DENIED' };
+    await expect(call('ListReviews', {}, 'shop')).rejects.toMatchObject(denied);
+    await expect(call('Propose', { record: { kind: 'loan', data: {} } }, 'shop')).rejects.toMatchObject(denied);
+  });
+
+  test(`every route of release ${version} answers as it did`, async () => {
+    const sent = { 'content-type': 'application/json', authorization: `Bearer ${tokens.desk}` };
+    const { id } = files.json('approved.json');
+    for (const route of files.lines('routes.txt')) {
+      const [method, path] = route.split(' ');
+      const { status, headers, body } = await fetch(url + path.replace('ID', id), { method, headers: sent });
+      await body?.cancel();
+      expect(`${method} ${path} ${status} ${headers.get('content-type')?.split(';')[0] ?? ''}`.trim()).toBe(route);
+    }
+  });
+
+  test(`pq verify accepts an answer of release ${version}`, async () => {
+    const report = await pq('verify', files.path('approved.json'), '--genesis', 'alice/genesis.json', '--json');
+    expect(JSON.parse(report)).toMatchObject({
+      verified: true,
+      accepted: true,
+      decision: { id: files.json('approved.json').id },
+    });
+  });
+
+  test(`windows of release ${version} keep their values for every spelling of an id`, expectReleasedWindows);
+
+  test(`rows that release ${version} imported through the API are not counted again`, async () => {
+    for (const request of files.json('imports.json'))
+      expect.soft(await call('ImportWindows', request)).toEqual({ known: request.rows.length });
+    await expectReleasedWindows();
+  });
+
+  test(`tables that release ${version} imported are not counted again`, async () => {
+    for (const table of [['keyed.csv', '--key', 'order'], ['keyless.csv']]) {
+      const output = await pq('windows', 'import', ...table, '--label', 'fraud', '--home', 'alice');
+      expect.soft(output, table[0]).toContain('Counted: 0 rows. Known already: 7.');
+    }
+    await expectReleasedWindows();
+  });
+
+  test(`new votes count the history of release ${version}, and name the policy id that it computed`, async () => {
+    const { policy } = calls.find(({ method }) => method === 'Explain').answer;
+    for (const { request, values } of files.json('windows.json')) {
+      const record = { kind: 'card', data: { ...request.data, amount: 1, time: request.time } };
+      const { id } = await call('Propose', { record, wait: '20s' });
+      const reasons = await call('Explain', { id });
+      expect(reasons.policy.id).toBe(policy.id);
+      const counted = { count: values.count + 1, total: values.total + 1, reported: values.reported };
+      expect.soft(valuesOf(reasons), JSON.stringify(request.data)).toMatchObject(counted);
+    }
+  });
+
+  test(`the store of release ${version} is whole after further decisions`, async () => {
+    await node.stop();
+    expect(JSON.parse(await pq('store', 'check', '--home', 'alice', '--json'))).toMatchObject({ ok: true });
+  });
+
+  return {
+    files,
+    call,
+    pq,
+    unpack,
+    start,
+    stop: () => node.stop(),
+    expectReleasedWindows,
+    pathOf: (name: string) => join(folder, name),
+  };
+}
