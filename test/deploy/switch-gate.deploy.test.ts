@@ -20,7 +20,9 @@ import { releasedProgram } from '../support/released-program.ts';
 const LIAR = { NODE_OPTIONS: `--import=${new URL('unchecked-validator.ts', import.meta.url)}` };
 
 // The validators of `pq node` have a rule that approves every upgrade.
-test("every release votes against a liar's gate, and decides its switch as malformed", async ({ skip }) => {
+test("every release before 0.3.0 votes against a liar's gate, and decides its switch as malformed", async ({
+  skip,
+}) => {
   const programs = [...['5bab973', '4606d6c0', '6a719d6f'].map((commit) => releasedProgram(commit, skip)), mainFile()];
   const [folder, ports] = [temporaryDirectory(), await freePorts(4)];
   const devnet = devnetGenesis(4);

@@ -28,7 +28,7 @@ async function agree(network: Network, change: string, concerned?: Member): Prom
   const line = /^.*ends epoch \d+$/m.exec(await machine.pq(proposer.release, `${propose} --dry-run`))![0];
   const approved = model.signing.map(async (member) => {
     const { home, release } = member;
-    if (release !== THIS_RELEASE) return appendFileSync(machine.path(home, 'approvals.txt'), `${line}\n`);
+    if (!isAtLeast(member, 'cb91f39a')) return appendFileSync(machine.path(home, 'approvals.txt'), `${line}\n`);
     await machine.pq(release, `committee approve --home ${home} ${change}`);
     noteAudit(member, `approvals added ${line}`);
   });
@@ -49,7 +49,7 @@ export function writeEpochs({ machine, model }: Network, { home, release }: Memb
 
 /** Stops a validator whose keys have left the committee. If it runs, it must first say that it is not ready. */
 async function retire(network: Network, member: Member): Promise<void> {
-  if (member.condition === 'signs' && member.release === THIS_RELEASE) {
+  if (member.condition === 'signs' && isAtLeast(member, 'cb91f39a')) {
     await eventually(`${member.home} is not ready without its place`, async () => {
       assert.equal((await ask(member, '/readyz')).status, 503);
     });
@@ -118,12 +118,12 @@ export async function rotate(
   Object.assign(member, { home, own, signer, keyEpoch: model.epoch, isRestored: false });
   await start(network, member, /\$ (?:npx )?pq (start .*)/.exec(printed)![1]!.replace(to, home));
   await ready(member);
-  if (member.release === THIS_RELEASE) {
+  if (isAtLeast(member, 'cb91f39a')) {
     const awaited = machine.path(home, 'previous-home.json');
     await eventually(`the hand-over to ${home} ends`, async () => assert.ok(!existsSync(awaited)));
     rmSync(machine.path(old), { recursive: true });
   }
-  if (member.retainsAll && member.release === THIS_RELEASE) {
+  if (member.retainsAll && isAtLeast(member, 'cb91f39a')) {
     assert.equal((await metricsOf(member)).pq_oldest_block_commit, 1, `the oldest commit of ${to}, with retain: all`);
   }
   await backUp(network, member);

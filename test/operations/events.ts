@@ -47,7 +47,7 @@ function mayRotate(model: Model, member: Member): boolean {
 
 /** Earlier releases are known to lose a member's own data in the events that ask this. */
 function keepsOwnData({ isStrict }: Model, member: Member): boolean {
-  return isAtLeast(member, isStrict ? '6a719d6f' : THIS_RELEASE);
+  return isAtLeast(member, isStrict ? '6a719d6f' : 'cb91f39a');
 }
 
 function allKeepOwnData(model: Model): boolean {
@@ -154,7 +154,7 @@ export const EVENTS: Readonly<Record<string, Event>> = {
   },
   upgrade: {
     weight: 6,
-    allows: (model, member) => !isUpgraded(member) && model.decidesWithout(member),
+    allows: (model, member) => !isUpgraded(member) && member.condition !== 'lost' && model.decidesWithout(member),
     run: upgrade,
   },
   'upgrade-all': {
@@ -234,7 +234,7 @@ async function upgrade(network: Network, member: Member): Promise<void> {
   await decide(network.model, network.model.signing[0]!);
   member.release = THIS_RELEASE;
   await start(network, member);
-  await ready(member);
+  if (signs(member)) await ready(member);
 }
 
 /** The validator keeps running. */
@@ -264,9 +264,10 @@ async function passMonth(network: Network): Promise<void> {
   model.month++;
   model.deletedSamples = model.samples.length;
   for (const member of model.members) await start(network, member);
-  const confirmed = model.members.filter(isUpgraded).map(async (member) => {
+  const asking = model.members.filter((member) => isAtLeast(member, 'cb91f39a'));
+  const confirmed = asking.map(async (member) => {
     await eventually(`${member.name} answers`, () => call(member, 'Status'));
-    await machine.pq(THIS_RELEASE, `clock confirm --home ${member.home} --now ${machine.now()}`);
+    await machine.pq(member.release, `clock confirm --home ${member.home} --now ${machine.now()}`);
   });
   await Promise.all(confirmed);
   await checkDeciding(network);

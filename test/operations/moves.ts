@@ -6,7 +6,7 @@ import { call } from './client.ts';
 import { eventually } from './eventually.ts';
 import { UNKNOWN_WINDOWS } from './features.ts';
 import type { Machine, Network } from './machine.ts';
-import { type Member, THIS_RELEASE } from './model.ts';
+import { isAtLeast, type Member } from './model.ts';
 import { start, stop } from './validators.ts';
 
 /** Moves the new home `to` after the old validator has stopped. Returns the folders of both homes. */
@@ -35,10 +35,11 @@ export const takeOldPlace: Move = async ({ machine }, { home }, to) => ({
   home: move(machine, to, home),
 });
 
-export const goToOtherMachine: Move = async ({ machine }, { home: old, release }, to) => {
+export const goToOtherMachine: Move = async ({ machine }, member, to) => {
+  const { home: old, release } = member;
   const home = moveAway(machine, to);
   // Earlier releases have no commands for this.
-  if (release === THIS_RELEASE) {
+  if (isAtLeast(member, 'cb91f39a')) {
     await machine.pq(release, `backup --home ${old} --out last --last`);
     const last = move(machine, 'last', join(home, '..', 'last'));
     await machine.pq(release, `keys hand-over --home ${home} --from ${last}`);
@@ -53,7 +54,7 @@ export async function startEarly(network: Network, member: Member, home: string)
   const early = { ...member, home, port: machine.newPort(), apiPort: machine.newPort(), signer: undefined };
   await start(network, early);
   const { missingParts = [] } = await eventually(`${home} answers`, () => call(early, 'Status'));
-  if (member.release === THIS_RELEASE) {
+  if (isAtLeast(member, 'cb91f39a')) {
     for (const part of ['findings', 'windows', 'labels', 'forests', 'reasons', 'clients', 'owners', 'audit'])
       assert.ok(missingParts.includes(part), `${home} does not say that it lacks its ${part}`);
     const request = { kind: 'card', data: { customer: member.own.imports.at(-1)!.customer } };

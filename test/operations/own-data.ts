@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { call } from './client.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
-import { isAtLeast, type Member, type Model, type OwnData, type Release, THIS_RELEASE } from './model.ts';
+import { isAtLeast, type Member, type Model, type OwnData, type Release } from './model.ts';
 
 type Losses = Partial<Record<Release, readonly Exclude<keyof OwnData, 'mostForestRows' | 'lacksWindows'>[]>>;
 
@@ -15,10 +15,11 @@ const KNOWN_LOSSES: Readonly<Record<'keys' | 'backup', Losses>> = {
 };
 
 /** A copy of the data that must be in the member's next home or backup. */
-export function carriedBy(way: keyof typeof KNOWN_LOSSES, { isStrict }: Model, { own, release }: Member): OwnData {
+export function carriedBy(way: keyof typeof KNOWN_LOSSES, { isStrict }: Model, member: Member): OwnData {
+  const { own, release } = member;
   const copy = structuredClone(own);
   if (!isStrict) for (const part of KNOWN_LOSSES[way][release] ?? []) copy[part] = [];
-  copy.lacksWindows ||= way === 'backup' && release !== THIS_RELEASE;
+  copy.lacksWindows ||= way === 'backup' && !isAtLeast(member, 'cb91f39a');
   return copy;
 }
 
