@@ -30,7 +30,12 @@ test('the places of a card are named although it does not exist yet', async () =
   const [home, to] = [temporaryDirectory(), temporaryDirectory()];
   writeFileSync(join(home, 'config.yaml'), 'models: [home:loans.onnx]\n');
   writeFileSync(join(home, 'loans.onnx'), '');
-  expect((await carryNamedFiles(home, to, false)).cards).toEqual(['loans.onnx.json', 'loans.json', 'model.json']);
+  expect((await carryNamedFiles(home, to, false)).cards).toEqual([
+    'loans.onnx.json',
+    'loans.json',
+    'model.json',
+    'loans.onnx.sample.csv',
+  ]);
 });
 
 test('settings keep their time when their paths are rewritten', async () => {
