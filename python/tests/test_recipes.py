@@ -25,7 +25,7 @@ from sklearn.tree import DecisionTreeClassifier
 from photon_quasar import save_model
 
 LIGHTGBM = lightgbm.LGBMClassifier(n_estimators=40, verbose=-1)
-XGBOOST = xgboost.XGBClassifier(n_estimators=40, enable_categorical=True)
+XGBOOST = xgboost.XGBClassifier(n_estimators=40, enable_categorical=True, tree_method="hist")
 FOREST = ensemble.RandomForestClassifier(20, max_depth=10, random_state=0)
 HISTOGRAMS = ensemble.HistGradientBoostingClassifier(max_iter=30, random_state=0)
 LOGISTIC = LogisticRegression()

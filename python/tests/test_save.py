@@ -143,7 +143,9 @@ def test_names_and_categories_may_have_any_characters(is_named, table, save, val
     np.testing.assert_allclose(validator_scores("model", raw), model.predict_proba(X)[:, 1], atol=1e-5)
 
 
-@pytest.mark.parametrize("model", [LGBMClassifier(verbose=-1), XGBClassifier(enable_categorical=True)])
+@pytest.mark.parametrize(
+    "model", [LGBMClassifier(verbose=-1), XGBClassifier(enable_categorical=True, tree_method="hist")]
+)
 def test_trees_keep_the_categories_and_the_order_of_their_training(model, table, save, validator_scores):
     raw, y = table
     X = raw[["job", "duration"]].astype({"job": "category"})
