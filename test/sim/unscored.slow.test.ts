@@ -24,6 +24,12 @@ function send(data, host = 'shop') {
     );
 }
 
+/** Sends five different records, and gives their distinct results. */
+function sendFive(data, host?) {
+  return async (stage) =>
+    [...new Set(await Promise.all([1, 2, 3, 4, 5].map((n) => send({ ...data, n }, host)(stage))))].join();
+}
+
 const problems = ({ validators }) => validators.map(({ node }) => node.status().problem);
 
 /** `fields`: the field that each member reads. A step is an action and its expected result. */
@@ -49,7 +55,7 @@ async function expectSteps(fields, steps, { kind = 'card', rules = [], review = 
 }
 
 const STOPPING = [
-  [send({ a: 0 }), 'SPLIT'],
+  [sendFive({ a: 0 }), 'SPLIT'],
   [problems, UNREADY],
   [send({ a: 0.01 }), 'SPLIT'],
   [send({ a: 0.02 }), 'NODE_BUSY'],
@@ -64,6 +70,12 @@ test.each([
   expectSteps('aabb', [...STOPPING, [send({ a: 0, b: 0 }), 'YES'], [problems, READY]], setup),
 );
 
+test('one incomplete record after a start makes nobody unready', () =>
+  expectSteps('aabb', [
+    [send({ a: 0 }), 'SPLIT'],
+    [problems, READY],
+  ]));
+
 test('a mended model ends the stop without a record', () => {
   const mend = async (_, agents) => (await agents[2].changeModels({ add: [modelOf('a')] })).length;
   return expectSteps('aabb', [...STOPPING, [mend, 1], [problems, READY], [send({ a: 0 }), 'YES']]);
@@ -71,7 +83,7 @@ test('a mended model ends the stop without a record', () => {
 
 test('a client cannot use up the trial of another', () =>
   expectSteps('aabb', [
-    [send({ a: 0, b: 'x' }, 'liar'), 'SPLIT'],
+    [sendFive({ a: 0, b: 'x' }, 'liar'), 'SPLIT'],
     [send({ a: 0, b: 'x' }, 'liar'), 'SPLIT'],
     [send({ a: 0, b: 'x' }, 'liar'), 'NODE_BUSY'],
     [send({ a: 0, b: '0' }), 'YES'],
@@ -84,9 +96,9 @@ test.each([
   ['that nobody can read', 'bbbb', { a: 0 }],
   ['that only one member approves', 'abbb', { a: 0 }],
   ['of which two members are unsure', 'aabb', { a: 0, b: 0.5 }],
-])('a first record %s makes nobody unready', (_, fields, data) =>
+])('first records %s make nobody unready', (_, fields, data) =>
   expectSteps(fields, [
-    [send(data), 'SPLIT'],
+    [sendFive(data), 'SPLIT'],
     [problems, READY],
   ]),
 );
@@ -96,5 +108,10 @@ test('a model that has scored a record goes on judging, also after a reload', ()
     for (const agent of agents.slice(2))
       await agent.changeModels({ add: [modelOf('b')], config: { confidenceThreshold: 0.8 } });
   };
-  return expectSteps('aabb', [[send({ a: 0, b: 0 }), 'YES'], [reload], [send({ a: 0 }), 'SPLIT'], [problems, READY]]);
+  return expectSteps('aabb', [
+    [send({ a: 0, b: 0 }), 'YES'],
+    [reload],
+    [sendFive({ a: 0 }), 'SPLIT'],
+    [problems, READY],
+  ]);
 });

@@ -14,6 +14,8 @@ import type { JudgedRecord } from '../drive/judge.ts';
 import type { Hindrance } from './member-notes.ts';
 
 const MAX_REMEMBERED = 16_384;
+/** The first records after a start may be incomplete by chance. */
+const MIN_MISSES = 5;
 /** A load balancer sends no records to an unready node, so a miss counts only for this long. Milliseconds. */
 const MISS_MS = 15 * 60_000;
 
@@ -23,6 +25,7 @@ type Miss = Readonly<{ models: string; kinds: readonly string[]; policy: string;
 export class ScoreWatch {
   readonly #core: Pick<FeatureHost, 'parts' | 'consensus'>;
   readonly #scoring = new BoundedMap<string, true>(MAX_REMEMBERED);
+  readonly #missCounts = new BoundedMap<string, number>(MAX_REMEMBERED);
   readonly #missById = new BoundedMap<string, Miss>(MAX_REMEMBERED);
   /** The newest miss that others have approved, by its models. */
   readonly #confirmed = new Map<string, Miss>();
@@ -40,6 +43,7 @@ export class ScoreWatch {
       if (verdict === VERDICT.APPROVE || !Number.isNaN(basis.pAt(by.place))) this.#scoring.set(models, true);
       if (own.length === 0 || this.#scoring.has(models)) soundKind = by.kind;
       else if (verdict === VERDICT.ABSTAIN) {
+        this.#missCounts.set(models, (this.#missCounts.get(models) ?? 0) + 1);
         const atMs = this.#core.parts.clock.now();
         this.#missById.set(toHex(id), { models, kinds: [by.kind, own[0]!.kind], policy: basis.policy.id, atMs });
       }
@@ -72,7 +76,7 @@ export class ScoreWatch {
     for (const [models, miss] of this.#confirmed) {
       const isOver = isOld(miss) || this.#scoring.has(models) || miss.kinds.some((kind) => note.get(kind));
       if (isOver) this.#confirmed.delete(models);
-      else for (const kind of miss.kinds) note.set(kind, 'NO_SCORES');
+      else if (this.#missCounts.get(models)! >= MIN_MISSES) for (const kind of miss.kinds) note.set(kind, 'NO_SCORES');
     }
   }
 }

@@ -316,8 +316,8 @@ export class RecordService {
     // An earlier proposal is returned even if this node has no model for its kind any more.
     if (repeat.becomes !== 'new') return repeat;
     if (key !== undefined) freshness.require('this key is free');
-    this.#requireJudged(record);
     requireNo(this.#parts.kindGate.refusalOf(record, sender.caller.host));
+    this.#requireJudged(record);
     if (key !== undefined) pending.add(proposal, sender.caller.owner);
     return repeat;
   }
