@@ -61,11 +61,11 @@ export class Jury {
    */
   replace(models: readonly Model[]): void {
     const kinds = Map.groupBy(models, ({ kind }) => kind);
-    const lost = [...this.#own.keys()].find((kind) => !kinds.has(kind) && !kinds.has(ANY_KIND));
-    if (lost !== undefined) {
-      const message = `No new model judges records of kind ${lost}: check "kind" in its file. To stop judging that kind, restart.`;
-      throw new PqError('MODEL_KINDS', message, { kinds: [lost] });
-    }
+    // A file from Python judges every kind only until it gets a card, so its successor may name one.
+    const mayGetKind = ({ kind, sample }: Model): boolean =>
+      kind === ANY_KIND && sample !== undefined && kinds.size > 0;
+    const lost = this.#models.find((old) => !kinds.has(old.kind) && !kinds.has(ANY_KIND) && !mayGetKind(old))?.kind;
+    if (lost !== undefined) throw kindLost(lost);
     const pooled = (kind: string, own: readonly Model[]): EnsembleModel =>
       this.#own.get(kind)?.with(own) ?? new EnsembleModel(own, kind);
     this.#own = new Map(Array.from(kinds, ([kind, own]) => [kind, pooled(kind, own)]));
@@ -166,4 +166,9 @@ export class Jury {
     }
     this.#isStudying = false;
   }
+}
+
+export function kindLost(kind: string): PqError {
+  const message = `No new model judges records of kind ${kind}: check "kind" in its file. To stop judging that kind, restart.`;
+  return new PqError('MODEL_KINDS', message, { kinds: [kind] });
 }

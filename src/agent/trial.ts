@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { PqError } from '../errors.ts';
 import { cannotJudgeText, WHOLE_RECORD } from './features/fields.ts';
+import { kindLost } from './jury.ts';
 import type { Model } from './model.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
 import { leafAt, leavesOf } from './reasons/leaves.ts';
@@ -11,10 +12,15 @@ import { isAbsent } from './records/values.ts';
 export const TRIAL_RECORDS = 100;
 
 /**
+ * Throws `MODEL_KINDS` if recent records would have no model any more.
  * Throws `MODEL_CARD_GONE` if a model has lost its card, which may have reversed its classes. Throws `MODEL_UNREADABLE` if a new model can read none of the records that one of the `old` ones can read. Returns warnings: about a model
  * that reads none of its records, as the old ones, and about fields that no record has.
  */
 export function tryModels(added: readonly Model[], old: readonly Model[], recent: readonly ProposalData[]): string[] {
+  const wasRead = (item: ProposalData): boolean =>
+    old.some((each) => isFor(each, old, item) && (each.reader?.missing(item).length ?? 0) === 0);
+  const lost = recent.find((item) => !added.some((model) => isFor(model, added, item)) && wasRead(item));
+  if (lost !== undefined) throw kindLost(lost.kind);
   return added.flatMap((model) => {
     const { name, reader } = model;
     if (model.source?.card === undefined && old.some((each) => each.name === name && each.source?.card !== undefined))
@@ -24,8 +30,6 @@ export function tryModels(added: readonly Model[], old: readonly Model[], recent
     const records = items.length === 1 ? 'the only recent record' : `any of the ${items.length} recent records`;
     if (items.every((item) => reader.missing(item).length > 0)) {
       const message = `The model ${name} cannot judge ${records}: it ${cannotJudgeText(reader.missing(items[0]!))}.`;
-      const wasRead = (item: ProposalData): boolean =>
-        old.some((each) => isFor(each, old, item) && (each.reader?.missing(item).length ?? 0) === 0);
       const isNew = !old.some(
         ({ sha256, reader: own }) => sha256 === model.sha256 && isDeepStrictEqual(own?.fields, reader.fields),
       );

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { Agent } from '../agent/agent.ts';
 import { errorText } from '../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
-import { doubtsOf } from '../agent/model-doubt.ts';
+import { doubtsOf, uncomparedNotes } from '../agent/model-doubt.ts';
 import type { ProposalData } from '../agent/proposals.ts';
 import { checkPolicy, trySchemas } from '../agent/records/policy-check.ts';
 import { readSchemas } from '../agent/records/schema.ts';
@@ -39,6 +39,7 @@ export async function reload(
     const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
     const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
     const before = thresholdsText(agent);
+    const uncompared = agent.models().filter(({ sample }) => sample === null);
     const recent = (sets: readonly WindowSet[]): ProposalData[] =>
       service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
         withAnyWindows(
@@ -89,6 +90,7 @@ export async function reload(
     const warning = [
       ...warnings,
       ...doubtsOf(agent.models()),
+      ...uncomparedNotes(loaded.filter(({ sha256 }) => !uncompared.some((model) => model.sha256 === sha256))),
       ...service.windows.lackedImports(),
       ...ruleWarnings(agent.policy, review, forests),
       misspeltThresholds(thresholds, loaded) ?? '',

@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { openModel } from '../../src/agent/model-file.ts';
 import { modelKeyOf } from '../../src/agent/model-source.ts';
+import { tryModels } from '../../src/agent/trial.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
 import { carryNamedFiles } from '../../src/cli/own/named-files.ts';
 import { recordData } from '../../src/node/drive/described.ts';
@@ -87,6 +88,16 @@ test('an agent keeps its model if the sample of the next one differs', async () 
   const model = await agent.loadModel(saved(RAW, FILLED));
   await expect(agent.replaceModel(model, saved(RAW))).rejects.toMatchObject({ code: 'MODEL_SAMPLE' });
   expect(agent.models()).toEqual([model]);
+  await agent.close();
+});
+
+test('a model that names its kind can replace a file without a card, unless recent records have another kind', async () => {
+  const agent = new Agent();
+  const old = await agent.loadModel(fixture('filled.txt'));
+  const next = await agent.replaceModel(old, saved(RAW, { ...FILLED, kind: 'loan' }));
+  expect(tryModels([next], [old], [recordData({ kind: 'loan', data: { amount: 1, debt: 1 } })])).toEqual([]);
+  const other = recordData({ kind: 'lease', data: { amount: 1 } });
+  expect(() => tryModels([next], [old], [other])).toThrow(expect.objectContaining({ code: 'MODEL_KINDS' }));
   await agent.close();
 });
 

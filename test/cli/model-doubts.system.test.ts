@@ -1,4 +1,4 @@
-import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -52,6 +52,9 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     writeFileSync(join(folder, 'model.json.sample.csv'), 'other,python_p\n1,0.5\n');
     expect(await pq('model reload --force --home alice')).toMatch(/previous models.*MODEL_SAMPLE.*line 2/s);
     rmSync(join(folder, 'model.json.sample.csv'));
+    appendFileSync(join(folder, 'model.json'), ' ');
+    expect((await pq('model reload --home alice')).includes('never compared')).toBe(setting.startsWith('models'));
+    expect(await pq('model reload --home alice')).not.toContain('never compared');
     renameSync(join(folder, 'model.json.json'), join(folder, 'card'));
     expect(await runPq(folder, 'model reload --home alice')).toMatchObject({
       code: 2,

@@ -157,7 +157,8 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     await add(`model ${file}`, async () => {
       const model = await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
       onOpened(model);
-      doubts.push(...doubtsOf([model]), ...uncomparedNotes([model]));
+      doubts.push(...doubtsOf([model]));
+      findings.push(...uncomparedNotes([model]).map((about) => ({ about, mend: null })));
       return null;
     });
     findings.push(...doubts.map((mend): Finding => ({ about: 'models', mend, isWarning: true })));
