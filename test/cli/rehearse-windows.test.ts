@@ -93,9 +93,8 @@ test('only the proposer counts a row in its own windows, so the others outvote i
 });
 
 test('a veto that fires or cannot be computed refuses its row, and no window counts that row', async () => {
-  const { text, decisions } = await rehearse({ rows: [...ROWS, row(4, '5')], verdict: 'veto' });
+  const { decisions } = await rehearse({ rows: [...ROWS, row(4, '5')], verdict: 'veto' });
   expect(decisions).toBe('APPROVED REFUSED APPROVED REFUSED');
-  expect(text).toContain('A veto refuses 2 records');
 });
 
 test('an amount that is text is named, and its row is neither approved nor printed', async () => {

@@ -2,7 +2,7 @@
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { areaUnderCurve } from '../statistics.ts';
 import { percent, plural } from '../ui/format.ts';
-import { type Judged, refusalsIn } from './answers.ts';
+import type { Judged } from './answers.ts';
 import type { Member } from './rehearsal.ts';
 
 /** A model with a lower AUC is so much worse than guessing that something is reversed. */
@@ -27,11 +27,6 @@ export function doubtsAbout(
     const reversed = `${name} gives good records higher scores than bad ones (AUC ${auc.toFixed(2)}). The labels may be reversed (--reject), or the model's rejectClasses.`;
     return [...(scored.length < lines.length ? [unscored] : []), ...(auc < REVERSED_AUC ? [reversed] : [])];
   });
-  const refused = refusalsIn(judged).filter(Boolean).length;
-  if (refused > 0)
-    doubts.push(
-      `A veto refuses ${plural(refused, 'record')}. The figures take these as rejected, and no window counts them.`,
-    );
   const bad = isBad.filter(Boolean).length;
   if (bad < FEW_BAD_RECORDS) doubts.unshift(`With only ${plural(bad, 'bad record')}, these shares are uncertain.`);
   const good = earlier.isBad.filter((each) => !each).length;

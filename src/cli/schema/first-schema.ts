@@ -39,7 +39,7 @@ export async function firstSchema(
   const unwanted = [label, ...(options.without ?? []), ...(set?.windows.map(({ name }) => name) ?? [])];
   const names = table.columns.map(({ name }) => name);
   const leftOut = names.filter((name) => unwanted.includes(name));
-  const unasked = leftOut.filter((name) => name !== options.label && !options.without?.includes(name));
+  const unasked = leftOut.filter((name) => name !== (options.label ?? 'label') && !options.without?.includes(name));
   if (unasked.length > 0) say(`These columns are left out: ${listed(unasked)}.`);
 
   const [record, problems] = [new FieldShape(), new ProblemSummary()];
@@ -87,9 +87,6 @@ export async function firstSchema(
   const isOptional = (path: string): boolean =>
     [...fields].some(([name, { isRequired }]) => !isRequired && `${path}.`.startsWith(`${name}.`));
   const optional = sources.flatMap(({ path }) => (table.has(path) && isOptional(path) ? path : []));
-  if (optional.length > 0)
-    say(
-      `Windows read ${listed(optional)}, which some rows lack, so the schema does not require it. A record without such a field can pass a limit on its window. To refuse such records, add the field to "required", and remove its type "null".`,
-    );
-  return document;
+  const $comment = `A record without ${listed(optional)} can pass a limit on a window that reads it. To refuse such records, add the field to "required", and remove its type "null".`;
+  return optional.length > 0 ? { $comment, ...document } : document;
 }

@@ -116,10 +116,6 @@ export async function importTable(file: string, options: ImportOptions, around: 
   terminal.clearStatus();
   const known = Math.max(0, sums.known - ungrouped);
   say(`Counted: ${plural(sums.counted, 'row')}. Known already: ${known}.`);
-  if (sums.counted > 0)
-    say(
-      'Only this validator counts these rows. Members without them can outvote it, so use a veto for a limit that must hold.',
-    );
   const alike = Math.min(keyless - ungrouped, known + sums.partlyKnown);
   if (alike > 0)
     say(

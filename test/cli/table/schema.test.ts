@@ -213,14 +213,15 @@ test('a time is written in UTC only where the schema refuses its offset', async 
   });
 });
 
-test('a first schema declares a grouped amount as a number, and warns of an optional field of a window', async () => {
+test('a first schema declares a grouped amount as a number, and has a comment on an optional field of a window', async () => {
   const windows = fileOf(
     JSON.stringify({ kind: 'a', windows: { same: { by: ['card', 'amount'], over: '1d', value: 'count' } } }),
   );
   const notes = [];
-  const { properties } = await firstSchema(fileOf('card,amount\nA,10.50\n,1200.00\n'), { windows }, (note) =>
+  const { properties, $comment } = await firstSchema(fileOf('card,amount\nA,10.50\n,1200.00\n'), { windows }, (note) =>
     notes.push(note),
   );
   expect(properties.amount).toEqual({ type: 'number' });
-  expect(notes.join()).toContain('Windows read card, which some rows lack');
+  expect(notes.join()).not.toContain('card');
+  expect($comment).toContain('without card');
 });
