@@ -99,6 +99,10 @@ RECIPES = {
         lambda raw: numbers(raw).assign(age=raw.age.clip(25, 70), pdays=raw.pdays.replace(-1, np.nan)),
         LIGHTGBM,
     ),
+    "LightGBM on bins and thresholds": (
+        lambda raw: numbers(raw).assign(age=pd.cut(raw.age, [0, 30, 60, 99], labels=False), long=raw.duration > 100),
+        LIGHTGBM,
+    ),
     "XGBoost on categories": (categories, XGBOOST),
     "XGBoost on an array of codes": (lambda raw: recoded(lambda cells: cells.factorize()[0])(raw).to_numpy(), XGBOOST),
     "XGBoost on dummies of gaps": (lambda raw: pd.get_dummies(raw, dummy_na=True, drop_first=True), XGBOOST),

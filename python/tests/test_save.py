@@ -53,6 +53,7 @@ def test_an_unexplained_column_is_refused_by_name_and_nothing_is_written(made, t
     [
         (lambda X, y: {"records": X[1:]}, "MODEL_ARGUMENT"),
         (lambda X, y: {"records": X[::-1]}, "MODEL_COLUMN"),
+        (lambda X, y: {"features": None}, "MODEL_ARGUMENT"),
         (lambda X, y: {"kind": "Loan"}, "MODEL_ARGUMENT"),
         (lambda X, y: {"thresholds": (0.6, 0.2)}, "MODEL_ARGUMENT"),
         (lambda X, y: {"scores": y}, "MODEL_SCORES"),
@@ -84,6 +85,7 @@ def test_a_second_call_keeps_the_entries_of_the_user(table, save, tmp_path, pq):
     card = save(trees(raw[["age"]], y), raw, raw[["age"]])
     assert card == own | {
         "kind": "loan",
+        "_chosenClass": 1,
         "input": ["age"],
         "thresholds": {"approveBelow": 0.1, "rejectAbove": 0.6},
         "sha256": hashlib.sha256((tmp_path / "model").read_bytes()).hexdigest(),
@@ -107,9 +109,9 @@ def test_a_model_abstains_where_the_rows_do_not_show_what_python_does(table, sav
     X = pd.get_dummies(raw[["job", "marital"]].fillna("student"))
     X = X.assign(housing=raw.housing == "yes", duration=np.log1p(raw.duration))
     save(LogisticRegression().fit(X, y), raw, X)
-    changes = [{}, {"job": "unknown"}, {"marital": None}, {"housing": "Yes"}, {"duration": -5}]
+    changes = [{}, {"job": "unknown"}, {"marital": None}, {"marital": "Single"}, {"housing": "Yes"}, {"duration": -5}]
     scores = validator_scores("model", pd.concat([raw[:1].assign(**change) for change in changes]))
-    assert np.isnan(scores).tolist() == [False, True, True, True, True]
+    assert np.isnan(scores).tolist() == [False, True, True, True, True, True]
 
 
 @pytest.mark.parametrize("fit", [trees, LogisticRegression().fit])
@@ -162,6 +164,43 @@ def test_the_example_of_pq_model_check_has_categories_that_the_model_knows(table
     example = json.loads(pq("model", "check", "model", "--json").stdout)["example"]
     assert example["reject"] is not None
     assert all(value in set(raw[name]) for name, value in example["data"].items())
+
+
+def test_a_second_call_does_not_keep_the_class_that_the_first_has_chosen(table, save):
+    raw, y = table
+    X = raw[["age", "duration"]]
+    assert save(trees(X, np.take(["ok", "fraud"], y)), raw, X)["output"] == {"rejectClasses": [0]}
+    assert save(trees(X, y), raw, X)["output"] == {"rejectClasses": [1]}
+
+
+def test_a_field_that_never_changes_explains_a_nameless_column(table, save, validator_scores):
+    raw, y = table
+    raw = raw[["age", "campaign"]].assign(branch=7)
+    X = raw.to_numpy() / 10
+    model = LogisticRegression(fit_intercept=False).fit(X, y)
+    save(model, raw, X)
+    scores = validator_scores("model", raw[:2].assign(branch=[7, 8]))
+    np.testing.assert_allclose(scores, [model.predict_proba(X)[0, 1], np.nan], atol=1e-5)
+
+
+def test_rows_that_leave_the_preparation_open_get_a_warning(table, save):
+    raw, y = table
+    X = raw[["age"]].assign(seen=raw.pdays > 0)
+    with pytest.warns(UserWarning, match="seen from outcome, but pdays"):
+        save(trees(X, y), raw.assign(outcome=raw.marital.where(X.seen, "none")), X)
+    with pytest.warns(UserWarning, match="few rows"):
+        save(trees(X, y), raw[:50], X[:50])
+
+
+@pytest.mark.parametrize("is_linear", [True, False])
+def test_a_count_that_shows_two_values_is_scaled_only_if_all_numbers_are(is_linear, table, save, validator_scores):
+    raw, y = table
+    raw = raw[["age", "duration"]].assign(failures=np.where(raw.index == 0, 4, raw.campaign // 5))
+    X = (raw if is_linear else np.log1p(raw)).to_numpy() / 3 - 1
+    model = LogisticRegression().fit(X, y)
+    save(model, raw[1:], X[1:])
+    wanted = model.predict_proba(X)[0, 1] if is_linear else np.nan
+    np.testing.assert_allclose(validator_scores("model", raw[:1]), [wanted], atol=1e-5)
 
 
 def test_a_number_that_the_records_have_as_text_gets_a_warning(table, save):

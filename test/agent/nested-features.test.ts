@@ -7,6 +7,8 @@ import { recordData } from '../../src/node/drive/described.ts';
 const TABLES = {
   jobs: { keys: ['clerk', 'cook'], values: [4, null] },
   open: { keys: [7], values: [1], otherwise: -1 },
+  'dummies of job': { keys: ["chef's aide", 'cook'], otherwise: 0 },
+  bins: { keys: [0, 10], ends: [8, 20], values: [1, 2] },
   short: { keys: ['clerk'], values: [] },
 };
 const extractorOf = (feature) => listExtractor([feature], [{ isText: false, width: 1 }], TABLES);
@@ -17,6 +19,11 @@ test.each([
   ['default(scale(log_plus(x, 1), 2, 4), 9)', { x: -1 }, 'nothing'],
   ['default(scale(x, 2, 4), 9)', { x: 'many' }, 'nothing'],
   ['scale(log1p(x), 2, 4)', {}, 'nothing'],
+  ["dummy(job, 'chef''s aide')", { job: "chef's aide" }, 1],
+  ["dummy(job, 'cook')", { job: 'pilot' }, 0],
+  ["dummy(job, 'cook')", { job: 'Cook ' }, 'nothing'],
+  ["lookup(x, 'bins')", { x: 12.5 }, 2],
+  ["lookup(x, 'bins')", { x: 9 }, 'nothing'],
   ['default(null_if(x, -1), 5)', { x: -1 }, 5],
   ["default(equal(job, 'a, (b'), 1)", {}, 1],
   ["linear(equal(job, 'a, (b'), 3, 1)", { job: 'a, (b' }, 4],
@@ -36,6 +43,7 @@ test.each([
 
 test.each([
   "lookup(job, 'none')",
+  "dummy(job, 'pilot')",
   "lookup(job, 'short')",
   'scale(x, y, 1)',
   `${'log1p('.repeat(17)}x${')'.repeat(17)}`,

@@ -2,7 +2,7 @@
 import { PqError } from '../../errors.ts';
 import { scalarOf, Unusable, type Wanted } from '../records/values.ts';
 import { type Field, WHOLE_RECORD } from './fields.ts';
-import { lookupFeature } from './lookup.ts';
+import { TABLE_FEATURES } from './lookup.ts';
 import { TRANSFORMATIONS } from './transformations.ts';
 
 /** The most functions inside of each other. */
@@ -17,6 +17,8 @@ export interface Feature {
   readonly valueOf: (values: readonly unknown[]) => unknown;
   /** True if the feature is the value of its only field. */
   readonly isField?: boolean;
+  /** The field that messages name in place of the feature's long text. */
+  readonly subject?: string | undefined;
 }
 
 /** `log1p(amount)`: name and arguments. */
@@ -42,7 +44,7 @@ export function numberFeature(text: string, parameters?: unknown, depth = 0): Fe
   if (name === undefined) return plainFeature(fieldAt(text, 'number', text));
   const count = argumentCountOf(name);
   if (count === undefined) {
-    const known = [...Object.keys(TRANSFORMATIONS), 'lookup'].join(', ');
+    const known = [...Object.keys(TRANSFORMATIONS), ...Object.keys(TABLE_FEATURES)].join(', ');
     refuse(text, `There is no transformation "${name}" for a number, as in "${text}": use a field or one of ${known}.`);
   }
   const parts = argumentsOf(list);
@@ -50,7 +52,8 @@ export function numberFeature(text: string, parameters?: unknown, depth = 0): Fe
     refuse(text, `"${text}" must have ${count} argument(s): see docs/reference/features.md for what ${name} takes.`);
   if (depth >= MAX_NESTING) refuse(text, `A feature may have ${MAX_NESTING} functions inside of each other.`);
   const compared = quotedText(parts[1] ?? '');
-  if (name === 'lookup') return lookupFeature(fieldAt(parts[0]!, 'value', text).path, compared ?? '', parameters);
+  if (Object.hasOwn(TABLE_FEATURES, name))
+    return TABLE_FEATURES[name]!(fieldAt(parts[0]!, 'value', text).path, compared ?? '', parameters);
   const { takes, isOptional = false, apply } = TRANSFORMATIONS[name]!;
   const known = compared ? { categories: [compared] } : {};
   const fields: Field[] = [];
@@ -77,6 +80,7 @@ export function numberFeature(text: string, parameters?: unknown, depth = 0): Fe
   const call = apply as (...values: unknown[]) => number | Unusable;
   return {
     fields,
+    subject: fields.length === 1 && parts.some(isNested) ? fields[0]!.path : undefined,
     valueOf: (values) => {
       const given = sources.map((source) => source(values));
       return given.find((value) => value instanceof Unusable) ?? call(...given);
@@ -86,7 +90,7 @@ export function numberFeature(text: string, parameters?: unknown, depth = 0): Fe
 
 /** Undefined if there is no such function. */
 function argumentCountOf(name: string): number | undefined {
-  if (name === 'lookup') return 2;
+  if (Object.hasOwn(TABLE_FEATURES, name)) return 2;
   return Object.hasOwn(TRANSFORMATIONS, name) ? TRANSFORMATIONS[name]!.takes.length : undefined;
 }
 

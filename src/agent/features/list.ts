@@ -77,7 +77,12 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
       for (const column of columns) {
         const value = cellOf(column, values);
         if (value instanceof Unusable)
-          return { path: column.name, wants: 'number', isOptional: false, problem: value.problem };
+          return {
+            path: column.feature.subject ?? column.name,
+            wants: 'number',
+            isOptional: false,
+            problem: value.problem,
+          };
       }
       return null;
     },
@@ -114,7 +119,7 @@ function divide(names: readonly string[], slots: readonly InputSlot[]): FeatureT
 }
 
 /** Index of a field in the row. Each field is read once, even if several features use it. */
-function placeOf(field: Field, fields: Field[]): number {
+export function placeOf(field: Field, fields: Field[]): number {
   const known = fields.findIndex(
     ({ path, wants, isOptional, categories }) =>
       path === field.path &&

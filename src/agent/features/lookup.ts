@@ -1,29 +1,82 @@
-/** The tables of `lookup(field, 'name')`, which give each category of a field a number. A card has them in its `parameters`. */
+/** The features `lookup` and `dummy`, which read a field through a table in the card's `parameters`. */
 import { PqError } from '../../errors.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import { Unusable } from '../records/values.ts';
 import type { Feature } from './feature.ts';
 
-const UNKNOWN = new Unusable('is a category that the model was not trained on');
+const UNKNOWN = new Unusable('has a value that the model was not trained on');
+const OTHER_SPELLING = new Unusable('differs from a category of the model only in capitals or outer blanks');
 
-const isNumbers = (list: unknown): list is number[] => Array.isArray(list) && list.every(Number.isFinite);
-const isTexts = (list: unknown): list is string[] =>
-  Array.isArray(list) && list.every((each) => typeof each === 'string');
+/** JSON has no NaN, so null stands for a missing value. */
+interface Table {
+  readonly keys: readonly (string | number)[];
+  /** If present, each key begins a range of numbers that ends here. */
+  readonly ends?: readonly number[];
+  readonly values?: readonly (number | null)[];
+  readonly otherwise?: number | null;
+}
 
-/** Throws `MODEL_FEATURE` if `parameters` has no such table. */
-export function lookupFeature(path: string, name: string, parameters: unknown): Feature {
-  const { keys, values, otherwise } = (namedValue(parameters, [name]) ?? {}) as Record<string, unknown>;
-  // JSON has no NaN, so null stands for a missing value.
-  const isValue = (value: unknown): boolean => value === null || Number.isFinite(value);
-  const hasValues = Array.isArray(values) && [...values, otherwise ?? null].every(isValue);
-  if (!(isTexts(keys) || isNumbers(keys)) || !hasValues || keys.length !== values.length) {
-    const message = `The card's "parameters" must have a table ${JSON.stringify(name)}, such as {"keys": ["car", "house"], "values": [0, 1]}.`;
-    throw new PqError('MODEL_FEATURE', message, { name });
-  }
-  const table = new Map<unknown, number>(keys.map((key, i) => [key, values[i] ?? Number.NaN]));
-  const unknown = otherwise === undefined ? UNKNOWN : (otherwise ?? Number.NaN);
+interface Index extends Table {
+  readonly places: ReadonlyMap<unknown, number>;
+  readonly categories: readonly string[];
+  readonly spellings: ReadonlySet<string>;
+}
+
+/** All dummies of a field share one index, so that the field is read once. */
+const indexes = new WeakMap<Table, Index>();
+
+const looseForm = (text: string): string => text.trim().toLowerCase();
+
+/** Each takes the path of its field, its quoted argument and the card's parameters. They throw `MODEL_FEATURE`. */
+export const TABLE_FEATURES: Readonly<Record<string, (path: string, text: string, parameters: unknown) => Feature>> = {
+  lookup(path, name, parameters) {
+    const index = indexOf(parameters, name);
+    const { values = refuse(name) } = index;
+    return featureOf(path, index, (place) => values[place] ?? Number.NaN);
+  },
+  dummy(path, category, parameters) {
+    const name = `dummies of ${path}`;
+    const index = indexOf(parameters, name);
+    const own = index.places.get(category.replaceAll("''", "'")) ?? refuse(name);
+    return featureOf(path, index, (place) => Number(place === own));
+  },
+};
+
+function featureOf(path: string, index: Index, valueAt: (place: number) => number): Feature {
+  const { keys, ends, places, categories, spellings, otherwise } = index;
   return {
-    fields: [{ path, wants: isTexts(keys) ? 'text' : 'number', isOptional: false, categories: keys.map(String) }],
-    valueOf: ([value]) => table.get(value) ?? unknown,
+    subject: path,
+    fields: [{ path, wants: typeof keys[0] === 'string' ? 'text' : 'number', isOptional: false, categories }],
+    valueOf: ([value]) => {
+      const place =
+        places.get(value) ?? ends?.findIndex((end, i) => Number(keys[i]) <= Number(value) && Number(value) <= end);
+      if (place !== undefined && place >= 0) return valueAt(place);
+      if (typeof value === 'string' && spellings.has(looseForm(value))) return OTHER_SPELLING;
+      return otherwise === undefined ? UNKNOWN : (otherwise ?? Number.NaN);
+    },
   };
+}
+
+function indexOf(parameters: unknown, name: string): Index {
+  const table = namedValue(parameters, [name]) as Table;
+  if (!indexes.has(table)) {
+    if (!isValid(table ?? {})) refuse(name);
+    const places = new Map(table.keys.map((key, place) => [key, place]));
+    const categories = (table.ends ?? table.keys).map(String);
+    indexes.set(table, { ...table, places, categories, spellings: new Set(categories.map(looseForm)) });
+  }
+  return indexes.get(table)!;
+}
+
+function isValid({ keys, ends, values, otherwise = null }: Table): boolean {
+  const isValue = (value: unknown): boolean => value === null || Number.isFinite(value);
+  const fits = (list: unknown, holds: (each: unknown) => boolean): boolean =>
+    list === undefined || (Array.isArray(list) && list.length === keys.length && list.every(holds));
+  const hasKeys = Array.isArray(keys) && (keys.every(Number.isFinite) || keys.every((key) => typeof key === 'string'));
+  return hasKeys && fits(ends, Number.isFinite) && fits(values, isValue) && isValue(otherwise);
+}
+
+function refuse(name: string): never {
+  const message = `The card's "parameters" have no fitting table ${JSON.stringify(name)}: see docs/reference/features.md.`;
+  throw new PqError('MODEL_FEATURE', message, { name });
 }

@@ -12,7 +12,7 @@ interface Transformation {
   readonly apply: (...values: never[]) => number | Unusable;
 }
 
-const NO_LOGARITHM = new Unusable('is the logarithm of a number that is not positive');
+const NO_LOGARITHM = new Unusable('has a number that is too small for a logarithm');
 
 export const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
   log1p: {

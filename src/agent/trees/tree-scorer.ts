@@ -3,6 +3,7 @@ import { type Calibration, calibrate, sigmoid } from '../calibration.ts';
 import type { Extractor } from '../features/extractor.ts';
 import { type Feature, numberFeature } from '../features/feature.ts';
 import type { Field, Row, Unread } from '../features/fields.ts';
+import { placeOf } from '../features/list.ts';
 import { Unusable } from '../records/values.ts';
 import type { Ensemble } from './ensemble.ts';
 import { marginScorer } from './margins.ts';
@@ -98,22 +99,22 @@ function treeExtractor(plan: TreePlan): Extractor {
     .sort((a, b) => a - b)
     .map((column) => {
       const feature = featureOf(plan.columns[column]!, plan);
-      const from = fields.push(...feature.fields) - feature.fields.length;
+      const places = feature.fields.map((field) => placeOf(field, fields));
       const { isFeature, isRounded, categories } = plan.columns[column]!;
       const isNumber = !isFeature && categories === undefined;
-      return { column, feature, isRounded, isNumber, from, to: fields.length };
+      return { column, feature, isRounded, isNumber, places };
     });
   /** Returns the first problem. */
   const write = (values: Row, out: Float64Array, at: number): Unread | null => {
-    for (const { column, feature, isRounded, isNumber, from, to } of used) {
-      const value = (isNumber ? (values[from] ?? Number.NaN) : feature.valueOf(values.slice(from, to))) as
-        | number
-        | Unusable;
+    for (const { column, feature, isRounded, isNumber, places } of used) {
+      const value = (
+        isNumber ? (values[places[0]!] ?? Number.NaN) : feature.valueOf(places.map((place) => values[place]))
+      ) as number | Unusable;
       const isTooLarge =
         typeof value === 'number' && Math.abs(value) > (isFloat32 || isRounded ? FLOAT32_MAX : Number.MAX_VALUE);
       if (typeof value !== 'number' || isTooLarge) {
         const problem = typeof value === 'number' ? 'is too large for the model' : value.problem;
-        return { path: plan.columns[column]!.name, wants: 'number', isOptional: false, problem };
+        return { path: feature.subject ?? plan.columns[column]!.name, wants: 'number', isOptional: false, problem };
       }
       const single = Math.fround(value);
       if (missing.length > 0 && missing.includes(single)) out[at + column] = Number.NaN;

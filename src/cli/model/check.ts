@@ -84,8 +84,8 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
   const { thresholds, sample }: Model = model;
   for (const note of uncomparedNotes([model])) say('sample', note);
   if (sample) say('sample', `Python's scores of ${plural(sample.rows, 'row')} agree.`);
-  if (sample?.required.length)
-    say('', `No row lacks these fields, so the model abstains without them: ${sample.required.join(', ')}`);
+  const needed = new Set(model.reader.fields.flatMap(({ path, isOptional }) => (isOptional ? [] : path)));
+  if (sample && needed.size > 0) say('', `The model abstains if one of these is absent: ${[...needed].join(', ')}`);
   if (thresholds !== undefined)
     say('votes', `approve below ${thresholds.approveBelow}, reject above ${thresholds.rejectAbove}`);
   const threshold = thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;

@@ -36,6 +36,8 @@ export interface ScoreOptions extends TableFlags, WindowFlags {
   readonly allowMissing?: readonly string[];
 }
 
+const IF_PREPARED = 'If training filled gaps or prepared columns, photon_quasar.save_model writes a card that says so.';
+
 type Verdict = ReturnType<typeof verdictText>;
 
 /**
@@ -50,7 +52,13 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
   const threshold = options.threshold ?? thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;
   const { expects, needs } = readingFor(reader.fields);
   const number = [...(options.number ?? []), ...(options.expect === undefined ? [] : [options.expect])];
-  const table = await openWindowed(path, { ...options, number, expects });
+  // A column that nothing reads needs no note on its type.
+  const isUnread = (name: string): boolean => options.windows === undefined && name !== options.label && !needs(name);
+  const table = await openWindowed(path, {
+    ...options,
+    number,
+    expects: (name) => (isUnread(name) ? 'text' : expects(name)),
+  });
   const records = recordsOf(table, { ...options, kind, needs });
   printRemarks([...table.notes, ...labelNotes(table, options.label)]);
   const verdicts = new VerdictCounts();
@@ -98,6 +106,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     ...unexplained.lines('for which the model gave no number'),
     ...verdicts.byLabel(),
     ...(expected?.isMet ? gapNotes(gaps.unseen) : []),
+    ...(expected?.isMet === false && sample === null ? [IF_PREPARED] : []),
     ...(expected?.lines() ?? uncomparedNotes([model])),
     ...((await search?.lines()) ?? []),
   ]);

@@ -66,9 +66,14 @@ def convert(
             "probabilities for these rows. Otherwise prepare the columns in float64, or choose another model.",
         )
     # A column that never changes does not show its field. It can stay as it is only if it has no effect.
-    for place in export.used.intersection(lacking):
-        changed = [column[:1000] + (i == place) for i, column in enumerate(values)] if not any(texts) else values
-        if np.abs(export.score(changed)[:1000] - export.score([column[:1000] for column in values])).max() > EXACT:
+    few = [column[:1000] for column in values]
+    for place, feature in enumerate(features):
+        if texts[place] or np.ptp(columns[place].values) != 0 or (feature and "lookup(" not in feature.text):
+            continue
+        changed = [*few[:place], few[place] + 1, *few[place + 1 :]]
+        if place not in export.used or np.abs(export.score(changed) - export.score(few)).max() <= EXACT:
+            features[place] = None
+        elif feature is None:
             _require_explained([columns[place]])
     read = [feature for place, feature in enumerate(features) if feature and place in export.used]
     entries = _entries(columns, features, is_trees, export.has_categories) | export.entries
@@ -112,11 +117,11 @@ def _require_explained(columns: list[Column]) -> None:
         return
     names = ", ".join(column.name for column in columns[:20])
     advice = (
-        "Give rows in which they vary, such as the whole table."
+        "They never change. Give rows in which they do, or give features as a data frame with names."
         if all(np.ptp(column.values) == 0 for column in columns)
-        else "A card can repeat codes, filled gaps, dummies, logarithms, bounds and scaling of one field. For anything "
-        "else, let clients send the value and add it to records, or train without it. Records and features must have "
-        "the same rows in the same order."
+        else "Records and features must have the same rows in the same order. A card can repeat codes, filled gaps, "
+        "dummies, logarithms, bounds, bins and scaling of one field. For anything else, let clients send the value and "
+        "add it to records, or train without it."
     )
     raise PqError("MODEL_COLUMN", f"No field of the records gives these columns: {names}. {advice}")
 

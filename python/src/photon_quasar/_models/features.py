@@ -61,6 +61,9 @@ class Feature:
     table: dict[str, Any] | None = None
     # The card's `categories`, for trees that read the field as it is.
     categories: list[Any] | None = None
+    # The category of a `dummy`.
+    key: str | None = None
+    doubt: str | None = None
 
     def apply(self, name: str, *constants: float) -> "Feature":
         text = f"{name}({', '.join([self.text, *map(number_text, constants)])})"

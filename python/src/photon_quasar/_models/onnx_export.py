@@ -21,19 +21,19 @@ MAX_GRAPH_BYTES = 64 * 2**20
 
 def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator[Export]:
     """An export in float32, and then one in float64 if there is one."""
-    try:
-        import onnxruntime
-        import skl2onnx  # noqa: F401
-    except ImportError as error:
-        raise PqError("MODEL_LIBRARY", "This model is saved as ONNX: run pip install skl2onnx onnxruntime.") from error
-    options = onnxruntime.SessionOptions()
-    options.log_severity_level = 4
     for precision in (np.float32, np.float64):
         try:
+            import onnxruntime
+
+            options = onnxruntime.SessionOptions()
+            options.log_severity_level = 4
             proto = _catboost(model) if library_of(model) == "catboost" else trees_as_onnx(model, OPSETS)
             proto = proto or _sklearn(model, names, columns, precision)
             content = proto.SerializeToString()
             session = onnxruntime.InferenceSession(content, options, providers=["CPUExecutionProvider"])
+        except ImportError as error:
+            advice = "Run pip install onnxruntime skl2onnx 'scikit-learn<1.10', and train again."
+            raise PqError("MODEL_LIBRARY", f"This model needs the libraries of ONNX: {error}. {advice}") from error
         except Exception as error:
             # The exporters raise errors of many types. Few operators take float64.
             if precision is np.float64:

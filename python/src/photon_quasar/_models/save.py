@@ -11,7 +11,7 @@ import numpy as np
 import pandas as pd
 
 from .._errors import PqError
-from .classes import rejected_class
+from .classes import CHOSEN, rejected_class
 from .columns import MAX_NOVELTY, MAX_NUMBER_KEYS
 from .conversion import EXACT, Conversion, convert
 from .export import library_of
@@ -20,6 +20,7 @@ from .files import earlier_card, sample_of, write_files
 from .pipelines import final_step, splits, with_all_categories
 from .trees import booster_of, booster_scores
 
+FEW_ROWS = 100
 NUMBER = re.compile(r"\s*(-?(0|[1-9]\d*)(\.\d+)?)?\s*")
 
 
@@ -42,7 +43,7 @@ def save_model(
         kind: The kind of the records that the model judges.
         records: A data frame or a list of dicts, with rows as clients send them. Give all that you have: the card
             knows only the gaps and categories that they show.
-        features: The same rows as the model takes them. Default: the records.
+        features: The same rows as the model takes them. A pipeline that takes the records needs none.
         scores: Your probabilities of a rejection for these rows. Default: those of `predict_proba`, or of a booster's
             plain `predict`. Give them if you score with `iteration_range`, or with `missing` in a DMatrix.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier card's.
@@ -58,6 +59,8 @@ def save_model(
         raise PqError("MODEL_ARGUMENT", f"This model is saved as ONNX: name its file {path.with_suffix('.onnx')}.")
     if not re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind):
         raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
+    if features is None and not hasattr(getattr(model, "best_estimator_", model), "steps"):
+        raise PqError("MODEL_ARGUMENT", "Give features=, the rows as the model takes them, after all preparation.")
     card = earlier_card(path) | {"kind": kind} | ({} if thresholds is None else _thresholds(thresholds))
     records = pd.json_normalize(records) if isinstance(records, list) else _table(records)
     features = _in_order(model, records if features is None else _table(features))
@@ -73,8 +76,9 @@ def save_model(
         fields = list(_fields(records))
         found = _converted(model, features, fields, p, path.suffix)
     classes = np.asarray(getattr(model, "classes_", [0, 1])).tolist()
-    rejected = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
+    rejected, is_chosen = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
     card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
+    card |= {CHOSEN: rejected} if is_chosen else {}
     read = list({feature.field.name: feature.field for feature in found.read}.values())
     if not read:
         raise PqError("MODEL_UNSUPPORTED", "The model gives all records the same score: train it on more rows.")
@@ -160,9 +164,15 @@ def _warnings(found: Conversion) -> Iterator[str]:
         yield f"The saved model differs from Python by up to {found.difference:.1g}."
     for feature in found.read:
         field = feature.field
+        if feature.doubt:
+            yield feature.doubt
+        if len(field.places) < FEW_ROWS and feature.text != field.path:
+            yield "So few rows may not show how the columns were prepared, and scores can be wrong. Give all rows."
         if field.was_text:
             yield f"{field.name} is text in the records. Clients must send it as a number, or the model abstains."
-        if field.novelty > MAX_NOVELTY and any("otherwise" not in table for table in (feature.table or {}).values()):
+        if field.novelty > MAX_NOVELTY and any(
+            table.keys() <= {"keys", "values"} for table in (feature.table or {}).values()
+        ):
             yield (
                 f"About {field.novelty:.0%} of new records will have a {field.name} that no given row has, and the "
                 "model abstains on them. Give more rows, or train without this field."
