@@ -57,6 +57,7 @@ async function expectSteps(fields, steps, { kind = 'card', rules = [], review = 
 const STOPPING = [
   [sendFive({ a: 0 }), 'SPLIT'],
   [problems, UNREADY],
+  [({ validators }) => validators[0].node.status().stoppedKinds, ['card']],
   [send({ a: 0.01 }), 'SPLIT'],
   [send({ a: 0.02 }), 'NODE_BUSY'],
 ];

@@ -122,7 +122,7 @@ export function shortageOf({ committee, self, signers, notes, agent, review = {}
     return { code: causes.find(isOutage) ?? 'NODE_NO_MODELS', messages: [messageOf(fatal)], refusals, unscored };
   }
   // A model for every kind may only be meant for the kinds that other members name.
-  const stoppedKinds = short.filter((kind) => kind !== ANY_KIND && own.has(kind));
+  const stoppedKinds = short.filter((kind) => kind !== ANY_KIND && (own.has(kind) || unscored.includes(kind)));
   return { code: null, messages: stoppedKinds.map(messageOf), stoppedKinds, refusals, unscored };
 }
 
