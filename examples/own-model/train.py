@@ -40,5 +40,5 @@ columns = ColumnTransformer(
 model = make_pipeline(columns, LogisticRegression()).fit(train, train_label)
 print(f"right for {model.score(held_out, held_out_label):.1%} of the loans that it was not trained on")
 
-save_model(model, "loans.onnx", kind="loan", records=loans)
+save_model(model, "loans.onnx", kind="loan", records=loans, features=loans)
 held_out.assign(label=held_out_label).to_csv("held-out.csv", index=False)

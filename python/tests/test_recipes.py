@@ -12,6 +12,7 @@ from sklearn.base import clone
 from sklearn.calibration import CalibratedClassifierCV
 from sklearn.compose import make_column_selector, make_column_transformer
 from sklearn.decomposition import PCA
+from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
 from sklearn.feature_selection import SelectKBest
 from sklearn.impute import SimpleImputer
 from sklearn.linear_model import LogisticRegression
@@ -128,6 +129,8 @@ RECIPES = {
     "histograms on scaled labels with gaps": (scaled(StandardScaler(), labels), HISTOGRAMS),
     "histograms on categories": (categories, HISTOGRAMS),
     "a soft vote": (dummies, ensemble.VotingClassifier([("a", FOREST), ("b", LOGISTIC)], voting="soft")),
+    "discriminant analysis": (dummies, LinearDiscriminantAnalysis()),
+    "a subclass of a forest": (labels, type("OwnForest", (type(FOREST),), {})(10, max_depth=8, random_state=0)),
     "naive Bayes": (dummies, GaussianNB()),
     "a perceptron": (scaled(MinMaxScaler(), dummies), MLPClassifier(8, max_iter=20, random_state=0)),
     "CatBoost": (labels, CatBoostClassifier(iterations=30, verbose=0, allow_writing_files=False)),
@@ -191,6 +194,7 @@ def test_an_early_stopped_booster_of_lightgbm_scores_codes_as_categories(table, 
 def test_a_pipeline_scores_categories_that_the_given_rows_lack(encoder, table, tmp_path, validator_scores):
     raw, y = table
     model = clone(pipeline(StandardScaler(), encoder, LOGISTIC)[1]).fit(raw, y)
-    save_model(model, tmp_path / "model.onnx", kind="loan", records=raw[raw.job != "student"])
+    given = raw[raw.job != "student"]
+    save_model(model, tmp_path / "model.onnx", kind="loan", records=given, features=given)
     new = raw[:2].assign(job=["student", "astronaut"])
     np.testing.assert_allclose(validator_scores("model.onnx", new), model.predict_proba(new)[:, 1], atol=1e-5)

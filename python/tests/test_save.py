@@ -85,7 +85,7 @@ def test_a_second_call_keeps_the_entries_of_the_user(table, save, tmp_path, pq):
     card = save(trees(raw[["age"]], y), raw, raw[["age"]])
     assert card == own | {
         "kind": "loan",
-        "_chosenClass": 1,
+        "_classes": {"labels": [0, 1]},
         "input": ["age"],
         "thresholds": {"approveBelow": 0.1, "rejectAbove": 0.6},
         "sha256": hashlib.sha256((tmp_path / "model").read_bytes()).hexdigest(),
@@ -166,11 +166,14 @@ def test_the_example_of_pq_model_check_has_categories_that_the_model_knows(table
     assert all(value in set(raw[name]) for name, value in example["data"].items())
 
 
-def test_a_second_call_does_not_keep_the_class_that_the_first_has_chosen(table, save):
+def test_a_second_call_keeps_only_a_class_that_the_user_chose_for_the_same_labels(table, save):
     raw, y = table
     X = raw[["age", "duration"]]
     assert save(trees(X, np.take(["ok", "fraud"], y)), raw, X)["output"] == {"rejectClasses": [0]}
     assert save(trees(X, y), raw, X)["output"] == {"rejectClasses": [1]}
+    save(trees(X, y), raw, X, reject=0)
+    assert save(trees(X, y), raw, X)["output"] == {"rejectClasses": [0]}
+    assert save(trees(X, np.take(["no", "yes"], y)), raw, X)["output"] == {"rejectClasses": [1]}
 
 
 def test_a_field_that_never_changes_explains_a_nameless_column(table, save, validator_scores):
@@ -188,6 +191,8 @@ def test_rows_that_leave_the_preparation_open_get_a_warning(table, save):
     X = raw[["age"]].assign(seen=raw.pdays > 0)
     with pytest.warns(UserWarning, match="seen from outcome, but pdays"):
         save(trees(X, y), raw.assign(outcome=raw.marital.where(X.seen, "none")), X)
+    with pytest.warns(UserWarning, match="from age, but years"):
+        save(trees(X.to_numpy(float), y), raw.assign(years=raw.age), X.to_numpy(float))
     with pytest.warns(UserWarning, match="few rows"):
         save(trees(X, y), raw[:50], X[:50])
 

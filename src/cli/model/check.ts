@@ -66,7 +66,7 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
   if (model instanceof OnnxModel) {
     const { card, cardSource } = model.file;
     const others = Object.keys(card?.facts ?? {})
-      .filter((name) => name !== 'thresholds' || model.thresholds === undefined)
+      .filter((name) => name !== '_classes' && (name !== 'thresholds' || model.thresholds === undefined))
       .join(', ');
     say('card', cardSource ?? `none; you may write one into ${file}.json`);
     if (others !== '') say('', `for people only: ${others}`);

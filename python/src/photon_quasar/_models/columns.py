@@ -46,17 +46,39 @@ def explain(columns: list[Column], fields: list[Field]) -> list[Feature | None]:
         found = found or next(_candidates(column, fields, last), None)
         if found and found.field is not last and column.name[:1] != "#" and len(np.unique(column.values)) == 2:
             rival = next((each.field.name for each in candidates if each.field.name != found.field.name), None)
-            doubt = f"The card makes {column.name} from {found.field.name}, but {rival} fits all rows too."
-            found = replace(found, doubt=rival and f"{doubt} Put the right field's name into the column's name.")
+            found = _with_rival(found, column, rival) if rival else found
         features.append(found)
     # If as many fields as unexplained columns never change, they belong together.
     still = [field for field in fields if len(field.first_rows) == len(field.keys) == 1]
     places = [place for place, column in enumerate(columns) if not features[place] and np.ptp(column.values) == 0]
     for place, field in zip(places, still, strict=True) if len(places) == len(still) else []:
         features[place] = _lookup(columns[place], field, columns[place].values[:1])
-    features = _with_scaled_counts(features)
+    features = _with_twins_noted(_with_scaled_counts(features), columns, fields)
     tables = {field: _dummy_table(field, features) for field in {each.field for each in features if each and each.key}}
     return [replace(each, table=tables[each.field]) if each and each.key else each for each in features]
+
+
+def _with_rival(feature: Feature, column: Column, rival: str) -> Feature:
+    doubt = f"The card makes {column.name} from {feature.field.name}, but {rival} fits all rows too."
+    return replace(feature, doubt=f"{doubt} Put the right field's name into the column's name.")
+
+
+def _with_twins_noted(
+    features: list[Feature | None], columns: list[Column], fields: list[Field]
+) -> list[Feature | None]:
+    """An unused field that equals a used one in all rows may be the right one."""
+    unused = [
+        field for field in fields if len(field.keys) > 1 and not any(each and each.field is field for each in features)
+    ]
+
+    def noted(feature: Feature, column: Column) -> Feature:
+        own = feature.field
+        for field in [] if _words(own.name) in _words(column.name) else unused:
+            if np.array_equal(field.keys, own.keys) and same(field.places, own.places):
+                return _with_rival(feature, column, field.name)
+        return feature
+
+    return [each and noted(each, column) for each, column in zip(features, columns, strict=True)]
 
 
 def _with_scaled_counts(features: list[Feature | None]) -> list[Feature | None]:

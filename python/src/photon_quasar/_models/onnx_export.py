@@ -38,8 +38,8 @@ def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator
             # The exporters raise errors of many types. Few operators take float64.
             if precision is np.float64:
                 return
-            advice = "Give it numbers, such as dummies, or use LightGBM or XGBoost."
-            message = f"{type(final_step(model)).__name__} has no export to ONNX: {str(error)[:300]} {advice}"
+            name = type(final_step(model)).__name__
+            message = f"This {name} has no export to ONNX: choose other options or another model. {str(error)[:500]}"
             raise PqError("MODEL_UNSUPPORTED", message) from error
         if len(content) > MAX_GRAPH_BYTES:
             raise PqError(
@@ -57,6 +57,7 @@ def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator
 def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type) -> Any:
     from skl2onnx import convert_sklearn
     from skl2onnx.common.data_types import DoubleTensorType, FloatTensorType, StringTensorType
+    from sklearn.linear_model import LogisticRegression
 
     texts = [column.dtype == object for column in columns]
     has_gaps = any(column.dtype != object and np.isnan(column).any() for column in columns)
@@ -76,7 +77,12 @@ def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type
         # skl2onnx refuses this default of VotingClassifier, which changes no score.
         if hasattr(part, "flatten_transform"):
             part.flatten_transform = False
-    options = {id(final_step(model)): {"zipmap": False}}
+    last = final_step(model)
+    # skl2onnx doubles the log-odds of this model. With two classes, it scores as a logistic regression does.
+    if type(last).__name__ == "LinearDiscriminantAnalysis":
+        last.__class__ = LogisticRegression
+        vars(last).update(vars(LogisticRegression()))
+    options = {id(last): {"zipmap": False}}
     return convert_sklearn(model, "model", inputs, options=options, target_opset=OPSETS)
 
 

@@ -11,7 +11,7 @@ import numpy as np
 import pandas as pd
 
 from .._errors import PqError
-from .classes import CHOSEN, rejected_class
+from .classes import rejected_class
 from .columns import MAX_NOVELTY, MAX_NUMBER_KEYS
 from .conversion import EXACT, Conversion, convert
 from .export import library_of
@@ -30,7 +30,7 @@ def save_model(
     *,
     kind: str,
     records: Any,
-    features: Any = None,
+    features: Any,
     scores: Any = None,
     thresholds: Mapping[str, float] | tuple[float, float] | None = None,
     reject: Any = None,
@@ -43,11 +43,11 @@ def save_model(
         kind: The kind of the records that the model judges.
         records: A data frame or a list of dicts, with rows as clients send them. Give all that you have: the card
             knows only the gaps and categories that they show.
-        features: The same rows as the model takes them. A pipeline that takes the records needs none.
+        features: The same rows as the model takes them, which for a pipeline may be the records.
         scores: Your probabilities of a rejection for these rows. Default: those of `predict_proba`, or of a booster's
             plain `predict`. Give them if you score with `iteration_range`, or with `missing` in a DMatrix.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier card's.
-        reject: The class that means "reject". Default: 1, or a name such as "fraud".
+        reject: The class that means "reject". Default: your earlier choice, or else 1 or a name such as "fraud".
 
     Raises:
         PqError: If a validator would not give Python's scores. No file is written then.
@@ -59,11 +59,9 @@ def save_model(
         raise PqError("MODEL_ARGUMENT", f"This model is saved as ONNX: name its file {path.with_suffix('.onnx')}.")
     if not re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind):
         raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
-    if features is None and not hasattr(getattr(model, "best_estimator_", model), "steps"):
-        raise PqError("MODEL_ARGUMENT", "Give features=, the rows as the model takes them, after all preparation.")
     card = earlier_card(path) | {"kind": kind} | ({} if thresholds is None else _thresholds(thresholds))
     records = pd.json_normalize(records) if isinstance(records, list) else _table(records)
-    features = _in_order(model, records if features is None else _table(features))
+    features = _in_order(model, _table(features))
     records = pd.DataFrame(records).reset_index(drop=True)
     if not 0 < len(records) == features.shape[0]:
         message = f"records has {len(records)} rows, and features has {features.shape[0]}."
@@ -76,9 +74,8 @@ def save_model(
         fields = list(_fields(records))
         found = _converted(model, features, fields, p, path.suffix)
     classes = np.asarray(getattr(model, "classes_", [0, 1])).tolist()
-    rejected, is_chosen = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
+    rejected, card["_classes"] = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
     card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
-    card |= {CHOSEN: rejected} if is_chosen else {}
     read = list({feature.field.name: feature.field for feature in found.read}.values())
     if not read:
         raise PqError("MODEL_UNSUPPORTED", "The model gives all records the same score: train it on more rows.")

@@ -5,7 +5,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-FORESTS = ("DecisionTreeClassifier", "ExtraTreeClassifier", "RandomForestClassifier", "ExtraTreesClassifier")
+FORESTS = ("DecisionTreeClassifier", "RandomForestClassifier", "ExtraTreesClassifier")
 HISTOGRAMS = "HistGradientBoostingClassifier"
 
 
@@ -14,7 +14,7 @@ def trees_as_onnx(model: Any, opsets: dict[str, int]) -> Any:
     from onnx import TensorProto, helper, numpy_helper
 
     is_boosted = type(model).__name__ == HISTOGRAMS
-    if not is_boosted and type(model).__name__ not in FORESTS:
+    if not is_boosted and not any(base.__name__ in FORESTS for base in type(model).__mro__):
         return None
     if is_boosted:
         trees = [_boosted_tree(predictor) for (predictor,) in model._predictors]
