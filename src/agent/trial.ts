@@ -12,7 +12,7 @@ import { isAbsent } from './records/values.ts';
 export const TRIAL_RECORDS = 100;
 
 /**
- * Throws `MODEL_KINDS` if recent records would have no model any more.
+ * Throws `MODEL_KINDS` if recent records would lose a model for every kind, and get no other.
  * Throws `MODEL_CARD_GONE` if a model has lost its card, which may have reversed its classes. Throws `MODEL_UNREADABLE` if a new model can read none of the records that one of the `old` ones can read. Returns warnings: about a model
  * that reads none of its records, as the old ones, and about fields that no record has.
  */
@@ -20,7 +20,8 @@ export function tryModels(added: readonly Model[], old: readonly Model[], recent
   const wasRead = (item: ProposalData): boolean =>
     old.some((each) => isFor(each, old, item) && (each.reader?.missing(item).length ?? 0) === 0);
   const lost = recent.find((item) => !added.some((model) => isFor(model, added, item)) && wasRead(item));
-  if (lost !== undefined) throw kindLost(lost.kind);
+  // The jury itself refuses to lose a kind that a model names.
+  if (lost !== undefined && old.some(({ kind }) => kind === ANY_KIND)) throw kindLost(lost.kind);
   return added.flatMap((model) => {
     const { name, reader } = model;
     if (model.source?.card === undefined && old.some((each) => each.name === name && each.source?.card !== undefined))
