@@ -36,6 +36,14 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
     'This validator or too many members cannot judge the record: the message names the missing field, or the members.',
   ],
   ['LIST_FILTER', 'A filter of decisions is wrong: the message says how.'],
+  [
+    'MODEL_SAMPLE',
+    'A model differs from its sample, or the sample cannot be read. Write the model, its card and its sample with photon_quasar.save_model, and copy all three.',
+  ],
+  [
+    'MODEL_UNCOMPARED',
+    "A model has no sample, so it was never compared with Python's scores: photon_quasar.save_model writes one.",
+  ],
   ['MODEL_UNREACHABLE', 'Too many members get no answer from a language model: pq status names them.'],
   ['MODEL_UNPROVEN', 'The node has no proof of the shared model yet: try again after the next commit.'],
   [

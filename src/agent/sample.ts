@@ -16,7 +16,7 @@ import { ANY_KIND, LazyData } from './proposals.ts';
 import { scoresAgree } from './score-agreement.ts';
 
 const SCORE_COLUMN = 'python_p';
-/** Of a longer table, a load scores this many rows, and the first gap of each field. */
+/** A load scores this many rows. It scores a later row only if that is the first to lack some field. */
 const MAX_SCORED_ROWS = 1000;
 /** Time for these rows, milliseconds. A text model can need half a second for one. */
 const SAMPLE_MS = 1_000_000;
@@ -48,11 +48,7 @@ export async function checkSample(file: string, model: Sampled, calibration: Cal
     const expected = Number(valueIn(row, column));
     const p = scores?.[i] ?? Number.NaN;
     if (!(expected >= 0 && expected <= 1))
-      throw refusal(
-        path,
-        `has no probability in line ${row.line}, in a column ${SCORE_COLUMN} or in the last one`,
-        row,
-      );
+      throw refusal(path, `has no probability in line ${row.line}: name its column ${SCORE_COLUMN}`, row);
     if (scoresAgree(p, expected) || scoresAgree(p, calibrate(calibration, 'probability', expected))) continue;
     const unread = model.reader.missing(items[i]!);
     const result = unread.length > 0 ? cannotJudgeText(unread) : `gives ${p.toFixed(6)}`;

@@ -12,7 +12,7 @@ import { isAbsent } from './records/values.ts';
 export const TRIAL_RECORDS = 100;
 
 /**
- * Throws `MODEL_KINDS` if recent records would lose a model for every kind, and get no other.
+ * Throws `MODEL_KINDS` if an old model has the kind `*`, and no new model judges the kind of a recent record.
  * Throws `MODEL_CARD_GONE` if a model has lost its card, which may have reversed its classes. Throws `MODEL_UNREADABLE` if a new model can read none of the records that one of the `old` ones can read. Returns warnings: about a model
  * that reads none of its records, as the old ones, and about fields that no record has.
  */

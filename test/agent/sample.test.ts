@@ -27,9 +27,8 @@ function saved(sample, card = {}) {
 }
 
 async function remarksOn(file, table, column?) {
-  const [stdout, stderr] = [process.stdout, process.stderr].map((each) =>
-    vi.spyOn(each, 'write').mockReturnValue(true),
-  );
+  const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   try {
     await scoreRecords(file, fixture(table), { allowOperator: [], label: 'label', expect: column });
     return stderr.mock.calls.map(([text]) => text).join('');

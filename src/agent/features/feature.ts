@@ -5,7 +5,7 @@ import { type Field, WHOLE_RECORD } from './fields.ts';
 import { TABLE_FEATURES } from './lookup.ts';
 import { TRANSFORMATIONS } from './transformations.ts';
 
-/** The most functions inside of each other. */
+/** The maximum depth of nested functions. */
 const MAX_NESTING = 16;
 /** The functions that a column of a file of trees can name. Members refuse a forest with such a field, so the list must stay as it is. */
 const IN_FILES: readonly string[] = ['log1p', 'ratio', 'default', 'present', 'length', 'equal'];

@@ -11,7 +11,7 @@ export interface Categories {
   readonly isClosed: boolean;
 }
 
-export interface Column {
+interface Column {
   readonly input: string;
   readonly column: number;
 }
@@ -21,7 +21,7 @@ const MAX_COLUMNS = 4096;
 const KEEPS_COLUMNS = new Set(['Identity', 'Reshape', 'Flatten', 'Squeeze', 'Unsqueeze', 'Imputer']);
 
 /** The columns of each input. `widths`: the number of values in one row of each input. */
-export function inputColumns(widths: ReadonlyMap<string, number | null>): Map<string | undefined, readonly Column[]> {
+function inputColumns(widths: ReadonlyMap<string, number | null>): Map<string | undefined, readonly Column[]> {
   const columns = new Map<string | undefined, readonly Column[]>();
   for (const [input, width] of widths) {
     if (width === null || width > MAX_COLUMNS) continue;
@@ -61,7 +61,7 @@ export function categoriesOf(wiring: Wiring, widths: ReadonlyMap<string, number 
 }
 
 /** The columns of the inputs that a node passes on unchanged; undefined if it computes other values. */
-export function columnsAfter(
+function columnsAfter(
   node: NodeProto,
   wiring: Wiring,
   columns: ReadonlyMap<string | undefined, readonly Column[]>,

@@ -32,7 +32,7 @@ export interface TreeColumn {
 export interface TreePlan {
   readonly ensemble: Ensemble;
   readonly columns: readonly TreeColumn[];
-  /** The card's tables for `lookup`. */
+  /** The card's tables for `lookup` and `dummy`. */
   readonly parameters?: unknown;
   /** LightGBM and forests take an unknown category as missing. XGBoost refuses it. */
   readonly takesUnknown: boolean;

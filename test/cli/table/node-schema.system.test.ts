@@ -61,7 +61,8 @@ test("an import and a table follow the node's schema, and a veto costs only its 
     'P-2 APPROVED QUORUM YES',
     'P-1 APPROVED QUORUM YES',
   ]);
-  expect([code, said]).toEqual([1, expect.stringMatching(/them: name.*Line 3: .*The shop is blocked/s)]);
+  expect(code).toBe(1);
+  expect(said).toMatch(/them: name.*Line 3: .*The shop is blocked/s);
   const { record } = await node.get(rows[3].id, { votes: true });
   expect(record.data).toEqual({ time: '2026-03-02T11:00:00+01:00', card: '+1555', amount: 400, shop: 'A' });
 

@@ -229,7 +229,7 @@ def _bins_or_lookup(column: Column, field: Field, wanted: Array) -> Feature | No
         return _lookup(column, field, wanted)
     keys = field.keys[starts].tolist()
     ends = field.keys[np.append(starts[1:], 0) - 1].tolist()
-    # A threshold also holds beyond the rows. Bins may end there.
+    # Two ranges mean a threshold, which also holds beyond the given values. `pd.cut` may give NaN there.
     if len(starts) == 2:
         keys[0] = -MAX_NUMBER if keys[0] < ends[0] else keys[0]
         ends[1] = MAX_NUMBER if keys[1] < ends[1] else ends[1]
