@@ -22,7 +22,7 @@ import type { ReviewVoter } from './features/review/votes.ts';
 import type { WindowDatabase } from './features/windows/window-book.ts';
 import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
-import type { HandOver } from './home/hand-over.ts';
+import type { HandOver } from './home/hand-over/hand-over.ts';
 import type { Log } from './log.ts';
 
 /**

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { OWNERS_CARRIER } from '../../src/node/features/owners/owners-file.ts';
-import { HandOver } from '../../src/node/home/hand-over.ts';
+import { HandOver } from '../../src/node/home/hand-over/hand-over.ts';
 import { Database } from '../../src/store/database.ts';
 import { openStore, Store } from '../../src/store/store.ts';
 import { temporaryDirectory } from '../store/temporary.ts';

@@ -10,8 +10,8 @@ import { singlePagesOf } from '../../src/node/features/windows/pages/single-page
 import { withStoredWindows } from '../../src/node/features/windows/stored-windows.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { Windows } from '../../src/node/features/windows/windows.ts';
-import { HandOver } from '../../src/node/home/hand-over.ts';
-import { notePreviousHomes } from '../../src/node/home/previous-home.ts';
+import { HandOver } from '../../src/node/home/hand-over/hand-over.ts';
+import { notePreviousHomes } from '../../src/node/home/hand-over/previous-home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { numbersOf } from './pages.ts';
 

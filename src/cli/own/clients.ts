@@ -9,7 +9,7 @@ import { ROLES, type Role } from '../../api/access/rules.ts';
 import { SCOPES, type Scope } from '../../api/access/scope.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { refuseRetired } from '../../node/home/previous-home.ts';
+import { refuseRetired } from '../../node/home/hand-over/previous-home.ts';
 import { decodeText } from '../../text.ts';
 import { UsageError } from '../exit.ts';
 import { kindNamed } from '../kind-options.ts';

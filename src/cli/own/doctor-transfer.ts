@@ -6,11 +6,11 @@ import { isPqError } from '../../errors.ts';
 import type { Settings } from '../../library/settings.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { checkHome } from '../../node/home/check-home.ts';
-import { awaitedParts, HAND_OVER_ADVICE } from '../../node/home/hand-over.ts';
-import { LONE_MOVE_STEPS, QUORUM_MOVE_ADVICE } from '../../node/home/lone-move.ts';
+import { awaitedParts, HAND_OVER_ADVICE } from '../../node/home/hand-over/hand-over.ts';
+import { LONE_MOVE_STEPS, QUORUM_MOVE_ADVICE } from '../../node/home/hand-over/lone-move.ts';
+import { findPrevious, needsHistory, previousHomesOf, refuseRetired } from '../../node/home/hand-over/previous-home.ts';
+import { unmovedFiles, unmovedText, unmovedWarning } from '../../node/home/hand-over/unmoved-settings.ts';
 import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
-import { findPrevious, needsHistory, previousHomesOf, refuseRetired } from '../../node/home/previous-home.ts';
-import { unmovedFiles, unmovedText, unmovedWarning } from '../../node/home/unmoved-settings.ts';
 import { notedMembers } from '../../node/known-network.ts';
 import type { Finding } from './doctor.ts';
 

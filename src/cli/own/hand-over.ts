@@ -8,10 +8,8 @@ import { checksumOf } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { isBackup, requireWhole } from '../../node/home/backup-list.ts';
-import { HandOver } from '../../node/home/hand-over.ts';
-import { acceptLoss, fillIn } from '../../node/home/loss-remedies.ts';
-import { allLossesOf, lossesOf, lossesOfOldCopy, noteLosses } from '../../node/home/losses.ts';
-import { HANDED_PARTS } from '../../node/home/manifest.ts';
+import { HandOver } from '../../node/home/hand-over/hand-over.ts';
+import { acceptLoss, fillIn } from '../../node/home/hand-over/loss-remedies.ts';
 import {
   findPrevious,
   holdStopped,
@@ -22,9 +20,11 @@ import {
   previousHomesOf,
   unfitnessOf,
   unreadSiblings,
-} from '../../node/home/previous-home.ts';
-import type { HandOverParts } from '../../node/home/take-part.ts';
-import { SETTINGS_NOT_MOVED } from '../../node/home/unmoved-settings.ts';
+} from '../../node/home/hand-over/previous-home.ts';
+import type { HandOverParts } from '../../node/home/hand-over/take-part.ts';
+import { SETTINGS_NOT_MOVED } from '../../node/home/hand-over/unmoved-settings.ts';
+import { allLossesOf, lossesOf, lossesOfOldCopy, noteLosses } from '../../node/home/losses.ts';
+import { HANDED_PARTS } from '../../node/home/manifest.ts';
 import { openStore } from '../../store/store.ts';
 import { EXIT, UsageError } from '../exit.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';

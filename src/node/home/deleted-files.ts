@@ -3,10 +3,10 @@ import { lstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { filesIn } from '../../disk/folders.ts';
 import { Inventory } from '../../disk/inventory.ts';
+import { memberIn } from './hand-over/previous-home.ts';
 import type { Loss } from './losses.ts';
 import { HANDED_PARTS, partOfFile } from './manifest.ts';
 import { carriersOf, type HomePart } from './part.ts';
-import { memberIn } from './previous-home.ts';
 
 const MAX_NAMED_FILES = 3;
 

@@ -7,9 +7,9 @@ import { replaceFile } from '../../disk/replace-file.ts';
 import { contentOf, jsonFileOf } from '../features/policies/json-files.ts';
 import { isBackup } from './backup-list.ts';
 import { deletionsIn } from './deleted-files.ts';
+import { memberIn } from './hand-over/previous-home.ts';
 import { HANDED_PARTS, usedParts } from './manifest.ts';
 import { carriersOf, type HomePart, type PartSettings } from './part.ts';
-import { memberIn } from './previous-home.ts';
 
 const MAX_NAMED_DELETIONS = 3;
 

@@ -2,7 +2,7 @@
 import type { Store } from '../../store/store.ts';
 import type { Log } from '../log.ts';
 import type { Depth } from './damage.ts';
-import type { PreviousHome } from './previous-home.ts';
+import type { PreviousHome } from './hand-over/previous-home.ts';
 
 /** A part with one of these settings is in use only if the setting has an entry. */
 export type PartSettings = { readonly [Name in 'review' | 'windows' | 'forests' | 'privacy']?: object | undefined };

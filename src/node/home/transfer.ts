@@ -8,9 +8,6 @@ import { isPqError } from '../../errors.ts';
 import { type BackupList, backupListOf, isBackup, requireWhole, writeBackupList } from './backup-list.ts';
 import { admitNobody, tokensOf } from './carried-clients.ts';
 import { watchFiles } from './deleted-files.ts';
-import { allLossesOf, lossesOf, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
-import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
-import { carriersOf } from './part.ts';
 import {
   holdStopped,
   memberIn,
@@ -19,7 +16,10 @@ import {
   previousHomesFor,
   retire,
   signsIn,
-} from './previous-home.ts';
+} from './hand-over/previous-home.ts';
+import { allLossesOf, lossesOf, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
+import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
+import { carriersOf } from './part.ts';
 import { storeCheckOf } from './stored-values.ts';
 
 /** The parts that could not be read, each with the cause. */

@@ -7,7 +7,7 @@ import { auditOf } from '../../../src/node/audit-log.ts';
 import { writeKind } from '../../../src/node/features/forests/stored.ts';
 import { VoteLog } from '../../../src/node/features/policies/vote-log.ts';
 import { checkHome } from '../../../src/node/home/check-home.ts';
-import { acceptLoss, fillIn } from '../../../src/node/home/loss-remedies.ts';
+import { acceptLoss, fillIn } from '../../../src/node/home/hand-over/loss-remedies.ts';
 import { allLossesOf } from '../../../src/node/home/losses.ts';
 import { HANDED_PARTS } from '../../../src/node/home/manifest.ts';
 import { backUp } from '../../../src/node/home/transfer.ts';

@@ -15,7 +15,7 @@ import { FindingLog } from '../../../src/node/features/review/finding-log.ts';
 import { openWindows } from '../../../src/node/features/windows/database.ts';
 import { WindowBook } from '../../../src/node/features/windows/window-book.ts';
 import { EvidenceBook } from '../../../src/node/history/evidence-book.ts';
-import { HandOver } from '../../../src/node/home/hand-over.ts';
+import { HandOver } from '../../../src/node/home/hand-over/hand-over.ts';
 import { prepareNewHome } from '../../../src/node/home/transfer.ts';
 import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
 import { openStore } from '../../../src/store/store.ts';

@@ -8,16 +8,16 @@ import { homePaths } from '../../../src/disk/home-layout.ts';
 import { Reports } from '../../../src/node/features/learning/reports.ts';
 import { FindingLog } from '../../../src/node/features/review/finding-log.ts';
 import { checkBackup, requireWhole } from '../../../src/node/home/backup-list.ts';
-import { requireAllBlocks } from '../../../src/node/home/lone-move.ts';
-import { HOME_PARTS } from '../../../src/node/home/manifest.ts';
-import { carriersOf } from '../../../src/node/home/part.ts';
+import { requireAllBlocks } from '../../../src/node/home/hand-over/lone-move.ts';
 import {
   knowsAsMember,
   memberIn,
   notePreviousHomes,
   previousHomesOf,
   refuseRetired,
-} from '../../../src/node/home/previous-home.ts';
+} from '../../../src/node/home/hand-over/previous-home.ts';
+import { HOME_PARTS } from '../../../src/node/home/manifest.ts';
+import { carriersOf } from '../../../src/node/home/part.ts';
 import { backUp } from '../../../src/node/home/transfer.ts';
 import { giveNetwork, knownAddresses, noteMembers } from '../../../src/node/known-network.ts';
 import { temporaryDirectory } from '../temporary.ts';

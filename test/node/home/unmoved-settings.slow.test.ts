@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { checkBackup } from '../../../src/node/home/backup-list.ts';
-import { notePreviousHomes, previousHomesOf } from '../../../src/node/home/previous-home.ts';
+import { notePreviousHomes, previousHomesOf } from '../../../src/node/home/hand-over/previous-home.ts';
 import { backUp, prepareNewHome } from '../../../src/node/home/transfer.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { give, held, homeIn, NOW, rotate, start, withStore } from './own-data.ts';

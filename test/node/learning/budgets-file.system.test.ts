@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { Agent, startNode } from '../../../src/index.ts';
 import { Accounts } from '../../../src/node/features/learning/privacy/accounts.ts';
 import { BUDGETS_CARRIER } from '../../../src/node/features/learning/privacy/budgets-file.ts';
-import { notePreviousHomes } from '../../../src/node/home/previous-home.ts';
+import { notePreviousHomes } from '../../../src/node/home/hand-over/previous-home.ts';
 import { openStore } from '../../../src/store/store.ts';
 import { temporaryDirectory } from '../temporary.ts';
 

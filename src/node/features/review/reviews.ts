@@ -15,7 +15,7 @@ import type { Store } from '../../../store/store.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
 import { compareCursors } from '../../archive/segment.ts';
-import type { HandOver } from '../../home/hand-over.ts';
+import type { HandOver } from '../../home/hand-over/hand-over.ts';
 import type { ReviewFigures } from '../../metrics/definitions.ts';
 import type { NodeTime } from '../../time/timekeeper.ts';
 import { type Alarm, ReviewAlarms } from './alarms.ts';

@@ -21,7 +21,7 @@ import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
 import { compareCursors } from '../../archive/segment.ts';
 import type { SeenWindows } from '../../drive/judge.ts';
-import type { HandOver } from '../../home/hand-over.ts';
+import type { HandOver } from '../../home/hand-over/hand-over.ts';
 import type { Log } from '../../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
 import { CatchUp, type CatchUpParts, type Waiter } from './catch-up.ts';

@@ -1,16 +1,16 @@
 /** The file `previous-home.json` names the homes whose data a home with new keys still waits for. They are known by their keys. */
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { homePaths } from '../../disk/home-layout.ts';
-import { isDraft, replaceFile, syncFolder } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
-import { DirectoryLock } from '../../store/directory-lock.ts';
-import { isRevoked } from '../../store/signed-record.ts';
-import { decodeText } from '../../text.ts';
-import { keyName } from '../features/review/finding-log.ts';
-import { notedMembers } from '../known-network.ts';
-import { backupListOf, isBackup } from './backup-list.ts';
+import { homePaths } from '../../../disk/home-layout.ts';
+import { isDraft, replaceFile, syncFolder } from '../../../disk/replace-file.ts';
+import { PqError } from '../../../errors.ts';
+import { parseJson } from '../../../json.ts';
+import { DirectoryLock } from '../../../store/directory-lock.ts';
+import { isRevoked } from '../../../store/signed-record.ts';
+import { decodeText } from '../../../text.ts';
+import { keyName } from '../../features/review/finding-log.ts';
+import { notedMembers } from '../../known-network.ts';
+import { backupListOf, isBackup } from '../backup-list.ts';
 
 const FORMAT = 1;
 /** Folders beside a home among which its previous one is looked for. */

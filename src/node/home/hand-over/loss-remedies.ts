@@ -1,11 +1,11 @@
 /** The two ways in which an operator ends a loss: a backup fills the part in, or the home goes on without the data. */
-import { PqError } from '../../errors.ts';
-import { checkBackup } from './backup-list.ts';
-import { watchFiles } from './deleted-files.ts';
+import { PqError } from '../../../errors.ts';
+import { checkBackup } from '../backup-list.ts';
+import { watchFiles } from '../deleted-files.ts';
+import type { Loss, LossList } from '../losses.ts';
+import { HANDED_PARTS } from '../manifest.ts';
+import { carriersOf, type HomePart } from '../part.ts';
 import { HAND_OVER_ADVICE, type HandOver } from './hand-over.ts';
-import type { Loss, LossList } from './losses.ts';
-import { HANDED_PARTS } from './manifest.ts';
-import { carriersOf, type HomePart } from './part.ts';
 import { memberIn } from './previous-home.ts';
 import { type HandOverParts, takePart, warnOfPart } from './take-part.ts';
 

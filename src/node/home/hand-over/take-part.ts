@@ -1,9 +1,9 @@
 /** Takes one part from a previous home or a copy, and warns if that fails. */
-import { isPqError } from '../../errors.ts';
-import type { Store } from '../../store/store.ts';
-import type { Log } from '../log.ts';
-import { backupListOf } from './backup-list.ts';
-import type { Carrier, HomePart, PartSettings, TakeOverContext } from './part.ts';
+import { isPqError } from '../../../errors.ts';
+import type { Store } from '../../../store/store.ts';
+import type { Log } from '../../log.ts';
+import { backupListOf } from '../backup-list.ts';
+import type { Carrier, HomePart, PartSettings, TakeOverContext } from '../part.ts';
 
 export interface HandOverParts {
   readonly home: string;

@@ -2,8 +2,8 @@
  * New keys for a validator that can decide alone: the only member, or one whose stake is a quorum. Its peers may lack its history, so the
  * previous home must run until the new one, or another member, has fetched the blocks.
  */
-import { PqError } from '../../errors.ts';
-import { readStoreOf } from './stored-values.ts';
+import { PqError } from '../../../errors.ts';
+import { readStoreOf } from '../stored-values.ts';
 
 export const LONE_MOVE_STEPS =
   'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready", or only that windows are unknown, and lacks no history, stop it.';

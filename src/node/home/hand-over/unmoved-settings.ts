@@ -4,10 +4,10 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { checksumOf } from '../../disk/folders.ts';
-import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
-import { replaceFile } from '../../disk/replace-file.ts';
-import type { Log } from '../log.ts';
+import { checksumOf } from '../../../disk/folders.ts';
+import { HOME_LAYOUT, homePaths } from '../../../disk/home-layout.ts';
+import { replaceFile } from '../../../disk/replace-file.ts';
+import type { Log } from '../../log.ts';
 import type { PreviousHome } from './previous-home.ts';
 
 export const SETTINGS_NOT_MOVED = 'SETTINGS_NOT_MOVED';

@@ -6,16 +6,17 @@
 
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { checksumOf } from '../../disk/folders.ts';
-import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError } from '../../errors.ts';
-import { addAddresses, notedMembers } from '../known-network.ts';
-import { backupListOf, isBackup, requireWhole } from './backup-list.ts';
-import { areClientsLinked, tokensOf } from './carried-clients.ts';
-import { unwatchCopies, watchFiles } from './deleted-files.ts';
-import { allLossesOf, type Loss, LossList, lossWarnings } from './losses.ts';
-import { HANDED_PARTS, usedParts } from './manifest.ts';
-import { type Carrier, carriersOf, type HomePart, type PartSettings } from './part.ts';
+import { checksumOf } from '../../../disk/folders.ts';
+import { homePaths } from '../../../disk/home-layout.ts';
+import { isPqError } from '../../../errors.ts';
+import { addAddresses, notedMembers } from '../../known-network.ts';
+import { backupListOf, isBackup, requireWhole } from '../backup-list.ts';
+import { areClientsLinked, tokensOf } from '../carried-clients.ts';
+import { unwatchCopies, watchFiles } from '../deleted-files.ts';
+import { allLossesOf, type Loss, LossList, lossWarnings } from '../losses.ts';
+import { HANDED_PARTS, usedParts } from '../manifest.ts';
+import { type Carrier, carriersOf, type HomePart, type PartSettings } from '../part.ts';
+import { storeCheckOf } from '../stored-values.ts';
 import {
   findPrevious,
   holdStopped,
@@ -30,7 +31,6 @@ import {
   retire,
   signsIn,
 } from './previous-home.ts';
-import { storeCheckOf } from './stored-values.ts';
 import { type HandOverParts, stopsStart, takePart, warnOfPart } from './take-part.ts';
 import { SETTINGS_NOT_MOVED, UnmovedSettings } from './unmoved-settings.ts';
 
