@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Node, type ParseResult, parseSync, type Span, type Statement } from 'oxc-parser';
-import { SETTING_NAMES, SETTINGS } from '../src/library/settings.ts';
+import { SETTING_NAMES, SETTINGS } from '../src/library/validator/settings.ts';
 import { METRICS, PREFIX } from '../src/node/metrics/definitions.ts';
 
 const SOURCES = fileURLToPath(new URL('../src', import.meta.url));

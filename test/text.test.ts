@@ -6,7 +6,7 @@ import { openModel } from '../src/agent/model-file.ts';
 import { keysOfHome, passwordFrom } from '../src/cli/own/password.ts';
 import { givenSettings } from '../src/cli/own/settings.ts';
 import { approvals } from '../src/library/approvals.ts';
-import { parseSettings } from '../src/library/settings.ts';
+import { parseSettings } from '../src/library/validator/settings.ts';
 import { initKeys } from '../src/node/home/home.ts';
 import { decodeText } from '../src/text.ts';
 import { temporaryDirectory } from './node/temporary.ts';

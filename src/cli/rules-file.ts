@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { RuleSettings } from '../library/rules.ts';
-import { parseSettings, type Settings } from '../library/settings.ts';
+import { parseSettings, type Settings } from '../library/validator/settings.ts';
 import { fromYaml, withRulesFiles } from './own/settings.ts';
 
 export const RULES_OPTION = [

@@ -36,7 +36,7 @@ import { FollowingVerifier } from './following-verifier.ts';
 import { memoryOf, type ProvenMemory, type SharedMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
 import { lapsedOf } from './lapsed.ts';
 import { despiteOverload } from './overload.ts';
-import type { Validator } from './validator.ts';
+import type { Validator } from './validator/start.ts';
 
 const POLL_MS = 50;
 

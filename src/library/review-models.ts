@@ -13,7 +13,7 @@ import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/feat
 import type { ReviewOptions } from '../node/features/review/reviews.ts';
 import type { Log } from '../node/log.ts';
 import { Agent } from './agent.ts';
-import type { Settings } from './settings.ts';
+import type { Settings } from './validator/settings.ts';
 
 /** Milliseconds that a new test network may take to begin its reviews, and between two looks at it. */
 const BEGIN_MS = 60_000;

@@ -9,7 +9,7 @@ import { PqError } from '../errors.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { loadList } from './lists.ts';
 import { namedRules } from './rule-settings.ts';
-import type { Settings } from './settings.ts';
+import type { Settings } from './validator/settings.ts';
 
 export type RuleSettings = Pick<Settings, 'rules' | 'lists'>;
 

@@ -13,9 +13,16 @@ import type { Agent } from './agent.ts';
 import type { OwnNode } from './decisions.ts';
 import { LocalNode } from './local-node.ts';
 import { unlockWith } from './password-file.ts';
-import { hintFor, parseSettings, SETTINGS, type SettingName, type SettingOptions, type Settings } from './settings.ts';
 import { temporaryHome } from './temporary-home.ts';
-import { startValidator } from './validator.ts';
+import {
+  hintFor,
+  parseSettings,
+  SETTINGS,
+  type SettingName,
+  type SettingOptions,
+  type Settings,
+} from './validator/settings.ts';
+import { startValidator } from './validator/start.ts';
 
 /** The codes of wrong options that programs know. Any other wrong option is a `CONFIG_VALUE`. */
 const OPTION_CODES: Readonly<Record<string, string>> = {

@@ -26,9 +26,9 @@ import type {
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 import type { LocalNode } from './local-node.ts';
 import { untilReviewing } from './review-models.ts';
-import type { SettingOptions } from './settings.ts';
 import { startNode } from './start-node.ts';
 import { temporaryHome } from './temporary-home.ts';
+import type { SettingOptions } from './validator/settings.ts';
 
 /** The verdict of a {@link TestJudge}. */
 export type TestVerdict = 'approve' | 'reject' | 'abstain';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { givenSettings, unsavedRetentionWarnings } from '../../src/cli/own/settings.ts';
 import { SETTINGS_HELP } from '../../src/cli/own/settings-help.ts';
 import { readRulesFile } from '../../src/cli/rules-file.ts';
-import { parseSettings, SETTING_NAMES } from '../../src/library/settings.ts';
+import { parseSettings, SETTING_NAMES } from '../../src/library/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const RULES = '{card: [{when: payee in blocked, verdict: veto}]}';

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { configTemplate, givenSettings } from '../../src/cli/own/settings.ts';
 import { approvalLine, approvals } from '../../src/library/approvals.ts';
-import { parseSettings, SETTINGS } from '../../src/library/settings.ts';
+import { parseSettings, SETTINGS } from '../../src/library/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { mainFile } from './program.ts';
 import { PATIENCE, Running } from './running.ts';

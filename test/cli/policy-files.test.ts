@@ -1,9 +1,9 @@
 import { appendFileSync, chmodSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { POLICY_QUIET_LOOKS, PolicyFiles } from '../../src/cli/own/policy-files.ts';
 import { givenSettings } from '../../src/cli/own/settings.ts';
-import { parseSettings } from '../../src/library/settings.ts';
+import { POLICY_QUIET_LOOKS, PolicyFiles } from '../../src/library/validator/policy-files.ts';
+import { parseSettings } from '../../src/library/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 function watching() {

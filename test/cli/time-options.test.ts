@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { addSettings, givenSettings } from '../../src/cli/own/settings.ts';
-import { parseSettings } from '../../src/library/settings.ts';
+import { parseSettings } from '../../src/library/validator/settings.ts';
 import { checkTimeoutPhase, openMsFor, timeLimitOf } from '../../src/node/drive/time-limit.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { publicInterface } from '../../scripts/public-interface.ts';
 import { givenSettings } from '../../src/cli/own/settings.ts';
-import { parseSettings } from '../../src/library/settings.ts';
+import { parseSettings } from '../../src/library/validator/settings.ts';
 import { filesOf } from './release.ts';
 
 const lines = publicInterface();

@@ -3,7 +3,7 @@ import { SimpleModel } from '../../src/agent/simple-model.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { withWindows } from '../../src/agent/windows/window-values.ts';
 import { utf8 } from '../../src/bytes.ts';
-import { checkForests } from '../../src/library/forest-settings.ts';
+import { checkForests } from '../../src/library/validator/forest-settings.ts';
 import { SimArchiveDisk } from '../../src/sim/edges/archive-disk.ts';
 import { aimedAt, FAMILIES, loans, USUAL } from './loans.ts';
 import { Members } from './members.ts';

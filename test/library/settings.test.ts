@@ -7,7 +7,7 @@ import { addSettings, flagOf, givenSettings, variableOf } from '../../src/cli/ow
 import { Agent, createGenesis, initHome, startNode, validatorEntry } from '../../src/index.ts';
 import { approvals } from '../../src/library/approvals.ts';
 import * as read from '../../src/library/setting-values.ts';
-import { parseSettings, SETTING_NAMES, SETTINGS } from '../../src/library/settings.ts';
+import { parseSettings, SETTING_NAMES, SETTINGS } from '../../src/library/validator/settings.ts';
 import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

@@ -9,8 +9,8 @@ import type { Topic } from '../../client/messages.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
-import { parseSettings, requireLoopbackSettings, type Settings } from '../../library/settings.ts';
-import type { Validator } from '../../library/validator.ts';
+import { parseSettings, requireLoopbackSettings, type Settings } from '../../library/validator/settings.ts';
+import type { Validator } from '../../library/validator/start.ts';
 import {
   DEFAULT_DEVNET_VALIDATORS,
   devnetGenesis,

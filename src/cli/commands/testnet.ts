@@ -20,7 +20,7 @@ import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { untilReviewing } from '../../library/review-models.ts';
 import { openRules, ruleWarnings } from '../../library/rules.ts';
-import { historyOf, parseSettings, type RetentionSettings } from '../../library/settings.ts';
+import { historyOf, parseSettings, type RetentionSettings } from '../../library/validator/settings.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';

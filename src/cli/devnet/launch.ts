@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { requireModelRuntime } from '../../agent/runtime.ts';
-import { SETTING_NAMES, type SettingName, type SettingOptions } from '../../library/settings.ts';
+import { SETTING_NAMES, type SettingName, type SettingOptions } from '../../library/validator/settings.ts';
 import { UsageError } from '../exit.ts';
 import { HEAP_GROWTH_FLAG } from '../heap.ts';
 import type { MemberOptions } from '../learning/member.ts';

@@ -6,7 +6,7 @@ import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { parseJson } from '../../json.ts';
 import { namedRules } from '../../library/rule-settings.ts';
 import type { RuleSettings } from '../../library/rules.ts';
-import type { RetentionSettings } from '../../library/settings.ts';
+import type { RetentionSettings } from '../../library/validator/settings.ts';
 import { devnetGenesis, withOpenMs } from '../../node/devnet.ts';
 import { withConsensus } from '../../node/new-genesis.ts';
 import type { SignerName } from '../../node/signer.ts';

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { fieldText } from '../../agent/features/fields.ts';
-import type { Settings } from '../../library/settings.ts';
+import type { Settings } from '../../library/validator/settings.ts';
 import type { LearningOptions } from '../../node/features/learning/learner.ts';
 import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
 import type { LearnData } from '../../node/features/learning/progress-log.ts';

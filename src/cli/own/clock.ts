@@ -4,7 +4,7 @@ import { errorText } from '../../agent/budget.ts';
 import { recordTimeOf } from '../../agent/records/time.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError, PqError, UsageError } from '../../errors.ts';
-import type { Validator } from '../../library/validator.ts';
+import type { Validator } from '../../library/validator/start.ts';
 import type { Actor } from '../../node/audit-log.ts';
 import type { Log } from '../../node/log.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';

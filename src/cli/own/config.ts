@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { homePaths } from '../../disk/home-layout.ts';
-import { parseSettings } from '../../library/settings.ts';
+import { parseSettings } from '../../library/validator/settings.ts';
 import { table } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { addSettings, givenSettings } from './settings.ts';

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
-import type { Settings } from '../../library/settings.ts';
+import type { Settings } from '../../library/validator/settings.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { checkHome } from '../../node/home/check-home.ts';
 import { awaitedParts, HAND_OVER_ADVICE } from '../../node/home/hand-over/hand-over.ts';

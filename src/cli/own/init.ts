@@ -5,7 +5,7 @@ import { parseDocument, stringify } from 'yaml';
 import type { Identity } from '../../crypto/identity.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
-import { picked, type Settings } from '../../library/settings.ts';
+import { picked, type Settings } from '../../library/validator/settings.ts';
 import { initKeys } from '../../node/home/home.ts';
 import { entryOf, type ValidatorDetails } from '../../node/new-genesis.ts';
 import { isSignerAddress, openIdentity, signerSetting } from '../../node/signer.ts';

@@ -9,7 +9,7 @@ import { copyFile, makeFolder } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { picked } from '../../library/settings.ts';
+import { picked } from '../../library/validator/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { LONE_MOVE_STEPS, QUORUM_MOVE_STEPS, requireAllBlocks } from '../../node/home/hand-over/lone-move.ts';

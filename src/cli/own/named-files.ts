@@ -7,9 +7,9 @@ import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
+import { filesNamedIn, IN_HOME } from '../../library/validator/setting-files.ts';
 import { partOfFile } from '../../node/home/manifest.ts';
 import { readTextSync } from '../files.ts';
-import { filesNamedIn, IN_HOME } from './setting-files.ts';
 import { givenSettings } from './settings.ts';
 
 /** A backup is often kept where more people can read it. */

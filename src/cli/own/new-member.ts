@@ -1,7 +1,7 @@
 /** Prepares a home whose keys are not in the genesis document, so that it finds the network and catches up without options. */
 import { equalBytes } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
-import type { Settings } from '../../library/settings.ts';
+import type { Settings } from '../../library/validator/settings.ts';
 import { addressOf, type KnownAddress, knownAddresses } from '../../node/known-network.ts';
 import type { Newest } from '../commands/committee-node.ts';
 import { UsageError } from '../exit.ts';

@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import type { StoredKeys } from '../../crypto/identity.ts';
 import { passwordsIn, unlockWith } from '../../library/password-file.ts';
-import { parseSettings, type Settings } from '../../library/settings.ts';
+import { parseSettings, type Settings } from '../../library/validator/settings.ts';
 import { readHomeKeys } from '../../node/home/home.ts';
 import { UsageError } from '../exit.ts';
 import { givenSettings } from './settings.ts';

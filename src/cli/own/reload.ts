@@ -5,13 +5,13 @@ import { errorText } from '../../agent/budget.ts';
 import { policyAdvice } from '../../agent/records/policy-check.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
-import { reload } from '../../library/reload.ts';
-import type { Settings } from '../../library/settings.ts';
-import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
+import { POLICY_LOOK_MS, PolicyFiles } from '../../library/validator/policy-files.ts';
+import { reload } from '../../library/validator/reload.ts';
+import type { Settings } from '../../library/validator/settings.ts';
+import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator/start.ts';
 import { type Actor, auditOf } from '../../node/audit-log.ts';
 import { printRemarks } from '../model/output.ts';
 import { serveClock } from './clock.ts';
-import { POLICY_LOOK_MS, PolicyFiles } from './policy-files.ts';
 import { type RequestFiles, type RequestResult, sendRequest, serveRequests } from './requests.ts';
 import { runningAddress } from './running.ts';
 

@@ -6,7 +6,7 @@ import { homeTokenFile } from '../../api/access/access.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { parseJson } from '../../json.ts';
-import type { Settings } from '../../library/settings.ts';
+import type { Settings } from '../../library/validator/settings.ts';
 import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';

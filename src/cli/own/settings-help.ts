@@ -1,5 +1,5 @@
 /** The groups in which `--help` lists the settings, and the word that stands for each value. A switch has none. */
-import type { SettingName } from '../../library/settings.ts';
+import type { SettingName } from '../../library/validator/settings.ts';
 
 export const SETTINGS_HELP: Readonly<Record<string, Readonly<Partial<Record<SettingName, string>>>>> = {
   'Network:': {

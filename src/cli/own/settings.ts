@@ -9,6 +9,7 @@ import type { Command } from 'commander';
 import { parse, YAMLParseError } from 'yaml';
 import { homePaths } from '../../disk/home-layout.ts';
 import { oneOf } from '../../library/setting-values.ts';
+import { resolveInHome } from '../../library/validator/setting-files.ts';
 import {
   type Given,
   hintFor,
@@ -16,12 +17,11 @@ import {
   SETTINGS,
   type Setting,
   type SettingName,
-} from '../../library/settings.ts';
+} from '../../library/validator/settings.ts';
 import { SIGNERS } from '../../node/signer.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
 import { addSpelling, collect } from '../options.ts';
-import { resolveInHome } from './setting-files.ts';
 import { SETTINGS_HELP, valueWordOf } from './settings-help.ts';
 
 const dashed = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);

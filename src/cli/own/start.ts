@@ -6,7 +6,7 @@ import { equalBytes } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
-import { parseSettings, type Settings } from '../../library/settings.ts';
+import { parseSettings, type Settings } from '../../library/validator/settings.ts';
 import { readGenesis as genesisOfHome, readHomeKeys, refuseVersion1 } from '../../node/home/home.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../qzmq/endpoint.ts';

@@ -11,13 +11,13 @@ import type {
 } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { POLICY_CHANGED } from '../../library/validator/policy-files.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
 import { age, bytes, percent } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { POLICY_CHANGED } from './policy-files.ts';
 import { runningAddress } from './running.ts';
 import { statusInFile } from './status-file.ts';
 

@@ -9,7 +9,7 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
-import { parseSettings } from '../../library/settings.ts';
+import { parseSettings } from '../../library/validator/settings.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';

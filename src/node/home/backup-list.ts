@@ -6,7 +6,7 @@ import { checksumOf } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { isDraft, replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
-import { contentOf, jsonFileOf } from '../features/policies/json-files.ts';
+import { contentOf, jsonFileOf } from '../../store/json-file.ts';
 import { isReadable } from './file-checks.ts';
 
 /** An operator may edit these in the copy of a backup. */

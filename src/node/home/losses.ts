@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { homePaths } from '../../disk/home-layout.ts';
 import { Inventory } from '../../disk/inventory.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { contentOf, jsonFileOf } from '../features/policies/json-files.ts';
+import { contentOf, jsonFileOf } from '../../store/json-file.ts';
 import { isBackup } from './backup-list.ts';
 import { deletionsIn } from './deleted-files.ts';
 import { memberIn } from './hand-over/previous-home.ts';

@@ -5,7 +5,7 @@ import { Unusable } from '../../../src/agent/records/values.ts';
 import { tryRules } from '../../../src/agent/rules/trial.ts';
 import { SimpleModel } from '../../../src/agent/simple-model.ts';
 import { openRules, ruleWarnings } from '../../../src/library/rules.ts';
-import { parseSettings } from '../../../src/library/settings.ts';
+import { parseSettings } from '../../../src/library/validator/settings.ts';
 
 const LISTS = { blocked: ['4711', '000815', 'Müller', '99.0'] };
 const UNKNOWN = new Unusable('is unknown');

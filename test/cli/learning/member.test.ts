@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { teach } from '../../../src/cli/learning/member.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { parseSettings } from '../../../src/library/settings.ts';
+import { parseSettings } from '../../../src/library/validator/settings.ts';
 import { ORIGINS } from '../../../src/node/devnet.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 

@@ -2,8 +2,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { homePaths } from '../../../disk/home-layout.ts';
 import { parseJson } from '../../../json.ts';
+import { contentOf } from '../../../store/json-file.ts';
 import { damagedAmong, pathsIn } from '../../home/damage.ts';
-import { contentOf } from '../policies/json-files.ts';
 import { type Head, peerFile } from './stored.ts';
 
 const ADVICE =

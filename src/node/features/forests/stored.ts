@@ -8,7 +8,7 @@ import type { Column } from '../../../agent/forest/columns.ts';
 import type { GuardState } from '../../../agent/forest/guard.ts';
 import { utf8 } from '../../../bytes.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
-import { readJson, writeJson } from '../policies/json-files.ts';
+import { readJson, writeJson } from '../../../store/json-file.ts';
 
 export interface StoredSeat<Kept extends Seat = Seat> {
   readonly member: string;

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { homePaths } from '../../../disk/home-layout.ts';
+import { contentOf } from '../../../store/json-file.ts';
 import { type Depth, damagedAmong, newestOf, pathsIn } from '../../home/damage.ts';
-import { contentOf } from './json-files.ts';
 import type { Manifest } from './kept-models.ts';
 import { isWholeVoteFile } from './vote-log.ts';
 

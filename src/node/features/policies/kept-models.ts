@@ -10,8 +10,8 @@ import { OwnPools } from '../../../agent/processes/own-pools.ts';
 import type { Inventory } from '../../../disk/inventory.ts';
 import { syncFolderAsync } from '../../../disk/replace-file.ts';
 import { PqError } from '../../../errors.ts';
+import { contentOf, jsonFileOf } from '../../../store/json-file.ts';
 import { openModelFile } from '../learning/learned-model.ts';
-import { contentOf, jsonFileOf } from './json-files.ts';
 
 const KEY = /^[0-9a-f]{32}$/;
 /** With more open copies, all are closed when no explanation uses them. */

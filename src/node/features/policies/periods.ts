@@ -1,7 +1,7 @@
 /** The policies that this node has judged by, and their times. Each change is a file `TIME-ID-FILESID.policy`, and none is ever deleted. */
 import type { Policy } from '../../../agent/policy.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
-import { readJson, writeJson } from './json-files.ts';
+import { readJson, writeJson } from '../../../store/json-file.ts';
 
 const NAME = /^(\d{15})-([0-9a-f]{16})-([0-9a-f]{16})\.policy$/;
 

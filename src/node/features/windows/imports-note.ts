@@ -5,7 +5,7 @@ import { homePaths } from '../../../disk/home-layout.ts';
 import { Inventory } from '../../../disk/inventory.ts';
 import { replaceFile } from '../../../disk/replace-file.ts';
 import { PqError } from '../../../errors.ts';
-import { contentOf, jsonFileOf } from '../policies/json-files.ts';
+import { contentOf, jsonFileOf } from '../../../store/json-file.ts';
 import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 
 export class ImportsNote {

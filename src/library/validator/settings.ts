@@ -2,22 +2,22 @@
  * The settings of a validator. An entry `apiTokenFile` of the table gives the flag `--api-token-file`, the variable `PQ_API_TOKEN_FILE`, a
  * line of `config.yaml` and an option of `startNode`. `startValidator` puts the settings to use.
  */
-import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
-import { MAX_TIMEOUT_PHASE_MS } from '../agent/limits.ts';
-import { parseThresholdsByKind } from '../agent/thresholds.ts';
-import { CLIENT_AUTHS } from '../api/access/access.ts';
-import { LABELS_KIND } from '../app/labels-format.ts';
-import { RULING_KIND } from '../app/record-format.ts';
-import { isPqError, PqError } from '../errors.ts';
-import { requireLoopback } from '../node/devnet.ts';
-import { parsePrivacy } from '../node/features/learning/privacy/accountant.ts';
-import { DEFAULT_CASES, MAX_CASES, MAX_WITHIN_MS } from '../node/features/review/limits.ts';
-import { DEFAULT_HISTORY, MIN_KEEP_DECISIONS_MS } from '../node/history/history.ts';
-import { signerSetting } from '../node/signer.ts';
-import { RECORD_KIND_NAME } from '../protocol/constants.ts';
-import { requireEndpoint } from '../qzmq/endpoint.ts';
-import { readKind, readLists, readRules } from './rule-settings.ts';
-import * as read from './setting-values.ts';
+import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
+import { parseThresholdsByKind } from '../../agent/thresholds.ts';
+import { CLIENT_AUTHS } from '../../api/access/access.ts';
+import { LABELS_KIND } from '../../app/labels-format.ts';
+import { RULING_KIND } from '../../app/record-format.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import { requireLoopback } from '../../node/devnet.ts';
+import { parsePrivacy } from '../../node/features/learning/privacy/accountant.ts';
+import { DEFAULT_CASES, MAX_CASES, MAX_WITHIN_MS } from '../../node/features/review/limits.ts';
+import { DEFAULT_HISTORY, MIN_KEEP_DECISIONS_MS } from '../../node/history/history.ts';
+import { signerSetting } from '../../node/signer.ts';
+import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
+import { requireEndpoint } from '../../qzmq/endpoint.ts';
+import { readKind, readLists, readRules } from '../rule-settings.ts';
+import * as read from '../setting-values.ts';
 
 export interface Setting {
   /** Purpose, as text for `--help`, the template of config.yaml and the reference. */

@@ -1,6 +1,6 @@
 /** Checks the setting `forests` against the other settings and the network. */
-import { PqError } from '../errors.ts';
-import type { DecisionRules } from '../protocol/types.ts';
+import { PqError } from '../../errors.ts';
+import type { DecisionRules } from '../../protocol/types.ts';
 import type { Settings } from './settings.ts';
 
 /** Returns warnings. `decide`: the decision rules of the genesis document. Throws `CONFIG_FORESTS`. */

@@ -1,7 +1,7 @@
-import { parseSpecs } from '../app/learning/model-spec.ts';
-import { keepBodiesMsIn } from '../node/drive/applications.ts';
-import { DEFAULT_WITHIN_MS } from '../node/features/review/limits.ts';
-import type { Genesis } from '../protocol/committee/genesis.ts';
+import { parseSpecs } from '../../app/learning/model-spec.ts';
+import { keepBodiesMsIn } from '../../node/drive/applications.ts';
+import { DEFAULT_WITHIN_MS } from '../../node/features/review/limits.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { Settings } from './settings.ts';
 
 const DAY_MS = 24 * 60 * 60_000;

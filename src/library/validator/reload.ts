@@ -1,25 +1,25 @@
 /** Gives a running validator the policy that its settings describe now. */
 import { basename } from 'node:path';
-import type { Agent } from '../agent/agent.ts';
-import { errorText } from '../agent/budget.ts';
-import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
-import { doubtsOf, uncomparedNotes } from '../agent/model-doubt.ts';
-import type { ProposalData } from '../agent/proposals.ts';
-import { checkPolicy, trySchemas } from '../agent/records/policy-check.ts';
-import { readSchemas } from '../agent/records/schema.ts';
-import { tryRules } from '../agent/rules/trial.ts';
-import { misspeltThresholds } from '../agent/thresholds.ts';
-import { TRIAL_RECORDS, tryModels } from '../agent/trial.ts';
-import { requireWindows } from '../agent/windows/trial.ts';
-import { readWindowSets, type WindowSet } from '../agent/windows/window-set.ts';
-import { withAnyWindows } from '../agent/windows/window-values.ts';
-import { isPqError } from '../errors.ts';
-import { recordData } from '../node/drive/described.ts';
+import type { Agent } from '../../agent/agent.ts';
+import { errorText } from '../../agent/budget.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import { doubtsOf, uncomparedNotes } from '../../agent/model-doubt.ts';
+import type { ProposalData } from '../../agent/proposals.ts';
+import { checkPolicy, trySchemas } from '../../agent/records/policy-check.ts';
+import { readSchemas } from '../../agent/records/schema.ts';
+import { tryRules } from '../../agent/rules/trial.ts';
+import { misspeltThresholds } from '../../agent/thresholds.ts';
+import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
+import { requireWindows } from '../../agent/windows/trial.ts';
+import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
+import { withAnyWindows } from '../../agent/windows/window-values.ts';
+import { isPqError } from '../../errors.ts';
+import { recordData } from '../../node/drive/described.ts';
+import { reloadReviews } from '../review-models.ts';
+import { openRules, rulesText, ruleWarnings } from '../rules.ts';
 import { checkForests } from './forest-settings.ts';
-import { reloadReviews } from './review-models.ts';
-import { openRules, rulesText, ruleWarnings } from './rules.ts';
 import type { Settings } from './settings.ts';
-import { otherKindsOf, type Validator, type ValidatorConfig } from './validator.ts';
+import { otherKindsOf, type Validator, type ValidatorConfig } from './start.ts';
 
 export interface ReloadResult {
   readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT';

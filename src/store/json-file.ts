@@ -1,9 +1,9 @@
 /** Small JSON files that are written once. Each has its format and a checksum. */
 
 import { crc32 } from 'node:zlib';
-import { utf8 } from '../../../bytes.ts';
-import { parseJson } from '../../../json.ts';
-import type { ArchiveDisk } from '../../../store/archive-disk.ts';
+import { utf8 } from '../bytes.ts';
+import { parseJson } from '../json.ts';
+import type { ArchiveDisk } from './archive-disk.ts';
 
 const FORMAT = 1;
 const MAX_BYTES = 16 * 1024 * 1024;

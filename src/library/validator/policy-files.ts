@@ -3,9 +3,9 @@ import { statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { likelyCardPathsOf, samplePathOf } from '../../agent/card-paths.ts';
 import { checksumOf } from '../../disk/folders.ts';
-import type { Settings } from '../../library/settings.ts';
 import type { Log } from '../../node/log.ts';
 import { filesNamedIn } from './setting-files.ts';
+import type { Settings } from './settings.ts';
 
 /** Time between two looks at the files, milliseconds. */
 export const POLICY_LOOK_MS = 1000;
