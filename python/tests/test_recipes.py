@@ -21,6 +21,7 @@ from sklearn.naive_bayes import GaussianNB
 from sklearn.neural_network import MLPClassifier
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import MinMaxScaler, OneHotEncoder, OrdinalEncoder, RobustScaler, StandardScaler
+from sklearn.svm import LinearSVC
 from sklearn.tree import DecisionTreeClassifier
 
 from photon_quasar import save_model
@@ -129,6 +130,15 @@ RECIPES = {
     "histograms on scaled labels with gaps": (scaled(StandardScaler(), labels), HISTOGRAMS),
     "histograms on categories": (categories, HISTOGRAMS),
     "a soft vote": (dummies, ensemble.VotingClassifier([("a", FOREST), ("b", LOGISTIC)], voting="soft")),
+    "a stack with a margin": (
+        scaled(StandardScaler(), dummies),
+        ensemble.StackingClassifier([("a", LOGISTIC), ("b", LinearSVC())], cv=2),
+    ),
+    "XGBoost on fitted powers": (scaled(preprocessing.PowerTransformer(), dummies), XGBOOST),
+    "a regression on roots and squares": (
+        scaled(StandardScaler(), lambda raw: dummies(raw).assign(age=raw.age**2, duration=np.sqrt(raw.duration))),
+        LOGISTIC,
+    ),
     "discriminant analysis": (dummies, LinearDiscriminantAnalysis()),
     "a subclass of a forest": (labels, type("OwnForest", (type(FOREST),), {})(10, max_depth=8, random_state=0)),
     "naive Bayes": (dummies, GaussianNB()),

@@ -30,7 +30,7 @@ def save(tmp_path):
     "made",
     [
         lambda raw: raw.duration / raw.age,
-        lambda raw: raw.age**2,
+        lambda raw: np.sin(raw.duration),
         lambda raw: raw.duration.rank(),
         lambda raw: raw.duration >= raw.duration.max(),
         lambda raw: raw.balance.fillna(raw.groupby("marital").balance.transform("median")),
@@ -197,15 +197,22 @@ def test_rows_that_leave_the_preparation_open_get_a_warning(table, save):
         save(trees(X, y), raw[:50], X[:50])
 
 
-@pytest.mark.parametrize("is_linear", [True, False])
-def test_a_count_that_shows_two_values_is_scaled_only_if_all_numbers_are(is_linear, table, save, validator_scores):
+def test_a_prepared_count_that_shows_two_values_abstains_on_a_third(table, save, validator_scores):
     raw, y = table
     raw = raw[["age", "duration"]].assign(failures=np.where(raw.index == 0, 4, raw.campaign // 5))
-    X = (raw if is_linear else np.log1p(raw)).to_numpy() / 3 - 1
+    X = raw.assign(failures=np.log1p(raw.failures)).to_numpy() / 3 - 1
+    save(LogisticRegression().fit(X, y), raw[1:], X[1:])
+    assert np.isnan(validator_scores("model", raw[:1])).all()
+
+
+def test_bins_of_pandas_hold_up_to_edges_that_no_row_shows(table, save, validator_scores):
+    raw, y = table
+    raw = raw[["duration"]].astype(float)
+    raw.iloc[:4, 0] = [100.24, 100.25, 100.26, -5]
+    X = pd.get_dummies(raw.assign(duration=pd.cut(raw.duration, [0, 100.25, 300, np.inf])))
     model = LogisticRegression().fit(X, y)
-    save(model, raw[1:], X[1:])
-    wanted = model.predict_proba(X)[0, 1] if is_linear else np.nan
-    np.testing.assert_allclose(validator_scores("model", raw[:1]), [wanted], atol=1e-5)
+    save(model, raw[4:], X[4:])
+    np.testing.assert_allclose(validator_scores("model", raw[:4]), model.predict_proba(X[:4])[:, 1], atol=1e-5)
 
 
 def test_a_number_that_the_records_have_as_text_gets_a_warning(table, save):

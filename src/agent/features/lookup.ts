@@ -5,6 +5,7 @@ import { Unusable } from '../records/values.ts';
 import type { Feature } from './feature.ts';
 
 const UNKNOWN = new Unusable('has a value that the model was not trained on');
+const NO_BIN = new Unusable('lies in no bin of the card: extend the "keys" and "ends" of its table to the true edges');
 const OTHER_SPELLING = new Unusable('differs from a category of the model only in capitals or outer blanks');
 
 /** JSON has no NaN, so null stands for a missing value. */
@@ -52,7 +53,8 @@ function featureOf(path: string, index: Index, valueAt: (place: number) => numbe
         places.get(value) ?? ends?.findIndex((end, i) => Number(keys[i]) <= Number(value) && Number(value) <= end);
       if (place !== undefined && place >= 0) return valueAt(place);
       if (typeof value === 'string' && spellings.has(looseForm(value))) return OTHER_SPELLING;
-      return otherwise === undefined ? UNKNOWN : (otherwise ?? Number.NaN);
+      if (otherwise === undefined) return ends === undefined ? UNKNOWN : NO_BIN;
+      return otherwise ?? Number.NaN;
     },
   };
 }

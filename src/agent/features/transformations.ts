@@ -13,6 +13,7 @@ interface Transformation {
 }
 
 const NO_LOGARITHM = new Unusable('has a number that is too small for a logarithm');
+const NO_POWER = new Unusable('has a number for which the power in the card is not defined');
 
 export const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
   log1p: {
@@ -65,6 +66,20 @@ export const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
     apply: (x: number, a: number) => {
       if (x + a <= 0) return NO_LOGARITHM;
       return a === 1 ? Math.log1p(x) : Math.log(x + a);
+    },
+  },
+  power: {
+    takes: ['number', 'constant'],
+    gives: 'x to the power of a; the model abstains unless that is a finite number',
+    apply: (x: number, a: number) => (Number.isFinite(x ** a) || Number.isNaN(x) ? x ** a : NO_POWER),
+  },
+  yeo_johnson: {
+    takes: ['number', 'constant'],
+    gives: 'the Yeo-Johnson transformation of x with the exponent a',
+    apply: (x: number, a: number) => {
+      const power = x < 0 ? 2 - a : a;
+      const logarithm = Math.log1p(Math.abs(x));
+      return Math.sign(x) * (power === 0 ? logarithm : Math.expm1(power * logarithm) / power);
     },
   },
   clip: {

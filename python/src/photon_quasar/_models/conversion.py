@@ -8,9 +8,9 @@ import numpy as np
 import pandas as pd
 
 from .._errors import PqError
-from .columns import Column, explain
+from .columns import explain
 from .export import Export, library_of
-from .features import Array, Feature, Field, number_text
+from .features import Array, Column, Feature, Field, number_text
 from .onnx_export import onnx_exports
 from .trees import lightgbm_exports, trained_categories, xgboost_exports
 
@@ -120,8 +120,8 @@ def _require_explained(columns: list[Column]) -> None:
         "They never change. Give rows in which they do, or give features as a data frame with names."
         if all(np.ptp(column.values) == 0 for column in columns)
         else "Records and features must have the same rows in the same order. A card can repeat codes, filled gaps, "
-        "dummies, logarithms, bounds, bins and scaling of one field. For anything else, let clients send the value and "
-        "add it to records, or train without it."
+        "dummies, logarithms, powers, bounds, bins and scaling of one field. For anything else, let clients send the "
+        "value and add it to records, or train without it."
     )
     raise PqError("MODEL_COLUMN", f"No field of the records gives these columns: {names}. {advice}")
 

@@ -50,6 +50,18 @@ class Field:
 
 
 @dataclass(frozen=True)
+class Column:
+    name: str
+    # Codes, if the column has categories.
+    values: Array
+    categories: list[Any] | None
+    is_float32: bool
+
+    def is_named_after(self, field: Field) -> bool:
+        return _words(field.name) in _words(self.name)
+
+
+@dataclass(frozen=True)
 class Feature:
     """An entry of a card's `input`, with its value for each key of its field, and for a gap."""
 
@@ -76,6 +88,16 @@ class Feature:
         return np.append(self.values, self.gap).take(self.field.places)
 
 
+def _words(name: str) -> str:
+    return re.sub(r"[\W_]+", " ", f" {name.lower()} ")
+
+
+def _yeo_johnson(x: Array, exponent: float) -> Any:
+    power = np.where(x < 0, 2 - exponent, exponent)
+    logarithm = np.log1p(np.abs(x))
+    return np.sign(x) * np.where(power == 0, logarithm, np.expm1(power * logarithm) / power)
+
+
 def _sum(x: Array, y: float) -> Array:
     total = x + y
     return np.where(np.abs(total) <= 4 * np.finfo(float).eps * abs(y), 0.0, total)
@@ -86,6 +108,8 @@ FUNCTIONS: dict[str, Callable[..., Any]] = {
     "linear": lambda x, a, b: _sum(x * a, b),
     "log1p": lambda x: np.sign(x) * np.log1p(np.abs(x)),
     "log_plus": lambda x, a: np.log1p(x) if a == 1 else np.log(x + a),
+    "power": lambda x, a: x**a,
+    "yeo_johnson": _yeo_johnson,
     "clip": lambda x, a, b: np.where(x < a, a, np.where(x > b, b, x)),
     "null_if": lambda x, a: np.where(x == a, np.nan, x),
     "default": lambda x, a: np.where(np.isnan(x), a, x),

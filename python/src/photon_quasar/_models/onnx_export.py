@@ -31,6 +31,7 @@ def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator
             proto = proto or _sklearn(model, names, columns, precision)
             content = proto.SerializeToString()
             session = onnxruntime.InferenceSession(content, options, providers=["CPUExecutionProvider"])
+            _scores(session, [column[:1] for column in columns])
         except ImportError as error:
             advice = "Run pip install onnxruntime skl2onnx 'scikit-learn<1.10', and train again."
             raise PqError("MODEL_LIBRARY", f"This model needs the libraries of ONNX: {error}. {advice}") from error
@@ -77,13 +78,26 @@ def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type
         # skl2onnx refuses this default of VotingClassifier, which changes no score.
         if hasattr(part, "flatten_transform"):
             part.flatten_transform = False
-    last = final_step(model)
-    # skl2onnx doubles the log-odds of this model. With two classes, it scores as a logistic regression does.
-    if type(last).__name__ == "LinearDiscriminantAnalysis":
-        last.__class__ = LogisticRegression
-        vars(last).update(vars(LogisticRegression()))
-    options = {id(last): {"zipmap": False}}
+        # skl2onnx doubles the log-odds of the first, and cannot stack the second. Both have this model's margin.
+        if type(part).__name__ in ("LinearDiscriminantAnalysis", "LinearSVC"):
+            part.__class__ = LogisticRegression
+            vars(part).update(vars(LogisticRegression()))
+    options = {id(final_step(model)): {"zipmap": False}} | _stacked_margins(final_step(model))
     return convert_sklearn(model, "model", inputs, options=options, target_opset=OPSETS)
+
+
+def _stacked_margins(stack: Any) -> dict[int, dict[str, bool]]:
+    """skl2onnx stacks only probabilities rightly. Returns the options that put margins in their place."""
+    from sklearn.pipeline import make_pipeline
+
+    options = {}
+    for place, method in enumerate(getattr(stack, "stack_method_", [])):
+        if method == "decision_function":
+            stack.stack_method_[place] = "predict_proba"
+            inner = stack.estimators_[place]
+            stack.estimators_[place] = inner if hasattr(inner, "steps") else make_pipeline(inner)
+            options[id(final_step(inner))] = {"raw_scores": True}
+    return options
 
 
 def _catboost(model: Any) -> Any:

@@ -46,10 +46,12 @@ def _steps(model: Any) -> list[Any]:
 
 
 def parts(model: Any) -> Iterator[Any]:
-    """All fitted steps, also those inside a ColumnTransformer."""
+    """All fitted steps, also those inside a ColumnTransformer, a vote or a stack."""
     for step in _steps(model):
         yield step
         for _, inner, _ in getattr(step, "transformers_", []):
+            yield from parts(inner)
+        for inner in getattr(step, "named_estimators_", {}).values():
             yield from parts(inner)
 
 

@@ -12,11 +12,11 @@ import pandas as pd
 
 from .._errors import PqError
 from .classes import rejected_class
-from .columns import MAX_NOVELTY, MAX_NUMBER_KEYS
 from .conversion import EXACT, Conversion, convert
 from .export import library_of
 from .features import Array, Field
 from .files import earlier_card, sample_of, write_files
+from .lookups import MAX_NOVELTY, MAX_NUMBER_KEYS
 from .pipelines import final_step, splits, with_all_categories
 from .trees import booster_of, booster_scores
 

@@ -1,4 +1,4 @@
-"""Finds how a column of numbers was computed from its field: by a logarithm, bounds and a scaler.
+"""Finds how a column of numbers was computed from its field: by a logarithm or a power, bounds and a scaler.
 
 A tree's threshold is a value of the training, or lies halfway between two. So the last bit of a scaled number can
 decide the branch, and the search looks for the very constants and roundings that Python used.
@@ -25,6 +25,7 @@ FLOAT32_FORMS: list[tuple[Form, bool]] = [
     (lambda x, offset, factor: _in_float32(x, "linear", (factor, 0), (1, offset)), False),
 ]
 MAX_HALVINGS = 64
+MAX_EXPONENT = 64
 # A number that stands for a gap, such as -999, has at least this many rows.
 MIN_MARKER_ROWS = 3
 
@@ -49,7 +50,25 @@ def numeric_feature(field: Field, wanted: Array, is_float32: bool) -> Feature | 
             found = _scaled(base, wanted, is_number, 3 if base is plain else 5) or _bounded(base, wanted, is_number)
             if found is not None:
                 return found if marker is None else found.apply("default", wanted[~is_number][0])
-    return None
+    return _power(plain, wanted, "yeo_johnson") or _power(plain, wanted, "power")
+
+
+def _power(x: Feature, wanted: Array, name: str) -> Feature | None:
+    """A power whose exponent was fitted, as by PowerTransformer. Three points give it, and the others must agree."""
+    if len(np.unique(wanted)) < 6 or not np.isfinite(wanted).all() or (np.diff(wanted) < 0).any():
+        return None
+    shares = (wanted - wanted[0]) / (wanted[-1] - wanted[0])
+    middle = np.abs(shares - 0.5).argmin()
+    points = replace(x, values=x.values[[0, middle, -1]])
+    # The search must not meet the exponent 0, at which a power has no curve.
+    exponent = 1 / 3
+    for step in MAX_EXPONENT / 2.0 ** np.arange(1, MAX_HALVINGS):
+        first, second, third = points.apply(name, exponent).values
+        share = (second - first) / (third - first)
+        is_too_curved = share > shares[middle] if np.isfinite(share) else exponent < 0
+        exponent += step if is_too_curved else -step
+    found = _scaled(x.apply(name, exponent), wanted, np.isfinite(wanted), 6)
+    return found if found and np.allclose(found.values, wanted, rtol=1e-6, atol=1e-6) else None
 
 
 def _bases(x: Feature) -> Iterator[Feature]:
@@ -58,6 +77,8 @@ def _bases(x: Feature) -> Iterator[Feature]:
         yield x.apply("log_plus", shift)
     yield x.apply("log1p")
     yield x.apply("clip", 0, np.nan).apply("log_plus", 1)
+    for exponent in (0.5, 2):
+        yield x.apply("power", exponent)
 
 
 def _bounded(base: Feature, wanted: Array, among: Array) -> Feature | None:
@@ -83,7 +104,7 @@ def _scaled(base: Feature, wanted: Array, among: Array, least_points: int) -> Fe
     size = np.abs(y).max() + abs(intercept)
     is_float32 = error > 1e-13 * size and same(y.astype(np.float32), y)
     noise = size * (5e-7 if is_float32 else 1e-13)
-    if error > noise:
+    if not error <= noise:
         return None
     for form, divides in FLOAT32_FORMS if is_float32 else FLOAT64_FORMS:
         constants = slope > 0 and _constants(form, divides, replace(base, values=x), y, slope, noise)
