@@ -218,6 +218,16 @@ it('keys keep their spelling and cannot become formulas, and the label is not se
   expect((await run({ key: 'ref' })).written).toBe(written);
 });
 
+it('a table needs no --kind at a node that names only one kind', async () => {
+  const entry = (kind, path) => ({ kind, fields: [{ path, wants: 'number' }] });
+  const api = [await proxy((_method, _body, pass) => pass(), [entry('*', 'origin'), entry('loan', 'amount')])];
+  const { run } = tableOf(loans('only', 2));
+  expect(await run({ kind: undefined })).toMatchObject({ code: 'USAGE_KIND', said: '' });
+  const result = await run({ api, kind: undefined });
+  expect(approvals(result)).toHaveLength(1);
+  expect(result.said).not.toContain('origin');
+});
+
 it('JSON records keep their own kind and key, and a kind that nobody judges costs only its row', async () => {
   const lines = ['loan', 'order'].map((kind) => JSON.stringify({ kind, key: 'f1', data: { amount: 1 } }));
   const { code, rows } = await tableOf(lines.join('\n'), 'loans.jsonl').run({ kind: undefined });

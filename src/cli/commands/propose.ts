@@ -147,7 +147,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
 }
 
 interface Known {
-  /** The user's own model files. Only they choose the kind: a node also has models that the table is not meant for. */
+  /** The user's own model files. They choose the kind first, because a node may also have models for other tables. */
   readonly models: readonly Reading[];
   readonly nodes: readonly (readonly Reading[])[];
   readonly terms: ReadonlyMap<string, KindTerms>;
@@ -163,7 +163,9 @@ async function readRecords(
   const { key, sheet, label = DEFAULT_LABEL } = options;
   const windowed = nodes.flat().filter(({ windows }) => windows !== undefined);
   const named = models.filter((model) => model.kind !== ANY_KIND);
-  const kinds = new Set((named.length > 0 ? named : windowed).map((model) => model.kind));
+  const remote = models.length === 0 ? [...terms.keys()].filter((name) => name !== ANY_KIND) : [];
+  const likely = (named.length > 0 ? named : windowed).map((model) => model.kind);
+  const kinds = new Set(likely.length > 0 ? likely : remote);
   const kind = options.kind ?? (kinds.size === 1 ? [...kinds][0] : undefined);
   if (
     kind !== undefined &&
@@ -220,7 +222,7 @@ async function readRecords(
     }
     for (const note of await checkCells(table, judges, checked, judged.length === 1)) say(note);
   };
-  if (!hasKinds) await checkColumns([kind]);
+  if (!hasKinds && (kind !== undefined || read.length > 0)) await checkColumns([kind]);
   // A model without a card judges every kind, so any name will do if it has its fields.
   const isAnyKind =
     kinds.size === 0 && read.some((fields) => fieldsWithoutColumn(table, fields).every(({ isOptional }) => isOptional));

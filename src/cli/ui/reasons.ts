@@ -115,19 +115,23 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   for (const { field, code, text } of adverse)
     if (code ?? text) say(`  for the customer: ${code === undefined ? '' : `${code} `}${text ?? field}`);
   for (const note of notes) say(note);
-  if (reasons.policy !== undefined) say(policyText(reasons.policy, forests?.members.length));
+  if (reasons.policy !== undefined) say(policyText(reasons.policy, reasons));
   say('These are the reasons of this validator alone. They are not certified.');
 }
 
+/** A policy covers all kinds, so the text leaves out the models and modules that had no say in this record. */
 function policyText(
   { id, fromTime, untilTime, models = [], modules = [], rules = [], lists = [] }: NonNullable<JsonReasons['policy']>,
-  forests = 0,
+  { forests, models: scored = [], modules: heard = [] }: JsonReasons,
 ): string {
   const times = untilTime === undefined ? `since ${fromTime}` : `from ${fromTime} until ${untilTime}`;
+  const asked = new Set([...scored, ...heard].map(({ name }) => name));
   const parts = [
-    ...models.map(({ name, sha256 }) => `${name} (sha256 ${sha256.slice(0, 12)})`),
-    ...(forests > 0 ? [plural(forests, 'forest')] : []),
-    ...modules.map((name) => `module ${name}`),
+    ...models
+      .filter(({ name }) => asked.has(name))
+      .map(({ name, sha256 }) => `${name} (sha256 ${sha256.slice(0, 12)})`),
+    ...(forests?.members.length ? [plural(forests.members.length, 'forest')] : []),
+    ...modules.filter((name) => asked.has(name)).map((name) => `module ${name}`),
     ...(rules.length > 0 ? [plural(rules.length, 'rule')] : []),
     ...lists.map(({ name, sha256 }) => `list ${name} (sha256 ${sha256.slice(0, 12)})`),
   ];
