@@ -26,11 +26,9 @@ const WRITTEN_ANSWER = /^[\s*_"'`]*(yes|no)[ *_"'`]*(?:$|[.,!:;\r\n])/i;
 
 /** P(yes) against P(no) by the likeliest first tokens; null if the choice lists none. Throws `MODEL_NO_ANSWER`. */
 export function probabilityOfYes(choice: Choice): number | null {
+  requireNoRefusal(choice);
   const tokens = tokensOf(choice);
-  if (tokens === null) {
-    if (choice.finish_reason === 'content_filter' || choice.message?.refusal) throw noAnswer('it refused the record');
-    return null;
-  }
+  if (tokens === null) return null;
   const sumOf = (some: readonly Token[]): number => some.reduce((sum, { p }) => sum + p, 0);
   const pOf = (word: string): number => sumOf(tokens.filter(({ token }) => wordOf(token) === word));
   const [yes, no] = [pOf('yes'), pOf('no')];
@@ -44,14 +42,22 @@ export function probabilityOfYes(choice: Choice): number | null {
 }
 
 /** P(yes) by the text of the answer, after any thoughts in `<think>`. Throws `MODEL_NO_ANSWER`. */
-export function writtenYes({ message, finish_reason }: Choice): number {
+export function writtenYes(choice: Choice): number {
+  requireNoRefusal(choice);
+  const { message, finish_reason } = choice;
   const text = typeof message?.content === 'string' ? message.content : '';
-  const said = text.replace(/^\s*<think>[\s\S]*?<\/think>/, '').trim();
+  // Some templates put the opening tag into the prompt.
+  const said = text.split('</think>').at(-1)!.trim();
   const isCut = finish_reason === 'length';
   // The last word of a text that was cut off may be the start of a sentence.
   const word = WRITTEN_ANSWER.exec(isCut ? `${said}…` : said)?.[1]?.toLowerCase();
   if (word !== undefined) return word === 'yes' ? WRITTEN_YES : 1 - WRITTEN_YES;
   throw noAnswer(`it wrote ${quoted(said)}${isCut ? ', and then reached the limit of tokens' : ''}`);
+}
+
+function requireNoRefusal({ message, finish_reason }: Choice): void {
+  if (finish_reason === 'content_filter' || finish_reason === 'refusal' || message?.refusal)
+    throw new PqError('MODEL_NO_ANSWER', 'The language model refused the record.');
 }
 
 /** `Yes`, ` yes`, `▁YES` and `Ġyes` are the same word. */

@@ -5,7 +5,7 @@ import { parseUserJson } from '../../json.ts';
 import { errorText } from '../budget.ts';
 import { Retry } from '../call-queue.ts';
 import { type Choice, probabilityOfYes, writtenYes } from './answer.ts';
-import type { Message } from './prompt.ts';
+import { type Message, mayBeCut } from './prompt.ts';
 
 /** An OpenAI-compatible endpoint. */
 export interface Endpoint {
@@ -63,7 +63,7 @@ export async function askYesOrNo(
     );
     throw attempt < MAX_RETRIES ? new Retry(lost, backoffMs, 'fault') : lost;
   });
-  if (response.ok) return read(endpoint, text);
+  if (response.ok) return read(endpoint, messages, text);
   const { status, headers } = response;
   const error = refusal(endpoint, `answered ${status}: ${quoted(endpoint, text)}${adviceOn(endpoint, status, text)}`);
   // OpenAI also answers 429 when an account has no credit left. Waiting does not help then.
@@ -109,20 +109,31 @@ async function readAnswer(response: Response, endpoint: Endpoint): Promise<strin
   return Buffer.concat(chunks).toString();
 }
 
-function read(endpoint: Endpoint, text: string): number {
-  const choice = choiceOf(text);
-  if (choice === null) throw refusal(endpoint, `gave an answer without "choices": ${quoted(endpoint, text)}`);
+function read(endpoint: Endpoint, messages: readonly Message[], text: string): number {
+  const { choices, usage } = completionOf(text);
+  const choice = choices?.[0];
+  if (typeof choice !== 'object' || choice === null)
+    throw refusal(endpoint, `gave an answer without "choices": ${quoted(endpoint, text)}`);
+  if (mayBeCut(messages, usage?.prompt_tokens)) {
+    const message =
+      'The server may have cut the question off this long record. It needs a larger context, and must report "usage".';
+    throw new PqError('MODEL_NO_ANSWER', message);
+  }
   const p = endpoint.answer === 'text' ? writtenYes(choice) : probabilityOfYes(choice);
   if (p !== null) return p;
   throw refusal(endpoint, 'gave no log-probabilities: if it has none, write "answer": "text" into the model\'s file');
 }
 
-function choiceOf(text: string): Choice | null {
+interface Completion {
+  readonly choices?: readonly (Choice | null)[];
+  readonly usage?: { readonly prompt_tokens?: unknown } | null;
+}
+
+function completionOf(text: string): Completion {
   try {
-    const choice = (parseUserJson(text) as { readonly choices?: readonly unknown[] }).choices?.[0];
-    return typeof choice === 'object' ? choice : null;
+    return (parseUserJson(text) as Completion | null) ?? {};
   } catch {
-    return null;
+    return {};
   }
 }
 

@@ -11,11 +11,13 @@ const FAILED_PROBES = 3;
 const [DOUBT_PAUSE_MS, OUT_PAUSE_MS] = [1_000, 5_000];
 /** The server is also out while it has answered nothing for this long since a probe began. Milliseconds. */
 const SILENT_MS = 30_000;
+/** Rate limits count by the minute. A server that refuses all calls for longer has a spent budget. Milliseconds. */
+const LIMITED_MS = 60_000;
 
 export class ServerWatch {
   readonly #probe: (signal: AbortSignal) => Promise<unknown>;
   /** Undefined while there is no doubt. */
-  #doubt: { failures: number; sinceMs?: number } | undefined;
+  #doubt: { failures: number; sinceMs?: number; isLimited?: boolean } | undefined;
   #nextProbeMs = 0;
 
   /** `probe` makes one call without a record, and has a time limit. */
@@ -40,18 +42,22 @@ export class ServerWatch {
       // A call that hangs must not hide that the server answers new ones.
       this.#nextProbeMs = nowMs + SILENT_MS;
       void this.#probe(signal)
-        .then(() => true, showsLife)
-        .then((isAlive) => {
-          if (isAlive) this.answered();
-          else doubt.failures += 1;
-          this.#nextProbeMs = performance.now() + (doubt.failures < FAILED_PROBES ? DOUBT_PAUSE_MS : OUT_PAUSE_MS);
+        .then(
+          () => this.answered(),
+          (error: unknown) => {
+            doubt.isLimited = error instanceof Retry && error.reason === 'load';
+            // A model may say neither yes nor no to a probe.
+            if (isPqError(error, 'MODEL_NO_ANSWER')) this.answered();
+            else doubt.failures = doubt.isLimited ? 0 : doubt.failures + 1;
+          },
+        )
+        .then(() => {
+          const isUrgent = doubt.failures < FAILED_PROBES && !doubt.isLimited;
+          this.#nextProbeMs = performance.now() + (isUrgent ? DOUBT_PAUSE_MS : OUT_PAUSE_MS);
         });
     }
-    return doubt.failures >= FAILED_PROBES || nowMs - (doubt.sinceMs ?? nowMs) >= SILENT_MS;
+    return (
+      doubt.failures >= FAILED_PROBES || nowMs - (doubt.sinceMs ?? nowMs) >= (doubt.isLimited ? LIMITED_MS : SILENT_MS)
+    );
   }
-}
-
-/** One client can use up a rate limit, and a model may say neither yes nor no to a probe. */
-function showsLife(error: unknown): boolean {
-  return error instanceof Retry ? error.reason === 'load' : isPqError(error, 'MODEL_NO_ANSWER');
 }

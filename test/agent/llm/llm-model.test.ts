@@ -201,3 +201,24 @@ test.skipIf(FOLDER === undefined)(
     expect(model.brier).toBeLessThan(0.2);
   },
 );
+
+test.each([
+  [4096, Number.NaN],
+  [2050, Number.NaN],
+  [undefined, Number.NaN],
+  [6125, expect.closeTo(0.05)],
+])('a long prompt of which the server has read %s tokens scores %s', async (prompt_tokens, p) => {
+  const body = JSON.stringify({ choices: [{ message: { content: 'No' } }], usage: { prompt_tokens } });
+  const { url } = await startEndpoint((response) => response.end(body));
+  expect([...(await modelAt(url, { answer: 'text' }).score([note('<'.repeat(1000))], 30_000))]).toEqual([p]);
+});
+
+test.each([
+  ['It asks for money.\n</think>\n\nyes', 'stop', 0.95],
+  ['No, wait: it asks for a password.\n</think>\n\nyes', 'stop', 0.95],
+  ["No, I can't help with that.", 'content_filter', Number.NaN],
+])('the written answer %j that ends with %s scores %s', async (content, finish_reason, p) => {
+  const body = JSON.stringify({ choices: [{ message: { content }, finish_reason }] });
+  const { url } = await startEndpoint((response) => response.end(body));
+  expect([...(await modelAt(url, { answer: 'text' }).score([BAD], 30_000))]).toEqual([p]);
+});

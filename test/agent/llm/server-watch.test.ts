@@ -1,4 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
+import { Retry } from '../../../src/agent/call-queue.ts';
 import { ServerWatch } from '../../../src/agent/llm/server-watch.ts';
 
 afterEach(() => vi.useRealTimers());
@@ -15,4 +16,17 @@ test('a server that answers new calls is back, although an earlier probe still h
     await vi.advanceTimersByTimeAsync(waitMs);
   }
   expect([states, probes]).toEqual([[false, false, true, false], 2]);
+});
+
+test('a server that only answers 429 is out after a minute, until it answers a record', async () => {
+  vi.useFakeTimers();
+  const watch = new ServerWatch(() => Promise.reject(new Retry(new Error('429'), 0, 'load')));
+  const { signal } = new AbortController();
+  watch.missed();
+  for (let second = 0; second < 70; second++) {
+    expect(watch.isOut(signal)).toBe(second >= 60);
+    await vi.advanceTimersByTimeAsync(1000);
+  }
+  watch.answered();
+  expect(watch.isOut(signal)).toBe(false);
 });

@@ -278,7 +278,7 @@ test('a server that fails on probes is out, and is back without a record', async
 test.each([
   ['answers', answer],
   ['limits', (response: ServerResponse) => response.writeHead(429).end()],
-])('a server that refuses every record, and %s probes, is never out', async (_, onProbe) => {
+])('a server that refuses every record, and %s a few probes, is not out', async (_, onProbe) => {
   const { url, requests } = await startEndpoint((response, request) =>
     isWarmUp(request) ? onProbe(response, request) : response.writeHead(400).end(),
   );
