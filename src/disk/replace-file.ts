@@ -66,11 +66,13 @@ function replaceByDraft(target: string, pieces: Pieces, earlier: fs.Stats | unde
   const { mode = earlier && earlier.mode & PERMISSIONS, isDurable = true, isNew = false } = options;
   // A rename would ignore that the owner has protected the file.
   if (earlier !== undefined && options.mode === undefined && isDurable) fs.accessSync(target, fs.constants.W_OK);
+  // Keys and records of signatures state their mode, and need a file system that can do everything.
+  const attempt = options.mode === undefined ? ifSupported : (call: () => void): void => call();
   const draft = draftOf(target);
   try {
     withFile(fs.openSync(draft, 'wx', mode), (file) => {
       writeAll(file, pieces);
-      if (mode !== undefined) fs.fchmodSync(file, mode);
+      if (mode !== undefined) attempt(() => fs.fchmodSync(file, mode));
       if (earlier !== undefined) keepOwner(file, earlier);
       if (isDurable) fs.fsyncSync(file);
     });
@@ -83,13 +85,18 @@ function replaceByDraft(target: string, pieces: Pieces, earlier: fs.Stats | unde
   } finally {
     if (fs.existsSync(draft)) fs.rmSync(draft);
   }
-  if (isDurable) syncFolder(dirname(target));
+  if (isDurable) attempt(() => syncFolder(dirname(target)));
 }
 
 /** After a command with sudo, the validator's user must still be able to read its file. Other users can keep at most its group. */
 function keepOwner(file: number, { uid, gid }: fs.Stats): void {
+  ifSupported(() => fs.fchownSync(file, process.geteuid?.() === 0 ? uid : -1, gid));
+}
+
+/** Some shared folders have no owners, no permissions, or no sync of a folder. */
+export function ifSupported(call: () => void): void {
   try {
-    fs.fchownSync(file, process.geteuid?.() === 0 ? uid : -1, gid);
+    call();
   } catch (error) {
     if (!/^E(?:PERM|INVAL|NOTSUP)$/.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }

@@ -82,3 +82,23 @@ test('pq clients add changes nothing if it cannot write the settings or the clie
   expect(fs.readFileSync(join(home, 'config.yaml'), 'utf8')).toBe(config);
   expect(fs.readdirSync(home)).toEqual(['config.yaml', 'data', 'keystore.json']);
 }, 60_000);
+
+test.each([
+  ['fsyncSync', 'EINVAL', '{}', 0],
+  ['fchmodSync', 'EPERM', '{}', 0],
+  ['fsyncSync', 'EIO', '{}', 1],
+  ['fsyncSync', 'EINVAL', '{ mode: 0o600 }', 1],
+])(
+  'if a shared folder answers %s with %s, a write with the options %s exits with %i',
+  (call, code, options, status) => {
+    const { file, text } = earlierFile();
+    const script = `const fs = require('node:fs');
+    fs.${call} = (file, mode) => {
+      if (mode || fs.fstatSync(file).isDirectory()) throw Object.assign(new Error(), { code: '${code}' });
+    };
+    require('node:module').syncBuiltinESMExports();
+    require('${SRC}/disk/replace-file.ts').replaceFile('${file}', 'new', ${options});`;
+    expect(shell('"$@"', '-e', script).status).toBe(status);
+    expect(text()).toBe('new');
+  },
+);

@@ -16,7 +16,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
-import { syncFolder } from '../../disk/replace-file.ts';
+import { ifSupported, syncFolder } from '../../disk/replace-file.ts';
 import { isRunning } from '../../library/temporary-home.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
@@ -202,7 +202,7 @@ export class OutputFile {
         closeSync(file);
         if (!isWhole) return;
         renameSync(partial, this.#path);
-        syncFolder(dirname(this.#path));
+        ifSupported(() => syncFolder(dirname(this.#path)));
       },
     };
   }
