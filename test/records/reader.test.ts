@@ -46,6 +46,12 @@ test.each([
   expect(read({ x }, 'x', type)).toEqual(expected);
 });
 
+test("a window replaces a client's field of the same name", () => {
+  const record = new RecordReader([{ path: 'spent', wants: 'number' }]).of({ data: { spent: 0 } });
+  const windowed = withWindows(record, { windows: [{ name: 'spent' }] }, [5000]);
+  expect(windowed.value(new Column('spent', 'number'))).toBe(5000);
+});
+
 test.each([
   ['größe', { GRÖSSE: 5 }, UNUSABLE],
   ['amount', { Amount: 5 }, UNUSABLE],

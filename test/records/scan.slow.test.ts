@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Column } from '../../src/agent/records/column.ts';
-import { withOwnData } from '../../src/agent/records/reader.ts';
+import { RecordReader, withOwnData } from '../../src/agent/records/reader.ts';
 import { MAX_LAYOUT_NAMES } from '../../src/agent/records/record-layout.ts';
 import { schemaOf } from '../../src/agent/records/schema.ts';
 import { differencesOf, proposalOf, readingOf } from './scan-draws.ts';
@@ -28,6 +28,13 @@ test.each([
   const { reading } = readingOf({ fields: [field] });
   for (const key of ['K-1', undefined]) expect(reading.scan(proposalOf(data, key)).value(columnOf(field))).toBe(value);
   expect(causesOf(reading)).toEqual([]);
+});
+
+test('a field that a record has under two names is read as the full reader reads it', () => {
+  const field = { path: 'loan.amount', wants: 'number' };
+  const data = { loan: { amount: 5000 }, 'loan.amount': 5 };
+  const scanned = readingOf({ fields: [field] }).reading.scan(proposalOf(data));
+  expect(scanned.value(columnOf(field))).toEqual(new RecordReader([field]).of({ data }).value(columnOf(field)));
 });
 
 test('schemas as pq schema and Pydantic write them are checked in the row', async () => {

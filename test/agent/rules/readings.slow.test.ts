@@ -30,6 +30,10 @@ async function resultOf(when: string, data: Data, verdict?: RuleVerdict, rules?:
 
 afterEach(() => vi.unstubAllEnvs());
 
+test('a loop cannot be computed over a sparse array that arrives as an object', async () => {
+  expect(await resultOf('tags.exists(tag, tag == "stolen")', { tags: { 0: 'new', 2: 'gold' } })).toContain('list');
+});
+
 test.each([
   'a == "AB"',
   'a == "AB "',

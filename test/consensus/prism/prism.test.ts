@@ -286,6 +286,20 @@ describe('adopting what a certificate proves', () => {
     expect(told(line.drain())).toEqual(told(commits.slice(3)));
   });
 
+  test('an adopted commit frees the decided slots behind it, without a new block', () => {
+    const [absent, voter] = [0, 1, 2, 3].filter((author) => author !== leaderOf(1) && author !== leaderOf(2));
+    // The first leader gets three votes, but only one block of round 3 links them all.
+    const blocks = rounds(4, (round, author, before) => {
+      if (round === 2 && author === absent) return before.filter((ref) => ref.author !== leaderOf(1));
+      return round === 3 && author !== voter ? before.filter((ref) => ref.author !== voter) : before;
+    });
+    const line = new Line();
+    expect(line.add(...blocks.flat())).toEqual([]);
+    const leader = blocks[0][leaderOf(1)];
+    line.prism.adopt({ index: 1, leader: leader.ref }, [leader]);
+    expect(line.drain().map((commit) => commit.leader.round)).toEqual([2]);
+  });
+
   test('refuses another index than the next, and blocks that do not end in the leader', () => {
     const [first, second] = commits as [OrderedCommit, OrderedCommit];
     expect(codeOf(() => new Line().prism.adopt(asCommit(second), asVerified(second)))).toBe('COMMIT_NOT_NEXT');
