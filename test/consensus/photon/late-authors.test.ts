@@ -22,11 +22,13 @@ const TIMEOUT_MS = 100;
 /** The DAG and the pacemaker of validator 0. */
 class Bench {
   readonly #dag = new Dag(kernels, committee);
-  readonly pacemaker = new Pacemaker(this.#dag, committee, leaderSchedule(kernels, committee), {
-    ...DEFAULT_LOCAL_PARAMETERS,
-    leaderTimeoutMs: TIMEOUT_MS,
-  });
+  readonly pacemaker: Pacemaker;
   readonly #rounds: Ref[][] = [[...committee.genesisRefs]];
+
+  constructor(schedule = leaderSchedule(kernels, committee)) {
+    const local = { ...DEFAULT_LOCAL_PARAMETERS, leaderTimeoutMs: TIMEOUT_MS };
+    this.pacemaker = new Pacemaker(this.#dag, committee, schedule, local);
+  }
 
   get round(): number {
     return this.#rounds.length - 1;
@@ -165,4 +167,14 @@ test("the answer to a request for a block does not carry a late author's whole c
   }
   const sent = withHiddenHistory(dag, dag.newestOf(3)!, committee.validity, 64);
   expect(sent.map(({ block }) => block.ref.round)).toEqual([20, 19]);
+});
+
+test('with one leader, an author is late only if the blocks that it leads with are missed', () => {
+  const schedule = leaderSchedule(kernels, { ...four, parameters: { ...four.parameters, leadersPerRound: 1 } });
+  const bench = new Bench(schedule).addUpTo(1);
+  while (bench.round < 40) {
+    bench.add({ missed: schedule.leaders(bench.round).includes(3) ? -1 : 3 });
+    expect(bench.pacemaker.lateAuthors).toEqual([]);
+  }
+  expect(bench.addUpTo(80, { missed: 3 }).pacemaker.lateAuthors).toEqual([3]);
 });
