@@ -69,7 +69,7 @@ export function createFeatures(core: FeatureHost): Features {
   const owners = createOwners(core);
   const publisher = createPublisher(core);
   const forests = createForests(core, () => learning.learner.withholds());
-  const learning: NodeLearning = createLearning(core, { forests, publisher, windows, asJudged });
+  const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged });
   const screening = new Screening({
     clock: core.parts.clock,
     readers: () => core.parts.agent.readers,

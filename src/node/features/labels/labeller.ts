@@ -6,7 +6,7 @@ import { type Source, sourceOf } from '../../../app/learning/agreed-features.ts'
 import { toHex } from '../../../bytes.ts';
 import { isPqError, PqError } from '../../../errors.ts';
 import { isRecordKind } from '../../../protocol/constants.ts';
-import type { DecidedVotes } from '../../archive/votes.ts';
+import type { DecidedVotes, ValidatorVote } from '../../archive/votes.ts';
 import type { Audit } from '../../audit-log.ts';
 import type { Clock } from '../../clock.ts';
 import type { NodeApplication } from '../../drive/application.ts';
@@ -24,6 +24,8 @@ export interface LabellerParts extends LabelBookParts {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'paymentSources' | 'describe'>;
   /** Adds the values that a record's windows had at the vote. */
   readonly withWindows?: (id: Uint8Array, item: Content['item']) => Content['item'];
+  /** This member's logged vote on a record, if the decision came without it. */
+  readonly uncountedVote?: (decided: DecidedVotes) => ValidatorVote | undefined;
   readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
   readonly forests?: Pick<Forests, 'report'> | undefined;
   readonly clock: Pick<Clock, 'systemMs'>;
@@ -179,7 +181,10 @@ export class Labeller {
     // A finding is an opinion, so it does not replace a reported fact.
     const stays = former?.label.reject === reject || (isFinding === true && former?.label.isFinding === undefined);
     const change = former === undefined ? 'NEW' : stays ? 'SAME' : 'CORRECTED';
-    const votes = given.votes.map(({ validator, verdict, confidence }) => [validator, verdict, confidence] as const);
+    const own = former === undefined ? this.#parts.uncountedVote?.(given) : undefined;
+    const votes = given.votes
+      .concat(own ?? [])
+      .map(({ validator, verdict, confidence }) => [validator, verdict, confidence] as const);
     const now = { reject, isFinding: isFinding || undefined, atMs: this.#parts.clock.systemMs(), by };
     const label: Label =
       former === undefined

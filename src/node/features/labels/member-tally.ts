@@ -1,4 +1,4 @@
-/** Compares each member's votes with the labels that were given at this node. A vote that was not counted is unknown, and is left out. */
+/** Compares each member's votes with the labels that were given at this node. Another member's vote that was not counted is unknown, and is left out. */
 import type { Label } from './label-book.ts';
 import { excusedIn, type KindSkill, skillIn, type Verdicts } from './member-skill.ts';
 

@@ -2,11 +2,14 @@ import { LEARNING_CLIENT } from '../../../qzmq/shares.ts';
 import { inSystemTime } from '../../clock.ts';
 import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import { uncountedVote } from '../labels/feature.ts';
+import type { Policies } from '../policies/policies.ts';
 import type { AsJudged, Windows } from '../windows/windows.ts';
 import { NodeLearning, type NodeLearningParts } from './node-learning.ts';
 import { SharedVoter } from './shared-voter.ts';
 
 interface OtherFeatures extends Pick<NodeLearningParts, 'forests' | 'publisher'> {
+  readonly policies: Policies | undefined;
   readonly windows: Windows;
   readonly asJudged: AsJudged;
 }
@@ -14,7 +17,7 @@ interface OtherFeatures extends Pick<NodeLearningParts, 'forests' | 'publisher'>
 /** Also lets the shared models vote. */
 export function createLearning(
   core: FeatureHost,
-  { forests, publisher, windows, asJudged }: OtherFeatures,
+  { forests, publisher, policies, windows, asJudged }: OtherFeatures,
 ): NodeLearning {
   const { parts, consensus, application } = core;
   const { kernels, committee, agent } = parts;
@@ -38,6 +41,7 @@ export function createLearning(
     sign: (message, context) => parts.identity.signing.sign(message, context),
     submit: (proposals) => core.submit(proposals, LEARNING_CLIENT),
     withWindows: (id, item) => asJudged(windows.setOf(item.kind) && core.archivist.reader.byId(id), item),
+    uncountedVote: (decided) => policies && uncountedVote(core, policies.votes, decided),
     onFailed: (error) => core.warn('LEARNING_FAILED', 'This validator could not propose what it learned', error),
   });
   for (const index of application.sharedModels().keys())

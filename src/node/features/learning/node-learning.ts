@@ -24,6 +24,7 @@ export interface NodeLearningParts
     Pick<LabellerParts, 'withWindows' | 'forests'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
   readonly agent: LabellerParts['agent'];
+  readonly uncountedVote?: NonNullable<LabellerParts['uncountedVote']>;
   readonly audit?: LabellerParts['audit'];
   readonly publisher: LabellerParts['publisher'];
   readonly labelDisk: LabellerParts['labelDisk'];
