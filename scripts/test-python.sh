@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Installs the Python package from its wheel, and runs ruff, mypy and pytest. The tests start the built `pq`.
+# Installs the Python package from its wheel, and runs ruff, mypy, the proof of one slot, and pytest.
+# The tests start the built `pq`.
 # Usage: scripts/test-python.sh FOLDER [PYTEST_ARGUMENT...], where FOLDER gets the virtual environment.
 set -euo pipefail
 python3 -m venv "$1"
@@ -12,7 +13,8 @@ pip install --quiet --no-compile --requirement requirements-dev.txt
 rm -f "$folder"/*.whl
 pip wheel --quiet --no-deps --wheel-dir "$folder" .
 pip install --quiet --no-deps --force-reinstall "$folder"/*.whl
-ruff check
-ruff format --check
+ruff check . ../docs/model
+ruff format --check . ../docs/model
 mypy
+python ../docs/model/slot.py
 pytest --quiet --disable-warnings "$@"
