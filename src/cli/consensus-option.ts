@@ -7,9 +7,13 @@ export type ConsensusRules = Committee['rules'];
 /** The consensus rules of a new network: flags, help text and parser, as `Command.option` takes them. */
 export const CONSENSUS_OPTION = [
   '--consensus <3|2>',
-  `consensus rules of a new network; 3 answers sooner, with at most ${MAX_LEADERS_PER_ROUND} validators; default: 2`,
+  `consensus rules of a new network; default: 3, or 2 with more than ${MAX_LEADERS_PER_ROUND} validators`,
   consensusRules,
 ] as const;
+
+export function defaultRules(validators: number): ConsensusRules {
+  return validators <= MAX_LEADERS_PER_ROUND ? 3 : 2;
+}
 
 /** Throws `USAGE_CONSENSUS`. */
 export function consensusRules(text: string): ConsensusRules {

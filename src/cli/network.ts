@@ -35,9 +35,13 @@ export interface NetworkChoice {
 export async function networkOf(options: NetworkChoice): Promise<Network> {
   const { validators = DEFAULT_DEVNET_VALIDATORS } = options;
   const genesis = options.genesis === undefined ? devnetGenesis(validators) : await readGenesis(options.genesis);
+  return networkWith(genesis, options.epochs);
+}
+
+/** `epochs`: the file with the chain of epochs. Throws its errors. */
+export async function networkWith(genesis: Genesis, epochs: string | undefined): Promise<Network> {
   const committee = committeeOf(loadKernels(), genesis);
-  const chain =
-    options.epochs === undefined ? [] : decodeEpochChain(await readBounded(options.epochs, MAX_CHAIN_BYTES));
+  const chain = epochs === undefined ? [] : decodeEpochChain(await readBounded(epochs, MAX_CHAIN_BYTES));
   return { genesis, committee, later: await committeesAlong(committee, chain) };
 }
 

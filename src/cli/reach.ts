@@ -10,12 +10,13 @@ import { homePaths } from '../disk/home-layout.ts';
 import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { DecisionProver } from '../library/decision-prover.ts';
-import { devnetChainIds, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
+import { allDevnets, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
 import { chainFile } from '../node/known-network.ts';
+import { chainIdOf, type Genesis } from '../protocol/committee/genesis.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
 import { UsageError } from './exit.ts';
 import { readToken } from './files.ts';
-import { type Network, networkOf } from './network.ts';
+import { type Network, networkWith, readGenesis } from './network.ts';
 import { endpoint, integer } from './options.ts';
 import { entryOfHome } from './own/entry.ts';
 import { mayRun, ownTokenFile, runningAddress, runsAt } from './own/running.ts';
@@ -133,17 +134,18 @@ async function keysOf(home: string): Promise<Trusted> {
   return { validators: [keys] };
 }
 
-/** The size of the development network that a node belongs to. Throws the codes of {@link findNetwork}. */
-export async function devnetSizeAt(endpoint: string, connectTimeoutMs?: number): Promise<number> {
-  return 1 + (await findNetwork(endpoint, devnetChainIds(loadKernels()), connectTimeoutMs));
+/** The development network that a node belongs to. `size`: if it is known. Throws the codes of {@link findNetwork}. */
+export async function devnetAt(endpoint: string, size?: number, connectTimeoutMs?: number): Promise<Genesis> {
+  const candidates = allDevnets().filter(({ validators }) => size === undefined || validators.length === size);
+  const kernels = loadKernels();
+  const chainIds = candidates.map((genesis) => chainIdOf(kernels, genesis));
+  return candidates[await findNetwork(endpoint, chainIds, connectTimeoutMs)]!;
 }
 
 async function networkAt({ endpoint, genesis, epochs, validators }: NodeChoice): Promise<Network> {
-  const files = epochs === undefined ? {} : { epochs };
   try {
-    if (genesis === undefined && validators === undefined)
-      return await networkOf({ ...files, validators: await devnetSizeAt(endpoint) });
-    const network = await networkOf(genesis === undefined ? { ...files, validators } : { ...files, genesis });
+    if (genesis === undefined) return await networkWith(await devnetAt(endpoint, validators), epochs);
+    const network = await networkWith(await readGenesis(genesis), epochs);
     await findNetwork(endpoint, [network.committee.chainId]);
     return network;
   } catch (error) {

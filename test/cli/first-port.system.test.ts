@@ -1,9 +1,10 @@
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { HttpNode } from '../../src/client/http-node.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { freeRange } from './free-range.ts';
 import { PATIENCE, Running } from './running.ts';
@@ -94,9 +95,35 @@ test('the members of pq learn listen from --first-port on', PATIENCE, async () =
 test('a test network that has switched its consensus rules says so', PATIENCE, async () => {
   const pq = pqIn(temporaryDirectory());
   onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
-  expect((await pq('testnet', 'start', '--validators', 1)).output).not.toContain('switched');
+  expect((await pq('testnet', 'start', '--validators', 1, '--consensus', 2)).output).not.toContain('switched');
   expect((await pq('testnet', 'start', '--consensus', 3)).output).toContain('pq committee propose --consensus');
   expect((await pq('committee', 'propose', '--consensus', 3, '--dry-run')).output).toContain('go back to release');
   expect(await pq('committee', 'propose', '--consensus', 3)).toMatchObject({ code: 0 });
   expect((await pq('testnet', 'start', '--consensus', 2)).output).toContain('switched to consensus rules 3');
 });
+
+test('a new test network has rules 3, takes a switch to them, and measures a member on its own records', async () => {
+  const folder = temporaryDirectory();
+  const pq = pqIn(folder);
+  writeFileSync(
+    join(folder, 'rules.yaml'),
+    'rules: {pay: [{when: amount > 100, verdict: reject}, {otherwise: approve}]}',
+  );
+  onTestFinished(async () => void (await pq('testnet', 'stop')));
+  expect(await pq('testnet', 'start', '--rules', 'rules.yaml')).toMatchObject({ code: 0 });
+  const { ports, apiPorts } = JSON.parse(readFileSync(join(folder, '.pq/testnet/testnet.json'), 'utf8'));
+
+  const elsewhere = pqIn(temporaryDirectory());
+  const endpoint = `127.0.0.1:${ports[0]}`;
+  const switched = await elsewhere('committee', 'propose', '--endpoint', endpoint, '--consensus', 3, '--json');
+  expect(switched).toMatchObject({ code: 0 });
+  expect(JSON.parse(switched.output)).toMatchObject({ consensus: 3, changed: false });
+
+  const node = new HttpNode(`http://127.0.0.1:${apiPorts[0]}`, undefined);
+  const keys = ['a', 'b', 'c', 'd', 'e'];
+  for (const key of keys)
+    await node.call('Propose', { record: { kind: 'pay', key, data: { amount: 500 } }, wait: '30s' }, 30_000);
+  await node.call('ReportMany', { labels: keys.map((key) => ({ kind: 'pay', key, label: 'REJECT' })) }, 30_000);
+  const { votes } = await node.call('Status', { votes: true }, 30_000);
+  expect(votes[0]).toMatchObject({ validator: 'node-1', bad: '5', caught: '5' });
+}, 180_000);

@@ -13,7 +13,14 @@ import { UsageError } from '../exit.ts';
 import { auditCommand } from '../own/audit.ts';
 import { entryOfHome } from '../own/entry.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { addChangeOptions, type ChangeOptions, changeOf, namesChange, switchWarning } from './committee-changes.ts';
+import {
+  addChangeOptions,
+  type ChangeOptions,
+  changeOf,
+  namesChange,
+  reportRulesInForce,
+  switchWarning,
+} from './committee-changes.ts';
 import { newestCommittee, print, type ReachOptions, reaching } from './committee-node.ts';
 
 /** A line names new keys only by a hash. These stand for them while the rest of the line is checked. */
@@ -36,6 +43,7 @@ async function approve(given: string | undefined, options: ReachOptions & Change
   }
   const { name } = await entryOfHome(home);
   const { committee } = await newestCommittee(options);
+  if (reportRulesInForce(committee, options, given)) return;
   const line = given === undefined ? (await changeOf(committee, options)).line : checkedLine(committee, given);
   const isNew = await addApproval(home, line);
   const file = approvalsFile(home);

@@ -25,6 +25,7 @@ import { type ConsensusRules, consensusRules } from '../consensus-option.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { collect } from '../options.ts';
+import { print } from './committee-node.ts';
 
 const MAX_KEYS_FILE_BYTES = 64 * 1024;
 
@@ -73,6 +74,22 @@ export function addChangeOptions(command: Command): Command {
 
 export function namesChange({ join, leave, stake, rotate, parameter, consensus }: ChangeOptions): boolean {
   return (join ?? rotate ?? consensus) !== undefined || leave.length + stake.length + parameter.length > 0;
+}
+
+/**
+ * If the options or the approved line ask only for the consensus rules that are in force, says so and returns true. That is no error,
+ * because a script may make a network and then switch it.
+ */
+export function reportRulesInForce(
+  { rules, epoch }: Committee,
+  { consensus, ...others }: ChangeOptions & { readonly json?: boolean },
+  approved?: string,
+): boolean {
+  const line = `consensus is ${rules} already, in epoch ${epoch}`;
+  if (approved?.trim() !== line && (consensus !== rules || namesChange(others))) return false;
+  if (others.json === true) print({ line, epoch, consensus: rules, changed: false });
+  else process.stdout.write(`No change is needed:\n${line}\n`);
+  return true;
 }
 
 /** The change that the options name, checked against `committee`. Throws `USAGE_…`, `UPGRADE_…`, and the errors of the files with keys. */
@@ -151,19 +168,13 @@ export function authorNamed({ epoch, validators }: Committee, name: string): Aut
 
 /**
  * The agreed parameters with the changes of the options, or null if nothing changes. A round never has more leaders than `size`, the number
- * of validators. After a switch back it has as many as in a new network. Throws `USAGE_PARAMETER`, `USAGE_CONSENSUS`.
+ * of validators. After a switch back it has as many as in a new network. Throws `USAGE_PARAMETER`.
  */
 function parametersOf(
   committee: Committee,
   { parameter: changes, consensus }: ChangeOptions,
   size: number,
 ): Parameters | null {
-  if (consensus === committee.rules) {
-    throw new UsageError(
-      'USAGE_CONSENSUS',
-      `Consensus rules ${consensus} are in force already: leave out --consensus.`,
-    );
-  }
   const [agreed, rules] = [committee.parameters, consensus ?? committee.rules];
   const most = committee.rules === 3 ? MAX_LEADERS_PER_ROUND : agreed.leadersPerRound;
   const leadersPerRound = rules === 3 ? ALL_LEAD : Math.min(most, size);

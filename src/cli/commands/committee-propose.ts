@@ -17,7 +17,13 @@ import { EXIT, type ExitCode } from '../exit.ts';
 import { type NodeChoice, sameNode } from '../reach.ts';
 import { confidence, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { addChangeOptions, type ChangeOptions, changeOf, switchWarning } from './committee-changes.ts';
+import {
+  addChangeOptions,
+  type ChangeOptions,
+  changeOf,
+  reportRulesInForce,
+  switchWarning,
+} from './committee-changes.ts';
 import { print, type ReachOptions, reaching, withNode } from './committee-node.ts';
 import { lackOfHistory, shortfallAt } from './committee-quorum.ts';
 
@@ -38,6 +44,7 @@ export function addProposeChange(committee: Command): void {
 
 function propose(options: ProposeOptions): Promise<ExitCode> {
   return withNode(options, async ({ client, committee }) => {
+    if (reportRulesInForce(committee, options)) return EXIT.OK;
     const { clock } = await client.status();
     const { next, fields, gate, line } = await changeOf(committee, options, clock?.blockMs);
     const shortfall = await shortfallAt(client, committee, next);

@@ -10,7 +10,7 @@ import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { withConsensus } from '../../node/new-genesis.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { hasFailed } from '../client-report.ts';
-import { CONSENSUS_OPTION, type ConsensusRules } from '../consensus-option.ts';
+import { type ConsensusRules, consensusRules } from '../consensus-option.ts';
 import { type DemoRun, decideRecords } from '../devnet/demo-run.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { checkOffline, type OfflineCheck } from '../devnet/offline-check.ts';
@@ -103,7 +103,7 @@ export function addDemoCommand(program: Command): void {
       integer('validators', 1, MAX_DEVNET_VALIDATORS),
       4,
     )
-    .option(...CONSENSUS_OPTION)
+    .option('--consensus <3|2>', 'consensus rules; 3 answers sooner; default: 2', consensusRules)
     .option('--count <n>', 'held-out records to replay', integer('count', 1, SHIPPED_COUNT), SHIPPED_COUNT)
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 50)
     .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/files.md)')

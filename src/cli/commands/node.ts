@@ -24,8 +24,9 @@ import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { LEARN, type LearnData } from '../../node/features/learning/progress-log.ts';
 import { readGenesis } from '../../node/home/home.ts';
 import type { Log } from '../../node/log.ts';
+import { withConsensus } from '../../node/new-genesis.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
-import { chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
+import { ALL_LEAD, chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint, isSameEndpoint } from '../../qzmq/endpoint.ts';
 import { NO_MODEL, shippedModel } from '../devnet/launch.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
@@ -34,7 +35,7 @@ import { readGenesis as readGenesisFile } from '../network.ts';
 import { integer, offsetMs } from '../options.ts';
 import { startReloadable } from '../own/reload.ts';
 import { addSettings, givenSettings } from '../own/settings.ts';
-import { devnetSizeAt } from '../reach.ts';
+import { devnetAt } from '../reach.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
 import { learnLine, PHASE_TOPICS, PhasePrinter } from '../ui/phases.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
@@ -44,7 +45,7 @@ interface NodeFlags {
   readonly node: number;
   readonly port?: number;
   readonly host: string;
-  /** Number of validators in the network. Default: see {@link sizeOf}. */
+  /** Number of validators in the network. Default: see {@link knownNetwork}. */
   readonly validators?: number;
   readonly openMs?: number;
   readonly genesis?: string;
@@ -111,7 +112,9 @@ function settingsOf(flags: NodeFlags & Readonly<Record<string, unknown>>): Setti
 
 async function runNode(flags: NodeFlags, readSettings: () => Settings): Promise<ExitCode> {
   const settings = readSettings();
-  const options: NodeOptions = { ...flags, ...settings, validators: await sizeOf(flags, settings) };
+  const known = await knownNetwork(flags, settings);
+  const validators = flags.validators ?? known?.validators.length ?? DEFAULT_DEVNET_VALIDATORS;
+  const options: NodeOptions = { ...flags, ...settings, validators };
   const joining = options.joining === true;
   if (options.node > options.validators && !joining) {
     const what =
@@ -121,7 +124,7 @@ async function runNode(flags: NodeFlags, readSettings: () => Settings): Promise<
   }
   const learning = learningOf(options);
   const terminal = new Terminal(process.stdout, process.env);
-  const usual = devnetOf(options);
+  const usual = withConsensus(devnetOf(options), known?.parameters.leadersPerRound === ALL_LEAD ? 3 : 2);
   const home = options.home ?? devnetHome(options.validators, options.node - 1, usual.parameters.openMs);
   const genesis = options.genesis === undefined ? await genesisOf(home, usual) : await readGenesisFile(options.genesis);
   checkWindow(options, genesis, home);
@@ -192,16 +195,13 @@ function requireThisRelease(home: string, chainId: Uint8Array, usual: Genesis): 
   throw new UsageError('NODE_OTHER_CHAIN', message, { home });
 }
 
-/**
- * The size of the development network, if `--validators` is not given: from the home, else from the first peer that answers, else
- * the default.
- */
-async function sizeOf({ validators, home }: NodeFlags, { peers = [], listen }: Settings): Promise<number> {
-  if (validators !== undefined) return validators;
-  if (home !== undefined && existsSync(homePaths(home).genesis)) return (await readGenesis(home)).validators.length;
+/** The network of the home, or else that of the first peer that answers. A founder that is told the size asks nobody. */
+async function knownNetwork(flags: NodeFlags, { peers = [], listen, joining }: Settings): Promise<Genesis | undefined> {
+  const { validators, home } = flags;
+  if (validators !== undefined && (joining !== true || (flags.genesis ?? flags.openMs) !== undefined)) return undefined;
+  if (home !== undefined && existsSync(homePaths(home).genesis)) return readGenesis(home);
   const others = peers.filter((address) => !isSameEndpoint(address, listen!));
-  const asked = others.map((address) => devnetSizeAt(address, PEER_TIMEOUT_MS));
-  return Promise.any(asked).catch(() => DEFAULT_DEVNET_VALIDATORS);
+  return Promise.any(others.map((address) => devnetAt(address, validators, PEER_TIMEOUT_MS))).catch(() => undefined);
 }
 
 /**

@@ -28,7 +28,7 @@ import { withConsensus } from '../../node/new-genesis.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
-import { CONSENSUS_OPTION, type ConsensusRules } from '../consensus-option.ts';
+import { CONSENSUS_OPTION, type ConsensusRules, defaultRules } from '../consensus-option.ts';
 import { curlLine, exampleRecord } from '../devnet/example-record.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
 import { launchNode } from '../devnet/launch.ts';
@@ -166,6 +166,7 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
   const { openMs = openMsFor(timeoutPhase ?? 0) } = options;
   checkTimeoutPhase(timeoutPhase ?? DEFAULT_AGENT_CONFIG.timeoutPhase, openMs);
   const history = historyOf(options);
+  const { consensus = defaultRules(validators) } = options;
   // Too many validators are refused before the old network is deleted.
   if (options.consensus === 3) withConsensus(devnetGenesis(validators), 3);
   if (existsSync(FOLDER) && readdirSync(FOLDER).length > 0) {
@@ -195,7 +196,7 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
     ...(signer && { signer }),
     ...(timeoutPhase && { timeoutPhase }),
     ...(openMs !== DEFAULT_PARAMETERS.openMs && { openMs }),
-    ...(options.consensus === 3 && { consensus: 3 }),
+    ...(consensus === 3 && { consensus }),
     ...(options.pooled.length > 0 && { pooled: options.pooled.toSorted() }),
   };
   writeLayout(layout);

@@ -14,7 +14,7 @@ import { createGenesis, DEFAULT_RECORDS, withConsensus } from '../../node/new-ge
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
-import { CONSENSUS_OPTION, type ConsensusRules } from '../consensus-option.ts';
+import { CONSENSUS_OPTION, type ConsensusRules, defaultRules } from '../consensus-option.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { POOLED_OPTION, withPooled } from '../kind-options.ts';
@@ -53,7 +53,7 @@ export function addGenesisCommand(program: Command): void {
     .option(...CONSENSUS_OPTION)
     .option(
       '--leaders <n>',
-      'leaders in a round of consensus rules 2; default: one for each validator',
+      'take consensus rules 2, with so many leaders in a round',
       integer('leaders', 1, MAX_LEADERS_PER_ROUND),
     )
     .option(...OPEN_MS_OPTION)
@@ -83,7 +83,8 @@ export function addGenesisCommand(program: Command): void {
 }
 
 async function create(files: readonly string[], options: CreateOptions): Promise<void> {
-  const { chain, out, consensus, leaders, openMs, sharedModel } = options;
+  const { chain, out, leaders, openMs, sharedModel } = options;
+  const consensus = options.consensus ?? (leaders === undefined ? defaultRules(files.length) : 2);
   if (consensus === 3 && leaders !== undefined) {
     throw new UsageError('USAGE_CONSENSUS', 'Under consensus rules 3, every validator leads: leave out --leaders.');
   }
@@ -104,11 +105,6 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   replaceJsonFile(out, genesis);
   show(genesis);
   const terminal = new Terminal(process.stdout, process.env);
-  if (consensus === undefined && validators.length <= MAX_LEADERS_PER_ROUND) {
-    terminal.line(
-      'With --consensus 3, a network answers sooner. Its validators and clients need release 0.3.0 or later.',
-    );
-  }
   const chosen = modelFiles.flatMap(({ spec, thresholds }) => (thresholds ? [[spec.kind, thresholds] as const] : []));
   if (chosen.length > 0) {
     terminal.line(

@@ -92,7 +92,6 @@ test('only --consensus switches the rules, and no line names zero leaders', asyn
     code: 'USAGE_PARAMETER',
   });
   await expect(change(under3, { parameter: ['leadersPerRound=2'] })).rejects.toMatchObject({ code: 'USAGE_PARAMETER' });
-  await expect(change(under3, { consensus: 3 })).rejects.toMatchObject({ code: 'USAGE_CONSENSUS' });
 });
 
 test('rules 2 leave a genesis document as it is, and rules 3 take at most 12 validators', () => {
