@@ -1,5 +1,7 @@
 /**
- * Gives a home the data that its previous one got after `pq keys rotate`. Each start reads the previous home, if its validator has stopped.
+ * This folder is frozen: it serves `pq keys rotate --to`, and the hand-overs that earlier releases have opened. Usually, keys change in place.
+ *
+ * A hand-over gives a home the data that its previous one got after that command. Each start reads the previous home, if its validator has stopped.
  * The hand-over is complete when that validator has stopped for good: it has made its last backup, or the members have agreed to the new
  * keys and it has not run since it was read. It is then retired, and no longer starts.
  */
