@@ -174,7 +174,7 @@ export class NodeCore<Features extends FeatureHooks> {
         for (const validator of this.consensus.authorsOf([peer])) this.reporter.peer(validator, up);
         this.signerWatch.peerChanged(peer as PeerNumber, up);
       },
-      onNotice: (notice) => this.#quorum.notice(notice, this.#memberOf(notice.data.member)?.name),
+      onNotice: (notice) => this.#onNotice(notice),
       serve: owner.serve,
     });
     this.peerRules = new PeerRules(this.sessions.channel, this.consensus);
@@ -313,10 +313,13 @@ export class NodeCore<Features extends FeatureHooks> {
     };
   }
 
-  /** The member of the current committee that has this peer number. */
-  #memberOf(peer: unknown): { readonly name: string } | undefined {
-    const [author] = typeof peer === 'number' ? this.consensus.authorsOf([peer]) : [];
-    return author === undefined ? undefined : this.consensus.committee.validators[author];
+  #onNotice(notice: PqError): void {
+    const { member: peer } = notice.data;
+    if (typeof peer !== 'number') return this.#quorum.notice(notice);
+    const { validators, epoch } = this.consensus.committee;
+    const member = validators[this.consensus.authorsOf([peer])[0] ?? -1];
+    const isFormer = member === undefined && this.snapshotSync.newest.committee.epoch === epoch;
+    this.#quorum.notice(notice, member?.name, isFormer);
   }
 
   get #ownNote(): MemberNote {

@@ -46,11 +46,11 @@ export class QuorumWatch {
   }
 
   /**
-   * Logs a problem of the transport. It also looks for former members, whose addresses may belong to others now. Nobody needs to know that
-   * they do not answer, as long as all members are connected. `name`: the member that the problem is about.
+   * Logs a problem of the transport. It also looks for former keys, whose addresses may belong to others now. Nobody needs to know that
+   * these do not answer. `name`: the member that the problem is about.
    */
-  notice({ code, message, data }: PqError, name?: string): void {
-    if ((code === 'QZMQ_NO_ANSWER' || code === 'QZMQ_UNREACHABLE') && this.#isWhole) return;
+  notice({ code, message, data }: PqError, name?: string, isFormer = false): void {
+    if ((code === 'QZMQ_NO_ANSWER' || code === 'QZMQ_UNREACHABLE') && (this.#isWhole || isFormer)) return;
     this.#log({ level: 'warn', code, message: name === undefined ? message : `Validator ${name}: ${message}`, data });
   }
 }
