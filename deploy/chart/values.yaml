@@ -12,7 +12,7 @@ name: ''
 stake: 1
 # HOST:PORT at which the other validators reach this one. Default: the Service RELEASE-peer, inside the cluster.
 address: ''
-# The home's folder in /homes. For new keys, run `pq keys rotate --to /homes/NAME` in the pod. After the decision, set NAME here.
+# The home's folder in /homes. If new keys need a new home, run `pq keys rotate --to /homes/NAME` in the pod. After the decision, set NAME here.
 home: validator
 
 # ConfigMap with genesis.json. A new validator waits for it.

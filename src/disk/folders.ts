@@ -1,7 +1,7 @@
 /** Lists and copies files, and makes a folder that appears whole or not at all. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { PqError } from '../errors.ts';
 import { draftOf, isDraft, replaceFile, syncFolder } from './replace-file.ts';
 
@@ -98,6 +98,29 @@ export async function makeFolder<Result>(
     return result;
   } finally {
     fs.rmSync(draft, { recursive: true, force: true });
+  }
+}
+
+/** Removes a folder whole or not at all. A kill may leave it as a draft. */
+export function removeFolder(path: string): void {
+  fs.renameSync(path, draftOf(path));
+  syncFolder(dirname(path));
+  removeDraftsOf(path);
+}
+
+/** Removes the drafts of a file or folder, which a killed process may have left. */
+export function removeDraftsOf(path: string): void {
+  removeDrafts(dirname(path), (draft) => basename(draft).startsWith(`${basename(path)}.`));
+}
+
+/** Removes those drafts in a folder whose path passes a test. */
+export function removeDrafts(folder: string, isLeftover: (draft: string) => boolean): void {
+  try {
+    const drafts = fs.readdirSync(folder).flatMap((name) => (isDraft(name) ? join(folder, name) : []));
+    for (const draft of drafts.filter(isLeftover)) fs.rmSync(draft, { recursive: true, force: true });
+  } catch (error) {
+    // The leftover of another user must not stop a start or a backup.
+    if (!/^E(?:ACCES|PERM|ROFS|NOENT)$/.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }
 }
 

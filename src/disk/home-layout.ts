@@ -10,6 +10,9 @@ export const HOME_LAYOUT = {
   /** The validator's entry for a genesis document. */
   entry: 'validator.json',
   consent: 'consent.json',
+  /** Has the keystore, the entry and the consent of the keys that will replace those of the home. */
+  nextKeys: 'next-keys',
+  nextKeysAgreed: 'next-keys/agreed.json',
   approvals: 'approvals.txt',
   clients: 'clients.json',
   previousHome: 'previous-home.json',

@@ -5,7 +5,8 @@ import { homePaths } from '../disk/home-layout.ts';
 import { PqError } from '../errors.ts';
 import { devnetGenesis, devnetIdentity, devnetSeed, withOpenMs } from '../node/devnet.ts';
 import { openMsFor } from '../node/drive/time-limit.ts';
-import { readGenesis, readHomeKeys } from '../node/home/home.ts';
+import { readGenesis } from '../node/home/home.ts';
+import { keysForStart } from '../node/home/next-keys.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import type { SignerSetting } from '../node/signer.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
@@ -172,8 +173,8 @@ function isTrial({ validators }: Genesis): boolean {
 
 function keysOf(home: string, { seed, password, passwordFile }: StartNodeOptions): StoredKeys | Promise<StoredKeys> {
   if (seed !== undefined) return { seed };
-  if (password !== undefined) return readHomeKeys(home, password);
-  if (passwordFile !== undefined) return unlockWith(passwordFile, (text) => readHomeKeys(home, text));
+  if (password !== undefined) return keysForStart(home, password);
+  if (passwordFile !== undefined) return unlockWith(passwordFile, (text) => keysForStart(home, text));
   throw new PqError('NODE_NO_KEY', `Give the password of the keystore in ${home}, or the validator's seed.`, { home });
 }
 

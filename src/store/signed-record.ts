@@ -77,7 +77,7 @@ export async function signedRecordIn(
   const slots = [0, SLOT_DISTANCE].map((at) => decodeSlot(bytes.subarray(at, at + SLOT_BYTES)));
   const [newest, other] = slots.toSorted((a, b) => (b?.counter ?? 0) - (a?.counter ?? 0));
   if (!newest) {
-    const message = `The last-signed record ${path} is damaged: treat it as lost, and give this validator new keys (pq keys rotate). Never restore an old copy`;
+    const message = `The last-signed record ${path} is damaged: treat it as lost, and give this validator new keys (pq keys rotate --to). Never restore an old copy`;
     throw new PqError('SIGNED_RECORD_CORRUPT', message, { path });
   }
   const damaged = newest.counter > 1 && other?.counter !== newest.counter - 1;

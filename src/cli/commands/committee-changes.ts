@@ -203,11 +203,16 @@ export async function rotationOf(committee: Committee, { name, file }: Renewal):
   return { ...(await joinOf(file)), author: authorNamed(committee, name) };
 }
 
+/** True if the change brings new keys that will sign in the home of the old ones. Throws `FILE_KEYS`. */
+export async function keepsHistory({ rotate }: ChangeOptions): Promise<boolean> {
+  return rotate !== undefined && (await joinOf(rotate.file)).keepsHistory;
+}
+
 /** New keys from a file that `pq committee consent` wrote. Throws `FILE_KEYS`, and the errors of reading the file. */
-async function joinOf(path: string): Promise<Join> {
+async function joinOf(path: string): Promise<Join & { readonly keepsHistory: boolean }> {
   try {
     const json: unknown = parseUserJson(await readText(path, MAX_KEYS_FILE_BYTES));
-    const { name = '', stake = 1, ...hex } = json as Readonly<Record<string, unknown>>;
+    const { name = '', stake = 1, keepsHistory, ...hex } = json as Readonly<Record<string, unknown>>;
     const bytes = (field: string) => fromHex(String(hex[field]));
     return {
       name: String(name),
@@ -216,6 +221,7 @@ async function joinOf(path: string): Promise<Join> {
       ed25519Key: bytes('ed25519Key'),
       gateKey: bytes('gateKey'),
       consent: bytes('consent'),
+      keepsHistory: keepsHistory === true,
     };
   } catch (cause) {
     if (cause instanceof UsageError) throw cause;

@@ -21,6 +21,7 @@ import {
   addChangeOptions,
   type ChangeOptions,
   changeOf,
+  keepsHistory,
   reportRulesInForce,
   switchWarning,
 } from './committee-changes.ts';
@@ -55,7 +56,10 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
       new Terminal(process.stderr, process.env).line(harmless(`warning ${error.code}: ${error.message}`));
     }
     const status = await client.status();
-    const lacks = [lackOfHistory(status, committee, next), gate && lackOfRules3(withoutRules3(status))];
+    const lacks = [
+      !(await keepsHistory(options)) && lackOfHistory(status, committee, next),
+      gate && lackOfRules3(withoutRules3(status)),
+    ];
     for (const lack of lacks) {
       if (!lack) continue;
       if (options.dryRun !== true) throw lack;

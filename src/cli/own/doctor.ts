@@ -33,6 +33,7 @@ import { requireNoHold } from '../../node/disaster/hold.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import { checkHome } from '../../node/home/check-home.ts';
 import { readGenesis, readHomeKeys } from '../../node/home/home.ts';
+import { hasAgreedKeys } from '../../node/home/next-keys.ts';
 import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
 import type { NodeMember } from '../../node/node.ts';
 import { isSignerAddress, openIdentity, type SignerName, signerFallback } from '../../node/signer.ts';
@@ -322,7 +323,7 @@ async function examineNetwork(
     const mend = `it is lost or out of date, so this validator must not sign. If this member has a newer home, use that. Otherwise give it new keys: pq keys rotate --home ${home} --to FOLDER --endpoint HOST:PORT of another validator`;
     findings.push({ about: 'record of what it signed last', mend });
   }
-  const isMember = members.some((member) => member.publicKey === publicKey);
+  const isMember = hasAgreedKeys(home) || members.some((member) => member.publicKey === publicKey);
   const mend =
     'the newest committee that this home knows lacks its keys. If it has not left, the members must let it in, and then it must run to learn of that: see "Change who decides" in docs/operate.md';
   findings.push({ about: 'membership', mend: isMember ? null : mend });

@@ -13,7 +13,8 @@ import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { addHandOverCommand } from './hand-over.ts';
 import { addSignerOptions } from './init.ts';
-import { rotateToNewHome } from './new-home.ts';
+import { type RotateOptions, rotateToNewHome } from './new-home.ts';
+import { requireInPlace, rotateInPlace } from './next-keys.ts';
 import { keysOfHome, passwordFrom, unlock } from './password.ts';
 
 const PASSWORD = ['--password-file <file>', 'file with the password; default: PQ_PASSWORD, or you type it'] as const;
@@ -45,12 +46,19 @@ export function addKeysCommand(program: Command): void {
     .argument('<file>', 'file from pq keys export, or a copy of keystore.json')
     .option(...PASSWORD)
     .action(importKeys);
-  addSignerOptions(addNodeChoice(keys.command('rotate'), { worksOffline: true }))
-    .description('make a home with new keys for the place of a validator. The members must agree to them')
-    .requiredOption('--to <folder>', 'home to make')
+  // This hook comes before the one that looks for a node.
+  const rotate = keys.command('rotate').hook('preAction', async (command) => {
+    const options = command.opts<RotateOptions>();
+    if (options.to === undefined) await requireInPlace(options);
+  });
+  addSignerOptions(addNodeChoice(rotate, { worksOffline: true }))
+    .description('make new keys for a validator. The members must agree to them, and a restart puts them in place')
+    .option('--to <folder>', 'make a new home for them: after data/ was lost or damaged, or with a signer')
     .option(...PASSWORD)
     .option('--skip-damaged', 'use a damaged backup, without the files that are damaged')
-    .action(rotateToNewHome);
+    .action((options: RotateOptions) =>
+      options.to === undefined ? rotateInPlace(options) : rotateToNewHome(options.to, options),
+    );
   addHandOverCommand(keys);
 }
 
@@ -85,7 +93,10 @@ async function importKeys(file: string, { home, passwordFile }: HomeOptions): Pr
     const message = `${file} has other keys than ${name} in ${home}: name its own home, or give the validator new keys with pq keys rotate.`;
     throw new UsageError('KEYSTORE_OTHER', message, { file, home });
   }
-  const { keystore } = homePaths(home);
+  const { keystore, nextKeys } = homePaths(home);
   await writeKeystore(keystore, keys.seed, password, { overwrite: true, signerKey: keys.signerKey });
-  new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.`);
+  const except = existsSync(nextKeys)
+    ? ` The keys in ${nextKeys} keep their password, and the start that takes them needs it.`
+    : '';
+  new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.${except}`);
 }

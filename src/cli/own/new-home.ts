@@ -10,7 +10,12 @@ import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/validator/settings.ts';
 import { consentTo } from '../../node/drive/upgrades.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
-import { LONE_MOVE_STEPS, QUORUM_MOVE_STEPS, requireAllBlocks } from '../../node/home/hand-over/lone-move.ts';
+import {
+  IN_PLACE_ADVICE,
+  LONE_MOVE_STEPS,
+  QUORUM_MOVE_STEPS,
+  requireAllBlocks,
+} from '../../node/home/hand-over/lone-move.ts';
 import { isRetired, memberIn, signsIn } from '../../node/home/hand-over/previous-home.ts';
 import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
 import { prepareNewHome } from '../../node/home/transfer.ts';
@@ -36,14 +41,14 @@ const BUDGETS_UNKNOWN =
 
 export interface RotateOptions extends NodeChoice, SignerOptions {
   readonly home: string;
-  readonly to: string;
+  readonly to?: string;
   readonly skipDamaged?: boolean;
   readonly passwordFile?: string;
 }
 
 /** The new home keeps name, address, settings and all parts that travel. It appears whole or not at all. */
-export async function rotateToNewHome(options: RotateOptions): Promise<void> {
-  const { home, to, genesis } = options;
+export async function rotateToNewHome(to: string, options: RotateOptions): Promise<void> {
+  const { home, genesis } = options;
   if (home === undefined || genesis === undefined) {
     const message =
       'Name the home of the validator with --home, and the genesis document with --genesis if the home has none.';
@@ -116,15 +121,21 @@ export async function rotateToNewHome(options: RotateOptions): Promise<void> {
   terminal.line(
     `Made ${to} with new keys for ${harmless(name)}. The members must agree to them in epoch ${committee.epoch}:`,
   );
-  const change = shellWord(`${harmless(name)}=${consent}`);
-  const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
-  terminal.command(`pq committee propose --rotate ${change} --dry-run ${node}`);
-  terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
+  printProposal(terminal, name, consent, options);
   if (options.endpoint === undefined)
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   for (const warning of warnings) terminal.line(terminal.paint('yellow', harmless(warning)));
+  if (isQuorum && backup === undefined) terminal.line(IN_PLACE_ADVICE);
   if (committee.size === 1) terminal.line(`${LONE_MOVE_STEPS} Then go on below.`);
   else if (isQuorum && backup === undefined) terminal.line(`${QUORUM_MOVE_STEPS} Then go on below.`);
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
+}
+
+/** Prints how the members are asked to agree to the keys in the file `consent`. */
+export function printProposal(terminal: Terminal, name: string, consent: string, options: NodeChoice): void {
+  const change = shellWord(`${harmless(name)}=${consent}`);
+  const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
+  terminal.command(`pq committee propose --rotate ${change} --dry-run ${node}`);
+  terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
 }

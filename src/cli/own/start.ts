@@ -7,7 +7,8 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
 import { parseSettings, type Settings } from '../../library/validator/settings.ts';
-import { readGenesis as genesisOfHome, readHomeKeys, refuseVersion1 } from '../../node/home/home.ts';
+import { readGenesis as genesisOfHome, refuseVersion1 } from '../../node/home/home.ts';
+import { hasAgreedKeys, keysForStart } from '../../node/home/next-keys.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../qzmq/endpoint.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
@@ -55,7 +56,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true),
   );
   sendDoubtsTo((message) => log({ level: 'warn', code: 'MODEL_DOUBT', message }));
-  const keys = await unlock(settings.passwordFile, (password) => readHomeKeys(home, password));
+  const keys = await unlock(settings.passwordFile, (password) => keysForStart(home, password));
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));
   const agent = new Agent();
@@ -87,7 +88,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     for (const message of policyAdvice(agent.readers.policy)) log({ level: 'warn', code: 'POLICY_DOUBTFUL', message });
     for (const message of unsavedRetentionWarnings(givenSettings(home, options, process.env)))
       log({ level: 'warn', code: 'RETENTION_UNSAVED', message });
-    if (node.index === null) {
+    if (node.index === null && !hasAgreedKeys(home)) {
       const message =
         'This validator is no member, as far as it knows. The members answer it once they have let it in, and then it signs.';
       log({ level: 'warn', code: 'NOT_A_MEMBER', message });

@@ -49,7 +49,7 @@ export function isReadable(home: string, file: string): boolean {
 
 /** Only the password can show whether the encrypted seed is whole. */
 export async function checkKeys(home: string): Promise<string[]> {
-  const { keystore, entry, consent } = homePaths(home);
+  const { keystore, entry, consent, nextKeys } = homePaths(home);
   if (!existsSync(keystore)) return [];
   const { pubkey } = parseKeystore(readFileSync(keystore, 'utf8'), keystore);
   const hasSameKeys = (bytes: Buffer): boolean => {
@@ -67,6 +67,7 @@ export async function checkKeys(home: string): Promise<string[]> {
       jsonIn,
       'Delete it. If these keys have yet to join, write it again with pq committee consent.',
     ),
+    ...(await checkKeys(nextKeys)),
   ];
 }
 

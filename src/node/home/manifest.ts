@@ -23,13 +23,16 @@ import { checkArchiveFiles, checkStoreFiles } from './history-checks.ts';
 import { carriersOf, type HomePart, type PartSettings } from './part.ts';
 import { highest, storedValues } from './stored-values.ts';
 
+/** The mark that they are agreed stays behind: it is true only together with the store. */
+const NEXT_KEYS = [AT.keystore, AT.entry, AT.consent].map((file) => `${AT.nextKeys}/${file}`);
+
 export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'keys',
     what: 'the encrypted keys',
     check: checkKeys,
-    travel: [{ ...plainFiles(AT.keystore, AT.entry), isBackupOnly: true }],
-    paths: [AT.keystore, AT.entry, AT.consent, AT.previousHome, AT.losses, AT.backupList, AT.retired],
+    travel: [{ ...plainFiles(...NEXT_KEYS, AT.keystore, AT.entry), isBackupOnly: true }],
+    paths: [AT.keystore, AT.entry, AT.consent, AT.nextKeys, AT.previousHome, AT.losses, AT.backupList, AT.retired],
   },
   {
     name: 'settings',

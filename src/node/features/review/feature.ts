@@ -21,7 +21,7 @@ interface OtherFeatures {
 }
 
 export function createReviews(core: FeatureHost, { owners, policies, screening, asJudged }: OtherFeatures): Reviews {
-  const { kernels, store, agent, clock, log, handOver, review = {} } = core.parts;
+  const { kernels, store, agent, clock, log, handOver, identity, lastSigned, review = {} } = core.parts;
   const { reader: archive, keys } = core.archivist;
   const vetoes = new CaseVetoes(archive, screening, () => agent.readers.policy.rulebook);
   return new Reviews({
@@ -33,6 +33,7 @@ export function createReviews(core: FeatureHost, { owners, policies, screening, 
     archive,
     keys,
     handOver,
+    ownKey: lastSigned.read() === null || lastSigned.isLogLost ? undefined : toHex(identity.signing.publicKey),
     asJudged,
     time: clock,
     options: review,

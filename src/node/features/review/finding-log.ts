@@ -27,7 +27,7 @@ export interface PersonFinding {
 interface LogHead {
   /** The findings so far. Finding `n` is in slot `n % MAX_KEPT_FINDINGS`. */
   count: number;
-  /** The member's earlier keys whose homes have handed on all their findings: see {@link keyName}. */
+  /** The member's keys whose findings are all here, because they signed in this home or were handed on: see {@link keyName}. */
   keys: string[];
   /** Findings from before this time are lost, unless their case was open here ever since. */
   lostUpToMs: number;
@@ -98,6 +98,13 @@ export class FindingLog {
   /** True if the home with this key has handed on all its findings. */
   hasAllOf(publicKey: string): boolean {
     return this.#head.keys.includes(keyName(publicKey));
+  }
+
+  /** Notes that a key signs in this home, so that its findings still count after a change of keys. */
+  noteOwnKey(publicKey: string): void {
+    if (this.hasAllOf(publicKey)) return;
+    this.#head.keys.push(keyName(publicKey));
+    this.loseUpTo(0);
   }
 
   /** The newest findings on a record, the oldest first. */

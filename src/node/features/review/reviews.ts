@@ -45,6 +45,8 @@ export interface ReviewsParts
   readonly asJudged: ModelFindingsParts['asJudged'];
   readonly agent: Models;
   readonly committeeOf: (epoch: number) => Committee | undefined;
+  /** The public key of this home, hex. Undefined in a copy that only follows, because it may lack findings. */
+  readonly ownKey: string | undefined;
   readonly handOver?: Pick<HandOver, 'lacks'> | undefined;
   /** Called when a case opens or ends. `by`: the decision that has ended it. */
   readonly onCase: (changed: Case, review: Review, by?: ArchivedDecision) => void;
@@ -139,12 +141,13 @@ export class Reviews {
 
   /** Call it after the recovery. */
   start(): void {
-    const { store, archive } = this.#parts;
+    const { store, archive, ownKey } = this.#parts;
     const last = store.commit(store.lastCommitIndex);
     if (last !== undefined) this.#commitMs = decodeCommit(last.commit).timestampMs;
     this.#isStarted = true;
     this.#noteWithin();
     if (this.book.head.format !== REVIEW_FORMAT) this.#migrate();
+    if (this.isOn && ownKey !== undefined) this.findings.noteOwnKey(ownKey);
     this.findings.onNews(() => this.#findAgain());
     if (this.kinds.length > 0) this.book.saveHead();
     for (const open of this.book.all()) {

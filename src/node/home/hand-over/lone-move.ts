@@ -5,6 +5,9 @@
 import { PqError } from '../../../errors.ts';
 import { readStoreOf } from '../stored-values.ts';
 
+export const IN_PLACE_ADVICE =
+  'If data/ is whole and you use no signer, change the keys in place instead: run pq keys rotate without --to.';
+
 export const LONE_MOVE_STEPS =
   'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready", or only that windows are unknown, and lacks no history, stop it.';
 
@@ -31,6 +34,6 @@ export async function requireAllBlocks(home: string): Promise<void> {
   // A store that cannot be read is reported when its parts are copied.
   const first = await readStoreOf(home, (disk) => disk?.store.firstCommitIndex ?? 1).catch(() => 1);
   if (first === 1) return;
-  const message = `This validator is alone, and keeps blocks only from commit ${first}. New keys would need all of them, so the network would stop for good. First let a second validator join with the same stake, and wait until it is ready. It supplies a snapshot, and can leave afterwards.`;
+  const message = `This validator is alone, and keeps blocks only from commit ${first}. A new home would need all of them, so the network would stop for good. ${IN_PLACE_ADVICE} Otherwise, first let a second validator join with the same stake, and wait until it is ready. It supplies a snapshot, and can leave afterwards.`;
   throw new PqError('CONFIG_RETENTION', message, { first });
 }
