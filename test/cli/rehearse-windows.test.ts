@@ -176,3 +176,30 @@ test('labels that arrive after their window get a warning', async () => {
   expect(await features(ROWS, '--label-delay', '30d')).toContain('reported will miss the labels');
   expect(await features(ROWS)).not.toContain('will miss');
 });
+
+test('cents add up in a rehearsal', async () => {
+  const rows = [row(1, 30.1), row(2, 34.2), row(3, 35.7), row(4, 0.01, 1)];
+  expect((await rehearse({ rows, when: 'spent > 100' })).decisions).toBe('APPROVED APPROVED APPROVED REJECTED');
+});
+
+test.each([
+  ['sum(amount)', 'approved', 'w + amount > 20000', [50_000, 5, 19_996], 'REJECTED APPROVED REJECTED'],
+  ['count', 'approved', 'w == 0 && amount > 1000', [5000, 5000, 5, 5000], 'REJECTED REJECTED APPROVED APPROVED'],
+  ['max(amount)', 'approved', 'has(w) && amount > 1.5 * w', [10, 9000, 9000], 'APPROVED REJECTED REJECTED'],
+  ['count', 'rejected', 'w >= 2 || amount > 9', [10, 1, 10, 1], 'REJECTED APPROVED REJECTED REJECTED'],
+])('%s of the %s rows follows the decisions of the rehearsal', async (value, only, when, amounts, expected) => {
+  const rows = amounts.map((amount, i) => row(i, amount, i % 2));
+  const { decisions, text } = await rehearse({ rows, when, set: { windows: { w: { ...SPENT, value, only } } } });
+  expect(decisions).toBe(expected);
+  expect(text).not.toContain('cannot fire');
+});
+
+test.each([
+  ['amount > 1.5 * largest', true],
+  ['amount > 5 && largest < amount', true],
+  ['amount >= largest', false],
+  ['amount > largest * 0.5', false],
+])('a rehearsal says whether %s cannot fire on a window with the record itself', async (when, isSaid) => {
+  const { text } = await rehearse({ when, set: { windows: { largest: { ...SPENT, value: 'max(amount)' } } } });
+  expect(text.includes('cannot fire')).toBe(isSaid);
+});

@@ -231,7 +231,7 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
   expect((await network.node(1).getReview(id)).review.state).toBe('OPEN');
 });
 
-test('a record that broke the schema is reported, and counts once when a later attempt fits', async () => {
+test('a record that broke the schema is reported, and counts once when it is approved or a later attempt fits', async () => {
   const { network, agents, logs, first } = await start();
   const strict = await schemaOf({ properties: { card: {}, amount: {} }, additionalProperties: false });
   agents[0].useSchemas(new Map([['card', strict]]));
@@ -240,10 +240,12 @@ test('a record that broke the schema is reported, and counts once when a later a
   await network.node(0).propose(card('plain'));
   await expect.poll(() => logs.map(({ data }) => data?.cause), SOON).toContain('schema');
   expect(await spent()).toBe(900);
+  await network.node(1).propose(card('new field', { amount: 300, channel: 'web' }));
+  await expect.poll(spent, SOON).toBe(1200);
   agents[0].useSchemas(new Map());
   for (const _ of [1, 2]) await network.node(0).propose(card('k', { doubt: true }));
   await network.node(0).propose(card('last', { amount: 1 }));
-  expect(await spent()).toBe(1801);
+  expect(await spent()).toBe(2101);
 });
 
 test('a veto on a window counts the records that were taken before a restart', async () => {

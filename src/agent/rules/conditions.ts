@@ -10,6 +10,7 @@ import { Evaluation } from './evaluation.ts';
 import { environmentOf } from './functions.ts';
 import { Inputs } from './inputs.ts';
 import { MAX_RULE_STEPS } from './limits.ts';
+import { ownMaximaIn } from './own-maximum.ts';
 import { plainReading } from './plain-reading.ts';
 import { Program } from './program.ts';
 import { Mistake, mayBeTruth, Rewriter } from './rewrite.ts';
@@ -21,6 +22,8 @@ export interface Condition {
   readonly fields: readonly Field[];
   /** For each limit that its window cannot reach, the reason. */
   readonly unreachable: readonly string[];
+  /** See {@link ownMaximaIn}. */
+  readonly ownMaxima: readonly Window[];
   readonly program: Program;
 }
 
@@ -40,6 +43,7 @@ export class Compiler {
   readonly #run = new Evaluation();
   readonly #env = environmentOf(this.#run);
   readonly #lists: ReadonlyMap<string, EntryList>;
+  readonly #windows: readonly Window[];
   /** It has an entry for every window. */
   readonly #ceilings: ReadonlyMap<string, Ceiling | undefined>;
   readonly #conditions: Condition[] = [];
@@ -50,7 +54,9 @@ export class Compiler {
 
   constructor(lists: ReadonlyMap<string, EntryList>, windows: readonly Window[]) {
     this.#lists = lists;
-    this.#roles = new Map(windows.flatMap(({ by }) => by.map((path) => [path, ['id']] as const)));
+    this.#windows = windows;
+    const ids = windows.flatMap((window) => [...window.by, ...(window.for ?? [])]);
+    this.#roles = new Map(ids.map((path) => [path, ['id']]));
     this.#ceilings = new Map(windows.map((window) => [window.name, ceilingOf(window)]));
   }
 
@@ -84,6 +90,7 @@ export class Compiler {
 
   #compile(expr: Expr): Condition {
     if (!mayBeTruth(expr)) throw new Mistake(`is neither true nor false: ${FORM}`);
+    const ownMaxima = ownMaximaIn(expr, this.#windows);
     const rewriter = new Rewriter(this.#env, this.#run, this.#lists, [...this.#ceilings.keys()]);
     rewriter.rewrite(expr);
     for (const call of rewriter.constantCalls) {
@@ -116,6 +123,7 @@ export class Compiler {
         return fields;
       },
       unreachable,
+      ownMaxima,
       program: new Program(expr, plans, rewriter, this.#run, this.#ceilings),
     };
   }

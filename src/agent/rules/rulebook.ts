@@ -7,6 +7,7 @@ import type { Budget } from '../budget.ts';
 import type { Field } from '../features/fields.ts';
 import type { ProposalData } from '../proposals.ts';
 import type { WindowSet } from '../windows/window-set.ts';
+import { forRules } from '../windows/window-values.ts';
 import type { Compiler, Condition } from './conditions.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Inputs } from './inputs.ts';
@@ -81,13 +82,18 @@ export class Rulebook {
     compilers: ReadonlyMap<string, Compiler>,
   ) {
     this.#compilers = compilers;
-    this.warnings = rules.flatMap(({ name, condition }) =>
-      Array.from(
+    this.warnings = rules.flatMap(({ name, condition }) => [
+      ...Array.from(
         new Set(condition?.unreachable),
         (problem) =>
           `The rule ${name} has a limit that its window cannot reach, so records may stay undecided. The window ${problem}.`,
       ),
-    );
+      ...Array.from(
+        new Set(condition?.ownMaxima),
+        (window) =>
+          `The rule ${name} has a comparison that cannot fire: the window ${window.name} includes the record itself, so ${window.field} never exceeds it. Give the window "only": "approved".`,
+      ),
+    ]);
     this.rules = rules.map(({ condition, ...rule }) => rule);
     this.lists = Array.from(lists, ([name, { size, sha256 }]) => ({ name, entries: size, sha256 }));
     this.#byKind = Map.groupBy(rules, ({ kind }) => kind);
@@ -149,7 +155,8 @@ export class Rulebook {
     const rules = this.#byKind.get(item.kind);
     if (rules === undefined) return undefined;
     const compiler = this.#compilers.get(item.kind)!;
-    const record = compiler.read(item);
+    const seen = forRules(item);
+    const record = compiler.read(seen.record);
     let inputs: Inputs | undefined;
     const steps = Math.min(MAX_RULE_STEPS, MAX_RECORD_STEPS / rules.length);
     const fired: CompiledRule[] = [];
@@ -157,10 +164,18 @@ export class Rulebook {
     for (const rule of only ?? rules) {
       if (rule.condition === undefined) continue;
       const { program } = rule.condition;
+      const strict = rule.verdict !== 'approve';
       let result: boolean | string | undefined = program.quick?.(record);
       if (result === undefined) {
         inputs ??= compiler.inputsOf(record);
-        result = program.test(inputs, steps, rule.verdict !== 'approve');
+        result = program.test(inputs, steps, strict);
+      }
+      // A record in flight may be approved or not, and neither case may help to approve this one.
+      for (const variant of seen.variantsFor?.(rule.condition.fields) ?? []) {
+        if (result === strict) break;
+        const read = compiler.read(variant);
+        const other: boolean | string = program.quick?.(read) ?? program.test(compiler.inputsOf(read), steps, strict);
+        if (other !== !strict) result = other;
       }
       if (result === true) fired.push(rule);
       else if (typeof result === 'string') failed.push({ name: rule.name, problem: result });

@@ -75,6 +75,19 @@ export function addRow(page: OpenPage, series: Series, single: Single): void {
   addSums(numbers, row, fields.length, single);
 }
 
+/** Adds a row that cancels a record's count and sums. Extremes and distinct values cannot be taken back. */
+export function addCancellingRow(page: OpenPage, series: Series, single: Single): void {
+  if (series.type !== 'sums') return;
+  addRow(page, series, single);
+  const { numbers, to } = page;
+  const row = to - widthOf(series);
+  numbers.fill(-1, row + 1, row + SUMS_HEAD);
+  for (let at = row + SUMS_HEAD; at < to; at += PER_FIELD) {
+    numbers[at]! *= -1;
+    numbers[at + 1]! *= -1;
+  }
+}
+
 function addSums(numbers: Float64Array, row: number, fields: number, { timeMs, values, at }: Single): void {
   numbers[row + 1]!++;
   numbers[row + 3] = Math.max(numbers[row + 3]!, Math.min(numbers[row + 2]!, timeMs));
@@ -172,7 +185,7 @@ function sumOver({ first, last, rows }: Span, width: number, measure: Measure, c
 }
 
 /** The newest time in the span; -1 if there is none. `ownMs`: the time of one record that is left out. */
-export function newestOver({ first, last, rows }: Span, series: Series, ownMs: number | undefined): number {
+export function newestOver({ first, last, rows }: Span, series: Series, ownMs: number): number {
   const { numbers, from, to } = rows;
   let newest = -1;
   let isLeftOut = false;

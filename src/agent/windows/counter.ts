@@ -4,6 +4,7 @@ import { ReadRecord, RecordReader } from '../records/reader.ts';
 import { MAX_AHEAD_MS } from '../records/time.ts';
 import type { Data } from '../records/values.ts';
 import {
+  addCancellingRow,
   addReport,
   addRow,
   addToPage,
@@ -19,8 +20,8 @@ import {
 import { type OpenPage, type Page, Rows } from './page.ts';
 import { bucketMsOf, reachMsOf, type Series } from './series.ts';
 import { type Counted, numberOfHash, WindowSources } from './sources.ts';
-import { BUCKETS, lateMsOf, sourcesOf, type Window, type WindowSet } from './window-set.ts';
-import type { WindowValue } from './window-values.ts';
+import { BUCKETS, emptyValueOf, lateMsOf, type Outcome, sourcesOf, type Window, type WindowSet } from './window-set.ts';
+import { eitherOf, type PlainValue, type WindowValue } from './window-values.ts';
 
 /** The length of a group's name, which begins the keys of its pages. */
 export const HASH_BYTES = 12;
@@ -51,6 +52,8 @@ export interface Placed extends Counted {
 export interface Viewpoint {
   /** The time at which the record is counted already. Default: it is not. */
   readonly countedMs?: number | undefined;
+  /** The mark of a record that is counted already: its time, and the ids of the series that have it. Series with `only` take it out again. */
+  readonly mark?: readonly number[] | undefined;
   /** True if {@link more} has the record itself. */
   readonly isAmongMore?: boolean;
   /** The node's time. Without it, no record is too late. */
@@ -69,8 +72,10 @@ class SeenSpan implements Span {
   readonly rows = new Rows();
   first = Number.NaN;
   last = Number.NaN;
-  /** The judged record was added to the rows, or is counted in them already. Undefined if they do not have it. */
-  own: 'added' | 'counted' | undefined;
+  /** The last bucket that a later window may end in. */
+  furthest = Number.NaN;
+  /** The time at which the rows have the judged record. NaN if they do not have it. */
+  ownMs = Number.NaN;
   /** For each later bucket that has records of the group: the window that ends there, if it has the judged record too. */
   later: readonly Span[] = NONE;
   /** The time of {@link Viewpoint.stop} that the span leaves out, milliseconds. */
@@ -82,6 +87,8 @@ export class Counter {
   /** Each one once. */
   readonly series: readonly Series[];
   readonly sources: WindowSources;
+  /** The places of the series that count only approved records. */
+  readonly approvedPlaces: readonly number[];
   readonly #reader: RecordReader;
   readonly #pages: Pages;
   readonly #secret: string;
@@ -95,6 +102,7 @@ export class Counter {
   constructor(set: WindowSet, ofWindows: readonly Series[], pages: Pages, secret: string) {
     this.set = set;
     this.series = [...new Set(ofWindows)];
+    this.approvedPlaces = this.series.flatMap(({ only }, place) => (only === 'approved' ? place : []));
     this.#pages = pages;
     this.#secret = secret;
     this.#places = ofWindows.map((series, i) => ({
@@ -104,7 +112,7 @@ export class Counter {
     this.#spans = this.series.map(() => new SeenSpan());
     const values = new Float64Array(Math.max(0, ...this.series.map(({ fields }) => fields.length)));
     this.#single = { bucket: Number.NaN, timeMs: Number.NaN, values, at: 0 };
-    this.sources = new WindowSources(set.time, this.series, (text) => this.hashOf(text));
+    this.sources = new WindowSources(set, this.series, (text) => this.hashOf(text));
     this.#reader = new RecordReader(sourcesOf(set));
   }
 
@@ -118,9 +126,13 @@ export class Counter {
   }
 
   /** `nowMs`: the time of a record that states none, and the limit of a stated one. */
-  place({ statedMs, groups, numbers, unusable, former }: Counted, nowMs: number, isOwn: boolean): Placed {
+  place(
+    { statedMs, groups, numbers, unusable, former, matches, lookups }: Counted,
+    nowMs: number,
+    isOwn: boolean,
+  ): Placed {
     const timeMs = (statedMs ?? nowMs) <= nowMs + MAX_AHEAD_MS ? (statedMs ?? nowMs) : Number.NaN;
-    return { statedMs, groups, numbers, unusable, former, isOwn, timeMs };
+    return { statedMs, groups, numbers, unusable, former, matches, lookups, isOwn, timeMs };
   }
 
   /** How long the pages of a series are needed after their last change, milliseconds. */
@@ -132,6 +144,11 @@ export class Counter {
   takes(place: number, isOwn: boolean): boolean {
     const series = this.series[place]!;
     return series.type !== 'labels' && (!series.isOwn || isOwn);
+  }
+
+  /** The places of all series that count a record with this outcome. The rows of tables and imports count as approved. */
+  placesFor(outcome: Outcome | undefined): number[] {
+    return [...this.series.keys()].filter((place) => (this.series[place]!.only ?? outcome) === outcome);
   }
 
   bucketOf(timeMs: number, place: number): number {
@@ -168,40 +185,71 @@ export class Counter {
     return 1 + numberOfHash(this.hashOf(name));
   }
 
-  /** One value for each window. Each has the record itself, once. */
+  /** One value for each window. A window has the record itself at most once. */
   valuesOf(record: Placed, viewpoint: Viewpoint = {}): WindowValue[] {
     if (Number.isNaN(record.timeMs)) return this.#places.map(() => 'no time');
     const ageMs = viewpoint.isPast ? 0 : (viewpoint.nowMs ?? record.timeMs) - record.timeMs;
     if (ageMs > (lateMsOf(this.set) ?? ageMs)) return this.#places.map(() => 'late');
     for (let place = 0; place < this.series.length; place++)
-      if (record.groups[place] !== undefined) this.#fillSpan(record, place, viewpoint);
+      if (lookupOf(record, place) !== undefined) this.#fillSpan(record, place, viewpoint);
     const values = new Array<WindowValue>(this.#places.length);
     for (let i = 0; i < values.length; i++) values[i] = this.#valueOf(i, record, viewpoint);
+    for (const place of this.approvedPlaces) {
+      if (!this.#assumeApproved(record, place, viewpoint)) continue;
+      for (const [i, { series }] of this.#places.entries())
+        if (series === place) values[i] = eitherOf(values[i] as PlainValue, this.#valueOf(i, record, viewpoint));
+    }
     return values;
   }
 
-  #valueOf(window: number, record: Placed, viewpoint: Viewpoint): WindowValue {
+  /** Adds the other records in flight to a span of approved records. Returns false if there are none. */
+  #assumeApproved(record: Placed, place: number, { more, isQuery, isAmongMore }: Viewpoint): boolean {
+    const span = this.#spans[place]!;
+    const group = lookupOf(record, place);
+    const before = span.rows.to;
+    if (group !== undefined && !isQuery) more?.addRows(group, place, span.first, span.furthest, span.rows);
+    if (span.rows.to === before) return false;
+    if (isAmongMore) this.#takeOut(record, place);
+    this.#findLater(place);
+    return true;
+  }
+
+  /** Takes the judged record out of a span that has counted it. */
+  #takeOut(record: Placed, place: number): void {
+    const series = this.series[place]!;
+    const span = this.#spans[place]!;
+    if (!isInOwnWindow(record, place) || !this.takes(place, record.isOwn)) return;
+    if (!mayHold(span.rows, series, this.bucketOf(record.timeMs, place), record.numbers[place]!)) return;
+    addCancellingRow(span.rows, series, this.#singleOf(record, place));
+    span.ownMs = record.timeMs;
+  }
+
+  #valueOf(window: number, record: Placed, viewpoint: Viewpoint): PlainValue {
     const { series: place, column } = this.#places[window]!;
     const unusable = record.unusable && unusableFor(this.set.windows[window]!, record.unusable);
     if (unusable) return `unusable: ${unusable.join(' ')}`;
-    if (record.groups[place] === undefined) return null;
+    if (lookupOf(record, place) === undefined) return null;
+    const match = record.matches?.[place];
+    // The further sentences of a problem are advice about rules.
+    if (typeof match === 'string' && !viewpoint.isQuery)
+      return `unusable: "where" of ${this.set.windows[window]!.name} cannot be computed: ${match.split('. ')[0]}`;
     const { measure } = this.set.windows[window]!;
     const span = this.#spans[place]!;
     const series = this.series[place]!;
     if (measure === 'since') {
       if (span.later.length > 0 && !viewpoint.isPast) return 0;
-      const ownMs = span.own && (span.own === 'added' ? record.timeMs : viewpoint.countedMs);
-      const newestMs = newestOver(span, series, ownMs);
+      const newestMs = newestOver(span, series, span.ownMs);
       const skippedMs = span.skippedMs > 0 && newestMs < viewpoint.stop!.toMs - MAX_AHEAD_MS ? span.skippedMs : 0;
       return newestMs < 0 ? null : Math.max(0, record.timeMs - newestMs - skippedMs) / 1000;
     }
     const fullest = span.later.length === 0 ? span : fullestOf([span, ...span.later], series, measure, column);
     const value = valueOver(fullest, series, measure, column);
-    return value === null || Number.isFinite(value) ? value : 'unknown';
+    if (value === null) return emptyValueOf(this.set.windows[window]!);
+    return Number.isFinite(value) ? value : 'unknown';
   }
 
   #fillSpan(record: Placed, place: number, viewpoint: Viewpoint): void {
-    const { countedMs, isQuery, stop, nowMs = Number.POSITIVE_INFINITY } = viewpoint;
+    const { mark, isQuery, stop, nowMs = Number.POSITIVE_INFINITY } = viewpoint;
     const series = this.series[place]!;
     const span = this.#spans[place]!;
     const { rows } = span;
@@ -209,22 +257,39 @@ export class Counter {
     const furthest = isQuery ? last : Math.min(last + BUCKETS, this.bucketOf(nowMs + MAX_AHEAD_MS, place));
     span.first = last - BUCKETS;
     span.last = last;
+    span.furthest = furthest;
+    span.ownMs = Number.NaN;
     span.skippedMs = 0;
     rows.resize(0);
     if (stop !== undefined && record.timeMs >= stop.toMs - MAX_AHEAD_MS)
       this.#readAround(stop, record, place, furthest);
     else this.#readPages(record, place, span.first, furthest);
+    if (series.only === undefined) {
+      if (isInOwnWindow(record, place)) this.#putIn(record, place, viewpoint);
+      viewpoint.more?.addRows(lookupOf(record, place)!, place, span.first, furthest, rows);
+    } else if (mark?.includes(series.id, 1)) this.#takeOut({ ...record, timeMs: mark[0]! }, place);
+    this.#findLater(place);
+  }
+
+  /** Adds the judged record to a span, unless that has counted it. */
+  #putIn(record: Placed, place: number, { countedMs, isAmongMore, isQuery }: Viewpoint): void {
+    const series = this.series[place]!;
+    const span = this.#spans[place]!;
     // The page that has counted a repeated record may be deleted by now.
     const isCounted =
       countedMs !== undefined &&
-      isBetween(this.bucketOf(countedMs, place), span.first, last) &&
-      (viewpoint.isAmongMore === true ||
-        mayHold(rows, series, this.bucketOf(countedMs, place), record.numbers[place]!));
-    const isAdded = !isCounted && isQuery !== true && this.takes(place, record.isOwn);
-    span.own = isAdded ? 'added' : isCounted ? 'counted' : undefined;
-    if (isAdded) addRow(rows, series, this.#singleOf(record, place));
-    viewpoint.more?.addRows(record.groups[place]!, place, span.first, furthest, rows);
-    const ends = bucketsAfter(rows, series, last, furthest);
+      isBetween(this.bucketOf(countedMs, place), span.first, span.last) &&
+      (isAmongMore === true || mayHold(span.rows, series, this.bucketOf(countedMs, place), record.numbers[place]!));
+    if (isCounted) span.ownMs = countedMs;
+    else if (isQuery !== true && this.takes(place, record.isOwn)) {
+      span.ownMs = record.timeMs;
+      addRow(span.rows, series, this.#singleOf(record, place));
+    }
+  }
+
+  #findLater(place: number): void {
+    const span = this.#spans[place]!;
+    const ends = bucketsAfter(span.rows, this.series[place]!, span.last, span.furthest);
     span.later = ends === undefined ? NONE : movedTo(ends, span);
   }
 
@@ -246,8 +311,8 @@ export class Counter {
   #readPages(record: Placed, place: number, first: number, last: number): void {
     const { id } = this.series[place]!;
     const { rows } = this.#spans[place]!;
-    const group = record.groups[place]!;
-    const former = record.former?.groups[place] ?? group;
+    const group = lookupOf(record, place)!;
+    const former = (group === record.groups[place] && record.former?.groups[place]) || group;
     for (let at = spanOf(first); at * BUCKETS <= last; at++) {
       rows.append(this.#pages.read(group, id, at));
       if (former !== group) rows.append(this.#pages.read(former, id, at));
@@ -282,14 +347,26 @@ function movedTo(ends: ReadonlySet<number>, { first, last, rows }: Span): Span[]
 }
 
 /** The first unusable field that a window needs, and its problem. */
-function unusableFor({ by, field }: Window, problems: ReadonlyMap<string, string>): [string, string] | undefined {
-  return [...problems].find(([path]) => path === field || by.includes(path));
+function unusableFor(
+  { by, field, for: lookups }: Window,
+  problems: ReadonlyMap<string, string>,
+): [string, string] | undefined {
+  return [...problems].find(([path]) => path === field || by.includes(path) || lookups?.includes(path));
 }
 
 function isBetween(bucket: number, first: number, last: number): boolean {
   return bucket >= first && bucket <= last;
 }
 
-function hasPage({ groups, timeMs }: Placed, place: number): boolean {
-  return groups[place] !== undefined && !Number.isNaN(timeMs);
+function hasPage({ groups, matches, timeMs }: Placed, place: number): boolean {
+  return groups[place] !== undefined && matches?.[place] !== false && !Number.isNaN(timeMs);
+}
+
+function lookupOf({ groups, lookups = groups }: Counted, place: number): string | undefined {
+  return lookups[place];
+}
+
+/** True if a record belongs to the group whose value it gets. */
+function isInOwnWindow({ groups, lookups, matches }: Counted, place: number): boolean {
+  return matches?.[place] !== false && (lookups === undefined || lookups[place] === groups[place]);
 }

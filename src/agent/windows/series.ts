@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { BUCKETS, countsLabels, type Window, type WindowSet } from './window-set.ts';
 
 /** Plain data, which a node stores as JSON. It never changes: a window that needs more gets a new series. */
-export interface Series {
+export interface Series extends Pick<Window, 'only' | 'for'> {
   /** A part of the keys of its pages. No other series has ever had it. */
   readonly id: number;
   readonly kind: string;
@@ -11,6 +11,8 @@ export interface Series {
   readonly by: readonly string[];
   readonly overMs: number;
   readonly isOwn: boolean;
+  /** The text of the condition. */
+  readonly where?: string;
   /** See `buckets.ts`. */
   readonly type: 'sums' | 'distinct' | 'labels';
   readonly fields: readonly string[];
@@ -30,7 +32,18 @@ export function seriesFor(set: WindowSet, known: readonly Series[], nextId: () =
   const shapeOf = (window: Window): Omit<Series, 'id' | 'fields'> => {
     const { by, overMs, isOwn, measure } = window;
     const type = countsLabels(window) ? 'labels' : measure === 'distinct' ? 'distinct' : 'sums';
-    return { kind: set.kind, time: set.time ?? null, by, overMs, isOwn, type };
+    return {
+      kind: set.kind,
+      time: set.time ?? null,
+      by,
+      overMs,
+      isOwn,
+      type,
+      // Stored series must still match, so an entry that is not set stays absent.
+      ...(window.where && { where: window.where.text }),
+      ...(window.only && { only: window.only }),
+      ...(window.for && { for: window.for }),
+    };
   };
   const among = (all: readonly Series[], window: Window): Series | undefined =>
     all.find(

@@ -3,7 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Cell, Column } from '../records/column.ts';
 import type { ReadRecord } from '../records/reader.ts';
 import { Unusable } from '../records/values.ts';
+import { type FilterTest, testOf } from './filter.ts';
 import type { Series } from './series.ts';
+import type { WindowSet } from './window-set.ts';
 
 /** Both lists have one entry for each series. */
 interface Entries {
@@ -21,6 +23,10 @@ export interface Counted extends Entries {
   readonly unusable?: ReadonlyMap<string, string> | undefined;
   /** Release 0.2.0 hashed an id as it was written. Present if that differs from its plain form, so that the stored history is still found. */
   readonly former?: Entries | undefined;
+  /** For each series, the result of its `where`. The record counts unless that is false. Absent if no series has one. */
+  readonly matches?: readonly ReturnType<FilterTest>[] | undefined;
+  /** For each series, the group whose value the record gets. Absent if no series has `for`. */
+  readonly lookups?: Entries['groups'] | undefined;
 }
 
 /** How the values of one series are read from a record. */
@@ -30,7 +36,9 @@ interface Reading {
   readonly numbersAs: number;
   /** Places in the list of columns. */
   readonly by: readonly number[];
+  readonly for: readonly number[] | undefined;
   readonly fields: readonly number[];
+  readonly test: FilterTest | undefined;
   /** The start of the text whose hash is the group. */
   readonly head: string;
 }
@@ -53,19 +61,26 @@ export class WindowSources {
   readonly #written: readonly Column<'value'>[];
   readonly #readings: readonly Reading[];
   readonly #hashOf: (text: string) => string;
+  readonly #hasFilters: boolean;
+  readonly #hasLookups: boolean;
 
-  constructor(time: string | undefined, series: readonly Series[], hashOf: (text: string) => string) {
+  constructor({ time, windows }: WindowSet, series: readonly Series[], hashOf: (text: string) => string) {
     const placeOf = (column: Column<'id' | 'number'>): number => {
       const known = this.#columns.findIndex(({ key }) => key === column.key);
       return known < 0 ? this.#columns.push(column) - 1 : known;
     };
     this.#time = time === undefined ? undefined : new Column(time, 'time');
     this.#hashOf = hashOf;
-    this.#readings = series.map(({ by, type, fields }) => ({
+    const tests = new Map(windows.map(({ where }) => [where?.text, where && testOf(where)]));
+    this.#hasFilters = series.some((each) => each.where !== undefined);
+    this.#hasLookups = series.some((each) => each.for !== undefined);
+    this.#readings = series.map(({ by, type, fields, where, for: lookups }) => ({
       groupAs: series.findIndex((other) => isDeepStrictEqual(other.by, by)),
       numbersAs: series.findIndex((other) => other.type === type && isDeepStrictEqual(other.fields, fields)),
       head: `[${JSON.stringify(by.map((path) => path.split('.')))},[`,
       by: by.map((path) => placeOf(new Column(path, 'id'))),
+      for: lookups?.map((path) => placeOf(new Column(path, 'id'))),
+      test: tests.get(where),
       fields: fields.map((path) => placeOf(new Column(path, type === 'sums' ? 'number' : 'id'))),
     }));
     this.#written = this.#columns.map(({ path }) => new Column(path, 'value'));
@@ -92,13 +107,26 @@ export class WindowSources {
     const time = this.#time && record.value(this.#time);
     const statedMs = this.#time && (typeof time === 'number' && time >= 0 ? time : Number.NaN);
     const { groups, numbers } = this.#entriesOf(cells);
-    return { statedMs, groups, numbers, unusable, former: respelled && this.#entriesOf(withTexts(cells, respelled)) };
+    const former = respelled && this.#entriesOf(withTexts(cells, respelled));
+    const matches = this.#hasFilters ? this.#matchesOf(record) : undefined;
+    const lookups = this.#hasLookups ? this.#lookupsOf(cells, groups) : undefined;
+    return { statedMs, groups, numbers, unusable, former, matches, lookups };
   }
 
-  /** The fields of `by` that a record does not have. */
+  /** The fields of `by` and `for` that a record does not have. */
   absentIn(record: ReadRecord): string[] {
-    const by = this.#columns.filter((_, i) => this.#readings.some((reading) => reading.by.includes(i)));
+    const by = this.#columns.filter((_, i) =>
+      this.#readings.some((reading) => reading.by.includes(i) || reading.for?.includes(i)),
+    );
     return by.flatMap((column) => (record.value(column) === undefined ? column.path : []));
+  }
+
+  #matchesOf(record: ReadRecord): Counted['matches'] {
+    return this.#readings.map(({ test }) => test?.(record) ?? true);
+  }
+
+  #lookupsOf(cells: Cells, groups: Entries['groups']): Entries['groups'] {
+    return this.#readings.map((each, place) => (each.for ? this.#groupOf(cells, each.for, each.head) : groups[place]));
   }
 
   #entriesOf(cells: Cells): Entries {
@@ -107,14 +135,14 @@ export class WindowSources {
     for (let place = 0; place < groups.length; place++) {
       const reading = this.#readings[place]!;
       const { groupAs, numbersAs, fields } = reading;
-      groups[place] = groupAs < place ? groups[groupAs] : this.#groupOf(cells, reading);
+      groups[place] = groupAs < place ? groups[groupAs] : this.#groupOf(cells, reading.by, reading.head);
       numbers[place] = numbersAs < place ? numbers[numbersAs]! : this.#numbersOf(cells, fields);
     }
     return { groups, numbers };
   }
 
   /** The hash is that of `[by, ids]` as JSON. */
-  #groupOf(cells: Cells, { by, head }: Reading): string | undefined {
+  #groupOf(cells: Cells, by: readonly number[], head: string): string | undefined {
     let ids = '';
     for (const i of by) {
       if (typeof cells[i] !== 'string') return undefined;

@@ -1,6 +1,6 @@
 /** Joins the values that a record's windows had at a vote with those that they have now, after later records, labels and imports. */
 import type { Measure, WindowSet } from './window-set.ts';
-import type { WindowValue } from './window-values.ts';
+import { decidedOf, eitherOf, isOpen, type PlainValue, type WindowValue } from './window-values.ts';
 
 export interface ValuesNow {
   readonly values: readonly WindowValue[];
@@ -14,14 +14,19 @@ export interface ValuesNow {
  */
 export function updatedValues({ windows }: WindowSet, atVote: readonly WindowValue[], now: ValuesNow): WindowValue[] {
   return windows.map(({ measure }, i) => {
-    const [before = 'unknown', value = 'unknown'] = [atVote[i], now.values[i]];
-    // Later records in the same bucket hide the earlier ones, and give 0.
-    const after = measure === 'since' && value === 0 && before !== 'unknown' ? (now.sinceImports ?? null) : value;
-    if (before === 'unknown' || after === 'unknown') return after;
-    if (typeof after !== 'number') return before;
-    if (measure === 'mean') return after;
-    return typeof before === 'number' && rankOf(measure, before) >= rankOf(measure, after) ? before : after;
+    const value = now.values[i];
+    const updated = (each: PlainValue): PlainValue => updatedValue(measure, decidedOf(atVote[i]), each, now);
+    return isOpen(value) ? eitherOf(updated(value.decided), updated(value.assumed)) : updated(decidedOf(value));
   });
+}
+
+function updatedValue(measure: Measure, before: PlainValue, value: PlainValue, now: ValuesNow): PlainValue {
+  // Later records in the same bucket hide the earlier ones, and give 0.
+  const after = measure === 'since' && value === 0 && before !== 'unknown' ? (now.sinceImports ?? null) : value;
+  if (before === 'unknown' || after === 'unknown') return after;
+  if (typeof after !== 'number') return before;
+  if (measure === 'mean') return after;
+  return typeof before === 'number' && rankOf(measure, before) >= rankOf(measure, after) ? before : after;
 }
 
 function rankOf(measure: Measure, value: number): number {

@@ -8,6 +8,8 @@ import type { Field } from '../features/fields.ts';
 import { readJsonFile } from '../json-file.ts';
 import { isRecord } from '../onnx/card.ts';
 import { KIND_NAME } from '../proposals.ts';
+import { MAX_CONDITION_LENGTH } from '../rules/limits.ts';
+import { type Filter, type FilterCompiler, loadFilterCompiler } from './filter.ts';
 
 /** A window has its record's bucket, and so many buckets before it. */
 export const BUCKETS = 32;
@@ -22,6 +24,8 @@ const VALUE = /^(?:(count|since|reported|reporters)|(sum|mean|min|max|distinct)\
 
 export type Measure = 'count' | 'since' | 'reported' | 'reporters' | 'sum' | 'mean' | 'min' | 'max' | 'distinct';
 
+export type Outcome = 'approved' | 'rejected';
+
 export interface Window {
   readonly name: string;
   /** Sorted. */
@@ -32,6 +36,12 @@ export interface Window {
   readonly field?: string;
   /** True if only this member's records and labels count. */
   readonly isOwn: boolean;
+  /** A record counts only if it meets this condition. */
+  readonly where?: Filter;
+  /** Only other records with this outcome count. */
+  readonly only?: Outcome;
+  /** For each field of {@link by}, the field whose value the judged record looks up in its place. */
+  readonly for?: readonly string[];
 }
 
 /** The windows of one kind of records. It is plain data, and a part of the policy. */
@@ -55,8 +65,9 @@ export function lateMsOf({ late }: WindowSet): number | undefined {
 /** Reads one file for each kind. Throws `WINDOWS_INVALID`, `MODEL_FILE_MISSING`. */
 export async function readWindowSets(files: readonly string[]): Promise<WindowSet[]> {
   const sets: WindowSet[] = [];
-  const check = (content: unknown): WindowSet => {
-    const set = parseWindowSet(content);
+  const check = async (content: unknown): Promise<WindowSet> => {
+    const mayFilter = JSON.stringify(content).includes('"where":');
+    const set = parseWindowSet(content, mayFilter ? await loadFilterCompiler() : undefined);
     if (sets.some(({ kind }) => kind === set.kind)) refuse(`Another file has the kind ${set.kind} too: join the two.`);
     return set;
   };
@@ -82,8 +93,8 @@ function refuse(message: string): never {
 const isField = (value: unknown): value is string =>
   typeof value === 'string' && value.trim() !== '' && value.length <= MAX_FIELD_LENGTH;
 
-/** Checks the content of a file. Throws `WINDOWS_INVALID`. */
-export function parseWindowSet(content: unknown): WindowSet {
+/** Checks the content of a file. `compile` is needed if a window has `where`. Throws `WINDOWS_INVALID`. */
+export function parseWindowSet(content: unknown, compile?: FilterCompiler): WindowSet {
   const { kind, time, late, windows, ...others } = isRecord(content) ? content : {};
   const [other] = Object.keys(others);
   if (other !== undefined)
@@ -100,11 +111,15 @@ export function parseWindowSet(content: unknown): WindowSet {
     kind,
     ...(time !== undefined && { time }),
     ...(late !== undefined && { late: parseLate(late, time) }),
-    windows: entries.map((entry) => parseWindow(...entry)),
+    windows: entries.map((entry) => parseWindow(...entry, compile)),
   };
-  const read = sourcesOf(set).find(({ path }) => Object.hasOwn(windows as object, path.split('.')[0]!));
-  if (read !== undefined)
-    refuse(`A window would replace the field ${read.path}, which windows read: rename the window.`);
+  for (const window of set.windows) {
+    const read = sourcesOf(set, [window]).find(({ path }) => Object.hasOwn(windows as object, path.split('.')[0]!));
+    if (read === undefined) continue;
+    refuse(
+      `A window would replace the field ${read.path}, which the window ${window.name} reads. Windows cannot read each other: name a field of the record, or rename the window.`,
+    );
+  }
   return set;
 }
 
@@ -117,15 +132,16 @@ function parseLate(late: unknown, time: string | undefined): number | 'any' {
     : refuse('"late" must be a time from 1s to 3660d, such as "10min", or "any".');
 }
 
-function parseWindow(name: string, content: unknown): Window {
+function parseWindow(name: string, content: unknown, compile: FilterCompiler | undefined): Window {
   if (!NAME.test(name) || name in Object.prototype)
     refuse(
       `${JSON.stringify(name)} cannot name a window: use up to 64 letters, digits and _, and begin with a letter.`,
     );
-  const { by, over, value, from = 'all', ...others } = isRecord(content) ? content : {};
+  const { by, over, value, from = 'all', where, only, for: lookedUp, ...others } = isRecord(content) ? content : {};
   const wrong = (what: string): never => refuse(`In the window ${name}, ${what}.`);
   const [other] = Object.keys(others);
-  if (other !== undefined) wrong(`there is no field ${JSON.stringify(other)}: a window has by, over, value and from`);
+  if (other !== undefined)
+    wrong(`there is no field ${JSON.stringify(other)}: a window has by, over, value, from, where, only and for`);
   const fields: unknown[] = Array.isArray(by) ? by : [by];
   if (fields.length === 0 || fields.length > MAX_BY_FIELDS || !fields.every(isField))
     return wrong(`"by" must be a field, or a list of up to ${MAX_BY_FIELDS} fields`);
@@ -137,7 +153,25 @@ function parseWindow(name: string, content: unknown): Window {
     wrong('"value" must be count, since, reported, reporters, sum(F), mean(F), min(F), max(F) or distinct(F)');
   if (from !== 'all' && from !== 'own') wrong('"from" must be "own" or "all"');
   const measure = (plain ?? called) as Measure;
-  return { name, by: [...new Set(fields)].sort(), overMs, measure, ...(field && { field }), isOwn: from === 'own' };
+  const sorted = [...new Set(fields)].sort();
+  const window = { name, by: sorted, overMs, measure, ...(field && { field }), isOwn: from === 'own' };
+  if (only !== undefined && only !== 'approved' && only !== 'rejected')
+    return wrong('"only" must be "approved" or "rejected"');
+  if (only !== undefined && countsLabels(window)) wrong(`"only" cannot be used with ${measure}, which counts labels`);
+  const partners: unknown[] = lookedUp === undefined ? fields : [lookedUp].flat();
+  if (partners.length !== fields.length || !partners.every(isField))
+    return wrong('"for" must name one field for each field of "by", in the same order');
+  const lookups = sorted.map((path) => partners[fields.indexOf(path)]!);
+  if (where !== undefined && (typeof where !== 'string' || where.length > MAX_CONDITION_LENGTH))
+    return wrong(`"where" must be a condition of up to ${MAX_CONDITION_LENGTH} characters, such as "amount > 100"`);
+  const filter = where === undefined ? undefined : compile!(where.trim());
+  if (typeof filter === 'string') return wrong(`"where" ${filter}`);
+  return {
+    ...window,
+    ...(filter && { where: filter }),
+    ...(only !== undefined && { only }),
+    ...(lookups.some((path, i) => path !== sorted[i]) && { for: lookups }),
+  };
 }
 
 /** Milliseconds of a text such as `90s` or `7d`; NaN for any other value. */
@@ -151,16 +185,32 @@ export function countsLabels({ measure }: Window): boolean {
   return measure === 'reported' || measure === 'reporters';
 }
 
+/** False for a window that may leave out the judged record. */
+export function hasOwnRecord(window: Window): boolean {
+  return (window.where ?? window.only ?? window.for) === undefined;
+}
+
+/** The value of a window without records or numbers. Null is a missing value. */
+export function emptyValueOf(window: Window): 0 | null {
+  if (window.measure === 'sum') return hasOwnRecord(window) ? null : 0;
+  return window.measure === 'count' || window.measure === 'distinct' || countsLabels(window) ? 0 : null;
+}
+
 /** The fields that some of a set's windows are made from. A record may lack each of them. */
 export function sourcesOf({ time, windows: all }: WindowSet, windows = all): Field[] {
   const fields = new Map<string, Field>();
   if (time !== undefined && windows.length > 0)
     fields.set(time, { path: time, wants: 'text', isOptional: true, use: 'time' });
-  for (const { by, measure, field } of windows) {
-    for (const path of measure === 'distinct' ? [...by, field!] : by)
+  for (const { by, measure, field, for: lookups = [] } of windows) {
+    for (const path of [...by, ...lookups, ...(measure === 'distinct' ? [field!] : [])])
       if (!fields.has(path)) fields.set(path, { path, wants: 'value', isOptional: true, use: 'id' });
     if (field !== undefined && measure !== 'distinct')
       fields.set(field, { path: field, wants: 'number', isOptional: true });
+  }
+  for (const field of windows.flatMap(({ where }) => where?.fields ?? [])) {
+    const known = fields.get(field.path);
+    if (known === undefined || known.wants === 'value')
+      fields.set(field.path, { ...known, ...field, isOptional: true });
   }
   return [...fields.values()];
 }

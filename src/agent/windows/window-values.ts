@@ -1,16 +1,43 @@
 /** The values of a record's windows, and the record as models and modules see it. */
 import { parseJson } from '../../json.ts';
+import type { Field } from '../features/fields.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
 import type { Cell, Column } from '../records/column.ts';
-import { ReadRecord } from '../records/reader.ts';
+import { ReadRecord, type RecordData } from '../records/reader.ts';
 import { Unusable, type ValueType, valueAt } from '../records/values.ts';
+import { decimalSum } from './decimal-sum.ts';
 import type { WindowSet } from './window-set.ts';
 
 /**
  * Null is a missing value. `unknown`: the node lacks some of the window's records. `no time`: the record has no usable time. `late`: its time is
  * too far behind. `unusable`: a field that the window needs cannot be used, and the rest of the text says why. A node stores these values as JSON.
  */
-export type WindowValue = number | null | 'unknown' | 'no time' | 'late' | `unusable: ${string}`;
+export type PlainValue = number | null | 'unknown' | 'no time' | 'late' | `unusable: ${string}`;
+
+/** The value of a window of approved records, while records in flight may still change it. */
+interface OpenValue {
+  readonly decided: PlainValue;
+  /** The value if all of them are approved. */
+  readonly assumed: PlainValue;
+}
+
+export type WindowValue = PlainValue | OpenValue;
+
+/** Each open window doubles the work of a rule that reads it. A rule takes further ones as unknown. */
+const MAX_OPEN_WINDOWS = 6;
+
+export function isOpen(value: WindowValue | undefined): value is OpenValue {
+  return typeof value === 'object' && value !== null;
+}
+
+export function eitherOf(decided: PlainValue, assumed: PlainValue): WindowValue {
+  return decided === assumed ? decided : { decided, assumed };
+}
+
+/** Models, modules and people see this value. */
+export function decidedOf(value: WindowValue = 'unknown'): PlainValue {
+  return isOpen(value) ? value.decided : value;
+}
 
 /** The field and its problem, if that makes the window unknown. */
 export function unusableIn(value: WindowValue | undefined): string | undefined {
@@ -35,9 +62,10 @@ const UNKNOWN: Readonly<Record<string, UnknownWindow>> = {
 };
 
 /** The field that stands for a value; undefined for a missing one. */
-function fieldOf(value: WindowValue | undefined): number | UnknownWindow | undefined {
+function fieldOf(given: WindowValue | undefined): number | UnknownWindow | undefined {
+  const value = decidedOf(given);
   if (typeof value === 'number' || value === null) return value ?? undefined;
-  return UNKNOWN[value ?? 'unknown'] ?? new UnknownWindow(`is unknown, because ${unusableIn(value)}`);
+  return UNKNOWN[value] ?? new UnknownWindow(`is unknown, because ${unusableIn(value)}`);
 }
 
 /** The data of a record with one field for each window. A field of the same name is replaced, or removed. */
@@ -105,6 +133,44 @@ class WindowedRecord extends ReadRecord {
     const found = steps.length === 1 ? fieldOf(this.#values[place]) : valueAt(this.data, steps);
     return this.problemOf(column) ?? column.cellOf(found);
   }
+
+  /** See {@link forRules}. */
+  forRules(): RuleRecord {
+    const values = this.#values.map((value, place) => this.#exact(decidedOf(value), place));
+    const record = new WindowedRecord(this.#record, this.#set, values);
+    return this.#values.some(isOpen) ? { record, variantsFor: (fields) => this.#variants(values, fields) } : { record };
+  }
+
+  #variants(decided: readonly PlainValue[], fields: readonly Field[]): ReadRecord[] {
+    let all = [decided];
+    for (const { path } of fields) {
+      const place = this.#places.get(path) ?? -1;
+      const value = this.#values[place];
+      if (!isOpen(value)) continue;
+      const assumed = this.#exact(value.assumed, place);
+      const hasRoom = all.length < 2 ** MAX_OPEN_WINDOWS;
+      all = all.flatMap((values) =>
+        hasRoom ? [values, values.with(place, assumed)] : [values.with(place, 'unknown')],
+      );
+    }
+    return all.flatMap((values) => (values === decided ? [] : new WindowedRecord(this.#record, this.#set, values)));
+  }
+
+  #exact(value: PlainValue, place: number): PlainValue {
+    const { measure } = this.#set.windows[place]!;
+    return typeof value === 'number' && (measure === 'sum' || measure === 'mean') ? decimalSum(value) : value;
+  }
+}
+
+interface RuleRecord {
+  readonly record: RecordData;
+  /** The record with each other combination of the open windows among these fields. Absent if no window is open. */
+  readonly variantsFor?: (fields: readonly Field[]) => ReadRecord[];
+}
+
+/** A record as rules see it: cents add up in its windows. Models keep the binary sums on which they were trained. */
+export function forRules(item: RecordData): RuleRecord {
+  return item instanceof WindowedRecord ? item.forRules() : { record: item };
 }
 
 /** A value that `values` lacks is unknown. */

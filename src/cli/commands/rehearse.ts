@@ -25,6 +25,7 @@ import { printRemarks } from '../model/output.ts';
 import { readGenesis } from '../network.ts';
 import { collect } from '../options.ts';
 import { type Judged, judgeTable, refusalsIn } from '../rehearsal/answers.ts';
+import type { Rule } from '../rehearsal/count.ts';
 import { doubtsAbout } from '../rehearsal/doubts.ts';
 import type { MeasureOptions } from '../rehearsal/measures.ts';
 import { periodsOf } from '../rehearsal/periods.ts';
@@ -127,7 +128,10 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     });
     const policy = await rehearsedPolicy(agents, { rulebook, windows, schemas }, options);
     printRemarks([...notes, ...policy.notes]);
-    const all = await judgeTable(path, agents, options, policy);
+    const committee = committeeOf(loadKernels(), genesis);
+    const ruleFor = (kind: string): Rule =>
+      options.pooled === true || genesis.application.decide?.[kind] === 'pooled' ? 'pooled' : 'quorum';
+    const all = await judgeTable(path, { members, committee, ruleFor }, options, policy);
     printRemarks(all.notes);
     if (options.rules !== undefined) requireRules(rulebook, all.kind, options.pooled === true);
     const periods = all.times && periodsOf(all, all.times);
@@ -135,11 +139,9 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const scoring = hasModels ? members : [];
     requireScores(judged, scoring, [true, false]);
     requireScores(earlier, scoring, [false]);
-    const rule =
-      options.pooled === true || genesis.application.decide?.[judged.kind] === 'pooled' ? 'pooled' : 'quorum';
+    const rule = ruleFor(judged.kind);
     const budget = options.keepThresholds === true || !hasModels ? null : { falseAlarms, reviews };
     printRemarks(doubtsAbout(judged, scoring, budget, earlier));
-    const committee = committeeOf(loadKernels(), genesis);
     const { figures: votes, decisions } = rehearse(judged, { members, committee, rule, budget, periods });
     const figures = { ...votes, ...(options.rules !== undefined && { rules: ruleFigures(judged, rulebook) }) };
     showRehearsal(terminalBeside(json), figures, hasModels);

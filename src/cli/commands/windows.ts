@@ -49,7 +49,7 @@ async function show(pairs: readonly string[], options: ShowOptions): Promise<voi
   if (Number.isNaN(timeMs)) throw new UsageError('USAGE_WINDOWS', '--at takes a time such as 2024-03-31T08:20:00Z.');
   const [node] = (await findTarget(options)).nodes;
   const set = await setOfNode(node!, 'ShowWindows', options.kind);
-  const known = new Set(set.windows.flatMap(({ by }) => by));
+  const known = new Set(set.windows.flatMap((window) => window.for ?? window.by));
   const data = Object.fromEntries(
     pairs.map((pair) => {
       const [, name = '', value] = /^([^=]+)=(.+)$/s.exec(pair) ?? [];
@@ -68,7 +68,9 @@ async function show(pairs: readonly string[], options: ShowOptions): Promise<voi
   );
   if (answer.warning !== undefined) new Terminal(process.stderr, process.env).line(harmless(answer.warning));
   const isAsked = ({ name }: JsonWindow): boolean =>
-    set.windows.some((window) => window.name === name && window.by.every((field) => Object.hasOwn(data, field)));
+    set.windows.some(
+      (window) => window.name === name && (window.for ?? window.by).every((field) => Object.hasOwn(data, field)),
+    );
   const windows = (answer.windows ?? []).filter(isAsked);
   const terminal = new Terminal(process.stdout, process.env);
   if (options.json === true) return terminal.line(JSON.stringify({ kind: set.kind, windows }, null, 2));

@@ -126,6 +126,7 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
 /** The last of `models` has the fields that windows read. Release 0.2.0 states no `use`, but their types show it. */
 function sourcesIn({ windows, models }: JsonKind): Field[] {
   const sources = Array.isArray(windows) ? (models?.at(-1) ?? []) : [];
+  if (sources.some(({ use }) => use !== undefined)) return [...sources];
   return sources.map((field) =>
     field.wants === 'number' ? field : { use: field.wants === 'text' ? 'time' : 'id', ...field },
   );

@@ -5,20 +5,17 @@
 
 import type { Agent } from '../../agent/agent.ts';
 import { GAP } from '../../agent/assessment.ts';
-import { OPERATOR } from '../../agent/budget.ts';
 import { type Field, fieldValue } from '../../agent/features/fields.ts';
-import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import type { ModuleSum } from '../../agent/modules.ts';
 import { judgesOf } from '../../agent/proposals.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import type { Answers } from '../../agent/vote.ts';
-import { PqError } from '../../errors.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
 import { UsageError } from '../exit.ts';
 import { checkCells } from '../model/cells.ts';
 import { type ColumnOptions, requireColumns } from '../model/columns.ts';
-import { BATCH_MS, batchesOf } from '../model/file.ts';
+import { batchesOf } from '../model/file.ts';
 import { DEFAULT_KIND, type RecordOptions, soundRecords } from '../model/records.ts';
 import { Absences, requireVetoColumns, vetoFields } from '../model/rule-columns.ts';
 import type { TableFlags } from '../table-options.ts';
@@ -27,6 +24,7 @@ import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
 import { type MeasureOptions, MeasureReader, type Measures } from './measures.ts';
 import { MembersView } from './members-view.ts';
+import { answersOf, type Network, outcomeIn } from './network.ts';
 import type { RehearsedPolicy } from './policy.ts';
 
 /** The labelled records of one kind, and the answers of each agent on them. */
@@ -42,17 +40,22 @@ export interface Judged extends Measures {
   readonly notes: readonly string[];
 }
 
-/** The first agent is that of the member to which the rows are sent. Throws `MODEL_LABELS`, `MODEL_LATE`, and the errors of reading a table. */
+/** The rows are sent to the first member. Throws `MODEL_LABELS`, `MODEL_LATE`, and the errors of reading a table. */
 export async function judgeTable(
   path: string,
-  agents: readonly Agent[],
-  options: TableFlags & WindowFlags & Partial<RecordOptions> & ColumnOptions & MeasureOptions,
+  network: Network,
+  options: TableFlags &
+    WindowFlags &
+    Partial<RecordOptions> &
+    ColumnOptions &
+    MeasureOptions & { readonly keepThresholds?: boolean },
   policy: RehearsedPolicy,
 ): Promise<Judged> {
+  const agents = [...new Set(network.members.map(({ agent }) => agent))];
   const models = agents.flatMap((agent) => agent.models());
   const { kind: named, isAnyKind, readers } = policy;
   const { rulebook } = readers.policy;
-  const view = new MembersView(policy);
+  const view = new MembersView(policy, (own, foreign) => outcomeIn(network, own, foreign));
   const ruleFields = rulebook.rules.flatMap((rule) => (rule.kind === named ? rulebook.fieldsOf(rule) : []));
   const { expects, uses, needs } = readingFor([...models.flatMap(({ reader }) => reader?.fields ?? []), ...ruleFields]);
   const { amount, time } = options;
@@ -72,6 +75,11 @@ export async function judgeTable(
   const measures = new MeasureReader(options);
   const notes = [...table.notes];
   const label = requireLabelColumn(table, options.label, notes);
+  view.label = label;
+  if (models.length > 0 && !options.keepThresholds && view.set?.windows.some(({ only }) => only !== undefined))
+    notes.push(
+      'Windows with "only" count the decisions under the thresholds in the models\' files. Put the chosen thresholds there, and check them with --keep-thresholds.',
+    );
   const ofVetoes = vetoFields(ruleFields, rulebook.vetoes.get(named ?? DEFAULT_KIND)).filter(
     ({ path }) => !view.set?.windows.some(({ name }) => name === path),
   );
@@ -115,8 +123,7 @@ export async function judgeTable(
     const refused = own.map((item) => rulebook.vetoOn(item) !== undefined);
     for (const [agent, { p, gaps, thresholds, sums }] of columns) {
       const items = agent === agents[0] ? own : foreign;
-      const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
-      if (answers === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
+      const answers = await answersOf(agent, items);
       sums.push(...answers.sums.map((sum, i) => (refused[i] ? vetoed(sum) : sum)));
       p.push(...answers.assessment.p);
       gaps.push(...(answers.assessment.gaps ?? items.map(() => GAP.NONE)));

@@ -1,7 +1,7 @@
 /** Counts the members' votes as the consensus does. An undecided record gets the verdict `ABSTAIN`. */
 import { logitByte, type Opinion, VERDICT, type Verdict } from '../../agent/opinion.ts';
 import { poolScores } from '../../consensus/focus/pooled-score.ts';
-import { BALLOT_CONFIDENCE_BITS, TALLY } from '../../kernels/kernels.ts';
+import { BALLOT_CONFIDENCE_BITS, type Kernels, TALLY } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { bitlistOf } from '../../protocol/blocks/block.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
@@ -10,6 +10,8 @@ export type Rule = 'quorum' | 'pooled';
 
 /** Number of records that are open at once in the tally. */
 const SLOTS = 1024;
+/** Some tables are decided row by row, so a tally is used again. */
+const tallies = new WeakMap<Committee, ReturnType<Kernels['createTally']>>();
 
 /** `opinions`: by member; null for one that is down. */
 export function decide(rule: Rule, committee: Committee, opinions: readonly (Opinion | null)[]): Uint8Array {
@@ -24,7 +26,9 @@ function verdictOf(tallied: number): Verdict {
 
 function byQuorum(committee: Committee, opinions: readonly (Opinion | null)[], count: number): Uint8Array {
   const { stakes, requiredVotes, validity } = committee;
-  const tally = loadKernels().createTally({ stakes, requiredVotes, validity, maxOpen: SLOTS });
+  const tally =
+    tallies.get(committee) ?? loadKernels().createTally({ stakes, requiredVotes, validity, maxOpen: SLOTS });
+  tallies.set(committee, tally);
   const tallied = new Uint8Array(count);
   for (let from = 0; from < count; from += SLOTS) {
     const slots = Int32Array.from({ length: Math.min(SLOTS, count - from) }, () => tally.open());

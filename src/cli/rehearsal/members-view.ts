@@ -3,30 +3,36 @@ import type { ProposalData } from '../../agent/proposals.ts';
 import type { RecordReader } from '../../agent/records/reader.ts';
 import type { RecordSchema } from '../../agent/records/schema.ts';
 import type { Data } from '../../agent/records/values.ts';
-import type { Measure, WindowSet } from '../../agent/windows/window-set.ts';
+import { emptyValueOf, type Outcome, type WindowSet } from '../../agent/windows/window-set.ts';
 import { type WindowValue, withWindows } from '../../agent/windows/window-values.ts';
+import { recordData } from '../../node/drive/described.ts';
+import { without } from '../../tables/row.ts';
 import { DEFAULT_KIND, type RowRecord } from '../model/records.ts';
 import type { Receiver, WindowedRow } from '../windows/windowed-table.ts';
 import type { RehearsedPolicy } from './policy.ts';
 
-/** Without records, these are 0. The other measures are missing. */
-const COUNTS: readonly Measure[] = ['count', 'distinct', 'reported', 'reporters'];
+/** Decides one record, which is given as the first member sees it, and as all others do. */
+export type Decider = (own: ProposalData, foreign: ProposalData) => Promise<Outcome | undefined>;
 
 export class MembersView implements Receiver {
   readonly set: WindowSet | undefined;
   /** The table checks the schema, before windows are added. */
   readonly reader: RecordReader;
   readonly hasSchema: boolean;
+  /** The column with the labels, which no member sees. It is known once the table is open. */
+  label = '';
+  readonly #decide: Decider;
   readonly #policy: RehearsedPolicy;
   readonly #schema: RecordSchema | undefined;
 
-  constructor(policy: RehearsedPolicy) {
+  constructor(policy: RehearsedPolicy, decide: Decider) {
     const { kind = DEFAULT_KIND, readers } = policy;
     const [checking, schema] = [readers.of(kind), readers.policy.schemas.get(kind)];
     this.set = readers.policy.windows[0];
     this.reader = checking.withoutSchema();
     this.hasSchema = schema !== undefined;
     this.#policy = policy;
+    this.#decide = decide;
     // A validator's check is stricter than the schema alone: it refuses an empty id.
     this.#schema = schema && { ...schema, breachOf: (data) => checking.of({ data }).breach };
   }
@@ -44,17 +50,22 @@ export class MembersView implements Receiver {
     return rulebook.vetoOn(withWindows(this.reader.of({ kind, data }), this.set, values)) !== undefined;
   }
 
+  outcomeOf(row: WindowedRow): Promise<Outcome | undefined> {
+    const item = recordData({ kind: this.#policy.kind ?? DEFAULT_KIND, data: without(row.data, this.label) });
+    const [own, foreign] = this.itemsOf([{ item, row }]);
+    return this.#decide(own[0]!, foreign[0]!);
+  }
+
   /** The records for the first member, and for all others. */
-  itemsOf(records: readonly RowRecord[]): [own: ProposalData[], foreign: ProposalData[]] {
+  itemsOf(records: readonly Pick<RowRecord, 'item' | 'row'>[]): [own: ProposalData[], foreign: ProposalData[]] {
     const read = this.reader.read(records.map(({ item }) => item));
     const windows = this.set?.windows ?? [];
     const seenBy = (isProposer: boolean): ProposalData[] =>
       read.map((item, i) => {
         const { values }: WindowedRow = records[i]!.row;
         const seen = values?.map((value, place) => {
-          const { isOwn, measure } = windows[place]!;
-          if (!isProposer && isOwn && typeof value === 'number') return COUNTS.includes(measure) ? 0 : null;
-          return value;
+          const window = windows[place]!;
+          return !isProposer && window.isOwn && typeof value === 'number' ? emptyValueOf(window) : value;
         });
         return seen === undefined ? item : withWindows(item, this.set, seen);
       });

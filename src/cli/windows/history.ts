@@ -31,7 +31,7 @@ interface Start {
   readonly contents: Map<string, number>;
 }
 
-const contentOf = ({ groups, numbers }: Placed): string => JSON.stringify([groups, numbers]);
+const contentOf = ({ groups, numbers, matches }: Placed): string => JSON.stringify([groups, numbers, matches]);
 const timeText = (ms: number): string => dateText(new Date(ms));
 
 /** Throws `USAGE_WINDOWS` if no row counts, and the errors of a table. */

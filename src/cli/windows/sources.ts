@@ -30,10 +30,10 @@ export async function openSources(path: string, set: WindowSet, options: TableOp
   return table;
 }
 
-/** The ids and numbers among the fields that windows read. */
+/** The fields that windows read, apart from times. */
 export function countedColumnsOf(sources: readonly Field[]): Column[] {
   return sources.flatMap(({ path, wants, use }) =>
-    use === 'time' ? [] : new Column(path, wants === 'number' ? wants : 'id'),
+    use === 'time' ? [] : new Column(path, wants === 'number' ? wants : (use ?? 'value')),
   );
 }
 

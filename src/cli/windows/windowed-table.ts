@@ -1,6 +1,6 @@
 /** A table with one more column for each window. Its rows are counted in the order of time, and come out in the order of the file. */
 import type { RecordReader } from '../../agent/records/reader.ts';
-import { readWindowSets, type TimedSet, type WindowSet } from '../../agent/windows/window-set.ts';
+import { type Outcome, readWindowSets, type TimedSet, type WindowSet } from '../../agent/windows/window-set.ts';
 import { dataWithWindows, unusableIn, type WindowValue } from '../../agent/windows/window-values.ts';
 import type { TableOptions, TableRow } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
@@ -27,6 +27,8 @@ export interface Receiver {
   readonly hasSchema: boolean;
   /** A refused row never reaches the network, so no window counts it. */
   refuses(data: TableRow['data'], values: readonly WindowValue[]): boolean;
+  /** The members' decision on a row that is not refused. Undefined if it stays undecided. */
+  outcomeOf(row: WindowedRow): Promise<Outcome | undefined>;
 }
 
 interface Counting {
@@ -63,6 +65,11 @@ export async function openWindowed(
   const names = set.windows.map(({ name }) => name);
   const isReplaced = (name: string): boolean => names.includes(name.split('.')[0]!);
   for (const { name } of table.columns) if (isReplaced(name)) notes.push(`A window replaces the column ${name}.`);
+  for (const { name, only } of set.windows)
+    if (only === 'rejected' && receiver === undefined)
+      notes.push(
+        `The window ${name} stays empty, because the rows of a table count as approved. Train no model on it.`,
+      );
   const history = options.history === undefined ? undefined : await openHistory(options.history, rows, options);
   const order = await sendingOrder(table, set, rows.reader);
   if (order !== undefined) notes.push(`The table is not sorted by ${time}. Only the windows use that order.`);
@@ -84,8 +91,10 @@ async function* windowedRows(counting: Counting): AsyncGenerator<WindowedRow> {
   const counter = counterOf(set, disk);
   const labels = new DelayedLabels(counter, counting.delayMs);
   const remarks = receiver && new CountRemarks(set, receiver.hasSchema, history?.firstMs);
-  const count = ({ record, isReported }: PlacedRow): void => {
-    for (const place of counter.series.keys()) counter.count(record!, place, 0);
+  const needsOutcomes = receiver !== undefined && set.windows.some(({ only }) => only !== undefined);
+  const ofApproved = counter.placesFor('approved');
+  const count = ({ record, isReported }: PlacedRow, places = ofApproved): void => {
+    for (const place of places) counter.count(record!, place, 0);
     if (isReported) labels.add(record!);
   };
   try {
@@ -103,7 +112,8 @@ async function* windowedRows(counting: Counting): AsyncGenerator<WindowedRow> {
       labels.showUpTo(record.timeMs);
       const values = counter.valuesOf(record);
       const isRefused = receiver?.refuses(row.data, values);
-      if (!isRefused) count(placed);
+      if (!isRefused && needsOutcomes) count(placed, counter.placesFor(await receiver.outcomeOf({ ...row, values })));
+      else if (!isRefused) count(placed);
       const unknown = values.find((value) => typeof value === 'string');
       if (unknown === undefined) yield { ...row, data: dataWithWindows(row.data, set, values), values };
       else {

@@ -65,6 +65,10 @@ export class RecentDecision {
     return this.#commit.members[this.#commit.proposers[this.cursor.position]!]?.name ?? '';
   }
 
+  get isRejected(): boolean {
+    return this.#commit.decisions.decisionOf(this.cursor.position) === 'REJECTED';
+  }
+
   get isCarriedOut(): boolean {
     const [{ decisions }, { position }] = [this.#commit, this.cursor];
     return decisions.decisionOf(position) === 'APPROVED' && decisions.receiptOf(position) === RECEIPT.OK;

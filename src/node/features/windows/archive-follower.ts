@@ -1,5 +1,8 @@
 /** Counts the archive's final decisions in the series that have not read them. A new series catches up beside the others. */
 import { reachMsOf } from '../../../agent/windows/series.ts';
+import { RULING_KIND } from '../../../app/record-format.ts';
+import { readRuling } from '../../../app/ruling-format.ts';
+import { fromHex } from '../../../bytes.ts';
 import { isPqError } from '../../../errors.ts';
 import { type ArchivedDecision, isRecordEntry } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
@@ -132,7 +135,7 @@ export class ArchiveFollower {
   /** Returns false if the decision must be read from the archive. */
   #takeRecent({ kinds }: Group, decision: RecentDecision, nowMs: number): boolean {
     const { kind } = decision;
-    if (kind === '' || kind === LABELS_KIND) return false;
+    if (kind === '' || kind === LABELS_KIND || kind === RULING_KIND) return false;
     const own = kinds.get(kind);
     return own === undefined || own.windows.countSeen(decision, own.places, nowMs);
   }
@@ -152,6 +155,7 @@ export class ArchiveFollower {
       lack(() => true);
     }
     if (own?.windows.count(decision, own.places) === false) lack(({ series }) => series.kind === kind);
+    if (kind === RULING_KIND && decision.isCarriedOut) this.#takeRuling(kinds, decision);
     if (!isLabels || !decision.isCarriedOut) return 1;
     if (decision.proposal() === undefined) lack(({ series }) => series.type === 'labels');
     const { member = '', order = 0, labels = [] } = labelsIn(decision) ?? {};
@@ -164,6 +168,16 @@ export class ArchiveFollower {
       ofKind?.windows.labels.take(labelled, { member, order, reject }, ofKind.places);
     }
     return 1 + labels.length;
+  }
+
+  #takeRuling(kinds: Group['kinds'], decision: ArchivedDecision): void {
+    const record = decision.record();
+    const ruling = record && readRuling(record);
+    if (ruling === undefined) return;
+    const undecided = this.#parts.archive.byId(fromHex(ruling.of));
+    if (undecided?.decided.reason !== 'SPLIT' || undecided.cursor.commit >= decision.cursor.commit) return;
+    const own = kinds.get(undecided.kind);
+    own?.windows.countRuled(undecided, ruling.answer === 'approve' ? 'approved' : 'rejected', own.places);
   }
 
   /** Goes on behind deleted decisions, and returns true then. Only the next decision shows how old they were, so it waits for that one. */

@@ -4,6 +4,7 @@ import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import type { Data } from '../../../agent/records/values.ts';
 import type { Counter, Placed } from '../../../agent/windows/counter.ts';
+import type { Series } from '../../../agent/windows/series.ts';
 import { type Counted, numberOfHash } from '../../../agent/windows/sources.ts';
 import { textIn } from '../../../app/record-format.ts';
 import { equalBytes } from '../../../bytes.ts';
@@ -67,7 +68,7 @@ export class CountedRecords {
       const row = { timeMs, values: this.#parts.book.pages.readMark(`${identity}g`) };
       const first = this.decisionOfRow(keyHash, row);
       if (first !== undefined) return attempt !== undefined && compareCursors(first.cursor, attempt.cursor) === 0;
-      return attempt === undefined && isSameEvent(row, record, record.isOwn === true);
+      return attempt === undefined && isSameEvent(row, record, record.isOwn === true, this.#counter.series);
     });
   }
 
@@ -87,7 +88,10 @@ export class CountedRecords {
       const [data, isOwn] = [decision.record()?.data, this.isOwn(decision)];
       if (data === undefined) return isOwn && row.timeMs <= decision.entry.timeMs + MAX_AHEAD_MS;
       const record = this.read(data);
-      return (isOwn || record.breach === undefined) && isSameEvent(row, this.#counter.read(record), isOwn);
+      return (
+        (isOwn || record.breach === undefined) &&
+        isSameEvent(row, this.#counter.read(record), isOwn, this.#counter.series)
+      );
     });
   }
 
@@ -130,9 +134,14 @@ export class CountedRecords {
     return true;
   }
 
+  /** See {@link countOnce}. It is empty for a record that has none. */
+  markOf(identity: string): readonly number[] {
+    return this.#parts.book.pages.readMark(`${identity}m`);
+  }
+
   /** The time in the mark of a record; undefined if it has none. */
   markedMsOf(identity: string): number | undefined {
-    return this.#parts.book.pages.readMark(`${identity}m`)[0];
+    return this.markOf(identity)[0];
   }
 
   /** Under a key, the same content is the same record. Without a key, a repeated record keeps its salt. */
@@ -173,10 +182,17 @@ interface RowFacts {
   readonly values: readonly number[];
 }
 
-/** A number for each group of a record, and the numbers that its windows count. */
-export function countedValuesOf({ groups, numbers }: Counted): number[] {
+/** A number for each group of a record and for each `where` that it meets, and the numbers that its windows count. */
+export function countedValuesOf({ groups, numbers, matches }: Counted, series: readonly Series[]): number[] {
   const all = groups.flatMap((group, place) => (group === undefined ? [] : [numberOfHash(group), ...numbers[place]!]));
+  for (const [place, { where, id }] of series.entries())
+    if (where && groups[place] && matches![place] !== false) all.push(numberOfHash(groups[place]) + id);
   return [...new Set(all)].filter((value) => !Number.isNaN(value));
+}
+
+/** The numbers of an imported row in a series as a text. It also tells whether `where` leaves the row out. */
+export function numbersText({ numbers, matches }: Pick<Counted, 'numbers' | 'matches'>, place: number): string {
+  return `${numbers[place]!.join()}${matches?.[place] === false ? ' left out' : ''}`;
 }
 
 /** A table may write the time of a record less exactly, or in another zone. */
@@ -188,10 +204,15 @@ export function mayBeSameTime(rowMs: number, statedMs: number): boolean {
 }
 
 /** The row must have counted all that the record would. It has more values if a window was removed since. */
-function isSameEvent({ timeMs, values }: RowFacts, record: Counted, isOwn: boolean): boolean {
+function isSameEvent(
+  { timeMs, values }: RowFacts,
+  record: Counted,
+  isOwn: boolean,
+  series: readonly Series[],
+): boolean {
   const { statedMs = timeMs } = record;
   if (!(isOwn ? mayBeSameTime(timeMs, statedMs) : Math.abs(timeMs - statedMs) < SECOND_MS)) return false;
-  const stated = countedValuesOf(record);
+  const stated = countedValuesOf(record, series);
   return values.length === 0 ? isOwn : stated.length > 0 && stated.every((value) => values.includes(value));
 }
 

@@ -5,7 +5,7 @@
 import { addRow, addToPage, type Single } from '../../../agent/windows/buckets.ts';
 import { type Counter, type FurtherRecords, type Placed, spanOf } from '../../../agent/windows/counter.ts';
 import { NO_PAGE, Rows } from '../../../agent/windows/page.ts';
-import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import { isOpen, type WindowValue } from '../../../agent/windows/window-values.ts';
 import { textIn } from '../../../app/record-format.ts';
 import { equalBytes } from '../../../bytes.ts';
 import { DIGEST_BYTES } from '../../../protocol/blocks/header.ts';
@@ -20,8 +20,8 @@ const MAX_RECORDS = 20_000;
 const MAX_AGE_MS = 60_000;
 /** A group with more records keeps their buckets. For fewer, it is quicker to add them up again. */
 const FEW_RECORDS = 8;
-/** A slot's row begins with these numbers. The numbers of each series follow, and then the values of the windows. */
-const [TIME, IS_OWN, STATED, SEEN, IS_FIRST, ROW_HEAD] = [0, 1, 2, 3, 4, 5];
+/** A slot's row begins with these numbers. The numbers of each series follow, then the results of `where`, and then the values of the windows. */
+const [TIME, IS_OWN, STATED, SEEN, IS_FIRST, COUNTED, ROW_HEAD] = [0, 1, 2, 3, 4, 5, 6];
 /** Each slot has an id, and then the hash of its key. */
 const SLOT_BYTES = 2 * DIGEST_BYTES;
 /** The only list of {@link InFlight.#order}. */
@@ -39,6 +39,8 @@ export interface Sighting {
   readonly seenMs: number;
   /** True if the archive had no earlier attempt of it then. */
   readonly isFirst: boolean;
+  /** The time at which an earlier attempt has counted. This attempt then counts only where approved records do. */
+  readonly countedMs?: number | undefined;
 }
 
 /** A search returns a slot, or {@link END}. */
@@ -47,6 +49,8 @@ export class InFlight implements FurtherRecords {
   readonly #identityOf: (proposal: Proposal) => string;
   /** For each series, its groups and the place of its numbers in a row. Series with the same `by` share their groups. */
   readonly #series: readonly { readonly groups: InFlightGroups; readonly at: number }[];
+  /** Undefined if no series has `where`. */
+  readonly #matchesAt: number | undefined;
   readonly #valuesAt: number;
   readonly #width: number;
   readonly #byId: IdMap;
@@ -57,7 +61,7 @@ export class InFlight implements FurtherRecords {
   readonly #free: number[] = [];
   readonly #proposals: (Proposal | undefined)[] = [];
   readonly #identities: (string | undefined)[] = [];
-  /** The values of the slots that have an unknown window. */
+  /** The values of the slots that have an unknown or open window. */
   readonly #unknown = new Map<number, readonly WindowValue[]>();
   #ids = new Uint8Array(0);
   #rows = new Float64Array(0);
@@ -76,6 +80,10 @@ export class InFlight implements FurtherRecords {
       width += counter.series[place]!.fields.length;
       return { groups: groups[first]!, at };
     });
+    if (counter.series.some(({ where }) => where !== undefined)) {
+      this.#matchesAt = width;
+      width += counter.series.length;
+    }
     this.#valuesAt = width;
     this.#width = width + counter.set.windows.length;
     this.#byId = new IdMap(seed);
@@ -105,6 +113,10 @@ export class InFlight implements FurtherRecords {
     return this.#byId.get(ids, at);
   }
 
+  proposalAt(slot: number): Proposal {
+    return this.#proposals[slot]!;
+  }
+
   identityAt(slot: number): string | undefined {
     return this.#identities[slot];
   }
@@ -129,7 +141,18 @@ export class InFlight implements FurtherRecords {
     }
     const statedMs = set.time === undefined ? undefined : rows[row + STATED]!;
     const isOwn = rows[row + IS_OWN] === 1;
-    return { statedMs, groups, numbers, unusable: undefined, former: undefined, isOwn, timeMs: rows[row + TIME]! };
+    const matches = this.#matchesAt === undefined ? undefined : series.map((_, place) => this.#matches(slot, place));
+    return {
+      statedMs,
+      groups,
+      numbers,
+      unusable: undefined,
+      former: undefined,
+      matches,
+      lookups: undefined,
+      isOwn,
+      timeMs: rows[row + TIME]!,
+    };
   }
 
   valuesAt(slot: number): readonly WindowValue[] {
@@ -138,6 +161,7 @@ export class InFlight implements FurtherRecords {
   }
 
   sightingAt(slot: number): Omit<Sighting, 'values'> {
+    const countedMs = this.#rows[slot * this.#width + COUNTED]!;
     return {
       id: this.#idAt(slot),
       proposal: this.#proposals[slot]!,
@@ -145,6 +169,7 @@ export class InFlight implements FurtherRecords {
       record: this.recordAt(slot),
       seenMs: this.#rows[slot * this.#width + SEEN]!,
       isFirst: this.isFirstAt(slot),
+      countedMs: Number.isNaN(countedMs) ? undefined : countedMs,
     };
   }
 
@@ -204,7 +229,7 @@ export class InFlight implements FurtherRecords {
       if (this.#counts(slot, place)) addRow(rows, series, this.#singleAt(slot, place));
   }
 
-  #write(slot: number, { id, proposal, record, values, seenMs, isFirst }: Sighting): void {
+  #write(slot: number, { id, proposal, record, values, seenMs, isFirst, countedMs }: Sighting): void {
     this.#ids = atLeast(this.#ids, (slot + 1) * SLOT_BYTES);
     this.#ids.set(id, slot * SLOT_BYTES);
     this.#ids.set(proposal.sender, slot * SLOT_BYTES + DIGEST_BYTES);
@@ -216,10 +241,12 @@ export class InFlight implements FurtherRecords {
     rows[at + STATED] = record.statedMs ?? Number.NaN;
     rows[at + SEEN] = seenMs;
     rows[at + IS_FIRST] = Number(isFirst);
+    rows[at + COUNTED] = countedMs ?? Number.NaN;
     at += ROW_HEAD;
     for (const numbers of record.numbers) for (let i = 0; i < numbers.length; i++) rows[at++] = numbers[i]!;
+    if (record.matches !== undefined) for (const match of record.matches) rows[at++] = Number(match !== false);
     for (const value of values) {
-      if (typeof value === 'string') this.#unknown.set(slot, values);
+      if (typeof value === 'string' || isOpen(value)) this.#unknown.set(slot, values);
       rows[at++] = typeof value === 'number' ? value : Number.NaN;
     }
   }
@@ -228,8 +255,14 @@ export class InFlight implements FurtherRecords {
     return this.#ids.subarray(slot * SLOT_BYTES, slot * SLOT_BYTES + DIGEST_BYTES);
   }
 
+  #matches(slot: number, place: number): boolean {
+    return this.#matchesAt === undefined || this.#rows[slot * this.#width + this.#matchesAt + place] === 1;
+  }
+
   #counts(slot: number, place: number): boolean {
     const row = slot * this.#width;
+    const isCounted = !Number.isNaN(this.#rows[row + COUNTED]) && this.#counter.series[place]!.only === undefined;
+    if (isCounted || !this.#matches(slot, place)) return false;
     return this.#counter.takes(place, this.#rows[row + IS_OWN] === 1) && !Number.isNaN(this.#rows[row + TIME]);
   }
 

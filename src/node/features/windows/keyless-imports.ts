@@ -4,6 +4,7 @@
  * still different rows if their digests differ.
  */
 import type { Counter, Placed } from '../../../agent/windows/counter.ts';
+import { numbersText } from './counted-records.ts';
 import type { PageTable } from './pages/page-table.ts';
 
 /** Equal rows as some series read them. */
@@ -68,11 +69,11 @@ const markedIn = (series: number): number => -1 - series;
 const broughtTo = (series: number): number => series + 0.5;
 
 export function importKeyless(counter: Counter, pages: PageTable, record: Placed, pass: Pass): Copy[] {
-  const keyOf = ({ groups, numbers }: Pick<Placed, 'groups' | 'numbers'>, place: number): string =>
-    `${groups[place]}@${counter.hashOf(`${record.timeMs} ${numbers[place]!.join()}`)}`;
-  const { former } = record;
+  const keyOf = (row: Placed, place: number): string =>
+    `${row.groups[place]}@${counter.hashOf(`${record.timeMs} ${numbersText(row, place)}`)}`;
+  const former = record.former && { ...record, ...record.former };
   const readings = Map.groupBy(
-    counter.series.keys().filter((place) => record.groups[place] !== undefined),
+    counter.placesFor('approved').filter((place) => record.groups[place] !== undefined),
     (place) => keyOf(former && pages.readMark(keyOf(former, place)).length > 0 ? former : record, place),
   );
   return [...readings].flatMap(([key, places]) => importReading({ counter, pages, record, pass }, key, places));

@@ -5,7 +5,7 @@ import { bucketMsOf, reachMsOf } from '../../../agent/windows/series.ts';
 import { numberOfHash } from '../../../agent/windows/sources.ts';
 import { type JsonRecord, recordKey } from '../../../app/record-format.ts';
 import { PqError } from '../../../errors.ts';
-import { type CountedRecords, countedValuesOf, mayBeSameTime, textOf } from './counted-records.ts';
+import { type CountedRecords, countedValuesOf, mayBeSameTime, numbersText, textOf } from './counted-records.ts';
 import { type ImportTally, newestLackOf, Tallier } from './import-tally.ts';
 import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
@@ -45,7 +45,7 @@ export class KindImports {
   constructor(parts: KindParts, kind: Kind) {
     this.#parts = parts;
     this.#kind = kind;
-    this.#fields = rowFieldsOf(kind.counter.series);
+    this.#fields = rowFieldsOf(kind.counter);
     this.#seriesNumbers = kind.counter.series.map(({ id }) => numberOfHash(kind.counter.hashOf(`series ${id}`)));
     this.#tallier = new Tallier(kind.progress, this.#fields);
   }
@@ -76,7 +76,7 @@ export class KindImports {
   areLacking(progress: Progress): boolean {
     const { series, importedMs } = progress;
     const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
-    if (periods === undefined) return false;
+    if (periods === undefined || series.only === 'rejected') return false;
     const nowMs = this.#parts.clock.systemMs();
     if (!this.#lacksMs.has(progress)) this.#lacksMs.set(progress, newestLackOf(periods.tally, progress));
     if (this.#lacksMs.get(progress)! + reachMsOf(series) >= nowMs) return true;
@@ -200,7 +200,7 @@ export class KindImports {
   #readingOf(row: Placed, place: number): { readonly series: number; readonly values: number | undefined } {
     const { counter } = this.#kind;
     const [{ id }, group] = [counter.series[place]!, row.groups[place]];
-    const text = group && `${id} ${group} ${row.numbers[place]!.join()}`;
+    const text = group && `${id} ${group} ${numbersText(row, place)}`;
     return {
       series: this.#seriesNumbers[place]!,
       values: text === undefined ? undefined : numberOfHash(counter.hashOf(text)),
@@ -209,7 +209,7 @@ export class KindImports {
 
   #factsOf(row: Placed): number[] {
     const readings = row.groups.flatMap((_, place) => Object.values(this.#readingOf(row, place)));
-    return [...countedValuesOf(row), ...readings.filter((each) => each !== undefined)];
+    return [...countedValuesOf(row, this.#kind.counter.series), ...readings.filter((each) => each !== undefined)];
   }
 
   /** Only the series that have read the imported row can compare it. */
@@ -235,7 +235,7 @@ export class KindImports {
     const decided = isImported ? undefined : first?.proposal()?.proposal;
     const identity = decided === undefined ? ofKey : this.#kind.counted.identityOf(decided);
     if (decided === undefined) this.#kind.counted.keepFacts(ofKey, facts);
-    const places = [...this.#kind.progress.keys()];
+    const places = this.#kind.counter.placesFor('approved');
     const skipped = this.#kind.counted.skippedBy(identity);
     // The series that began before its decision get the record from the archive.
     const lacking = places.filter(

@@ -1,15 +1,14 @@
 import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { Counter, type Placed, type Viewpoint } from '../../../agent/windows/counter.ts';
-import { reachMsOf } from '../../../agent/windows/series.ts';
 import type { ValuesNow } from '../../../agent/windows/updated-values.ts';
-import type { WindowSet } from '../../../agent/windows/window-set.ts';
+import type { Outcome, WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import { recordIn } from '../../../app/record-format.ts';
 import type { IdentifiedProposal, Proposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import type { RecentDecision } from '../../archive/recent-commits.ts';
 import { compareCursors } from '../../archive/segment.ts';
-import { CountedRecords, wasAhead } from './counted-records.ts';
+import { CountedRecords, keyHashOf, wasAhead } from './counted-records.ts';
 import { InFlight } from './in-flight.ts';
 import { KindImports } from './kind-imports.ts';
 import { KindLabels } from './kind-labels.ts';
@@ -43,17 +42,20 @@ export class KindWindows {
   readonly #parts: KindParts;
   readonly #ofWindows: readonly Progress[];
   readonly #counted: CountedRecords;
+  /** True if a series has `only`. */
+  readonly hasOutcomes: boolean;
 
   /** `former`: the windows that these replace. */
   constructor(parts: KindParts, set: WindowSet, former?: KindWindows) {
     const { book, clock } = parts;
-    const ofWindows = book.progressFor(set, parts.time.earliestMs(), parts.time.commitAheadMs);
+    const ofWindows = book.progressFor(set, parts.time.earliestMs());
     const series = ofWindows.map((each) => each.series);
     this.#parts = parts;
     this.counter = new Counter(set, series, book.pages, book.head.secret);
     this.inFlight = new InFlight(this.counter, (proposal) => this.#counted.identityOf(proposal));
     this.progress = [...new Set(ofWindows)];
     this.#ofWindows = ofWindows;
+    this.hasOutcomes = series.some(({ only }) => only !== undefined);
     const { counter, progress } = this;
     const counted = new CountedRecords(parts, counter);
     this.#counted = counted;
@@ -63,6 +65,7 @@ export class KindWindows {
       const { timeMs, isOwn } = seen.record;
       const record = counter.place(counter.read(counted.read(recordIn(seen.proposal).data)), timeMs, isOwn);
       const values = counter.valuesOf(record, {
+        countedMs: seen.countedMs,
         more: this.inFlight,
         nowMs: Math.max(record.timeMs, clock.systemMs()),
       });
@@ -90,10 +93,30 @@ export class KindWindows {
     const record = counter.place(counter.read(item), nowMs, isOwn);
     const first = this.#counted.firstAttemptOf(proposal, record);
     const countedMs = this.#countedMsOf(proposal, identity, record, first);
-    const values = hiding(counter.valuesOf(record, { countedMs, nowMs, more: inFlight, stop }), unknown);
-    if (countedMs === undefined && isKept)
-      inFlight.add({ id, proposal, identity, record, values, seenMs, isFirst: first === undefined });
+    const mark = countedMs === undefined ? undefined : this.#markOf(proposal, record);
+    const values = hiding(counter.valuesOf(record, { countedMs, mark, nowMs, more: inFlight, stop }), unknown);
+    if (isKept && (countedMs === undefined || this.#awaitsApproval(mark)))
+      inFlight.add({ id, proposal, identity, record, values, seenMs, isFirst: first === undefined, countedMs });
     return values;
+  }
+
+  /** See {@link Viewpoint.mark}. */
+  #markOf(proposal: Proposal, record: Placed): Viewpoint['mark'] {
+    return this.hasOutcomes ? this.#counted.markOf(this.#markedIdentityOf(proposal, record)) : undefined;
+  }
+
+  /** All attempts of a record, and its imported row, share one mark. */
+  #markedIdentityOf(proposal: Proposal, record: Placed): string {
+    const counted = this.#counted;
+    const keyHash = keyHashOf(proposal);
+    if (!counted.mayBeImported(keyHash)) return counted.identityOf(proposal);
+    return counted.importOf(keyHash, record, counted.firstAttemptOf(proposal, record)) ?? counted.identityOf(proposal);
+  }
+
+  /** True if an approval would add a record to a series that does not have it yet. */
+  #awaitsApproval(mark: Viewpoint['mark']): boolean {
+    const { approvedPlaces, series } = this.counter;
+    return approvedPlaces.some((place) => !mark?.includes(series[place]!.id, 1));
   }
 
   /** The values that a decided record has now. Throws the codes of the archive. */
@@ -110,13 +133,17 @@ export class KindWindows {
     const decidedMs = isAmongMore ? more.recordAt(slot).timeMs : Math.min(decision.entry.timeMs, nowMs);
     const record = counter.place(counter.read(item), decidedMs, counted.isOwn(decision));
     const countedMs = isAmongMore
-      ? record.timeMs
+      ? (more.sightingAt(slot).countedMs ?? record.timeMs)
       : this.#countedMsOf(proposal, identity, record, counted.firstAttemptOf(proposal, record));
+    const mark = this.#markOf(proposal, record);
     const periods = this.#parts.book.head.imports.find(({ kind }) => kind === counter.set.kind);
     const importedMs = [periods?.keyed, periods?.keyless].flatMap((period) => period?.toMs ?? []);
     return {
       sinceImports: periods && Math.max(0, record.timeMs - Math.max(0, ...importedMs)) / 1000,
-      values: hiding(counter.valuesOf(record, { countedMs, nowMs, more, isAmongMore, stop, isPast: true }), unknown),
+      values: hiding(
+        counter.valuesOf(record, { countedMs, mark, nowMs, more, isAmongMore, stop, isPast: true }),
+        unknown,
+      ),
     };
   }
 
@@ -139,7 +166,7 @@ export class KindWindows {
   }
 
   /** As {@link count}, for the first decision on a record that is in flight. Returns false, and changes nothing, for all others. */
-  countSeen(decision: RecentDecision, places: readonly number[], nowMs: number): boolean {
+  countSeen(decision: RecentDecision, all: readonly number[], nowMs: number): boolean {
     const { counter, inFlight } = this;
     const counted = this.#counted;
     const slot = inFlight.withId(decision.ids, decision.idAt);
@@ -148,14 +175,17 @@ export class KindWindows {
     if (Number.isNaN(record.timeMs) || (counted.hasKeyedImports && counted.mayBeImported(decision.keyHash)))
       return false;
     this.#parts.book.reach(record.timeMs);
+    const places = this.#withOnly(undefined, all);
     if (decision.hasKey) for (const place of places) counter.count(record, place, nowMs);
     else counted.countOnce(inFlight.identityAt(slot)!, record, places, { isMarked: true });
+    if (this.hasOutcomes && (decision.isCarriedOut || decision.isRejected))
+      this.#countOutcome(inFlight.proposalAt(slot), record, decision.isRejected ? 'rejected' : 'approved', all);
     inFlight.delete(slot);
     return true;
   }
 
-  /** Counts a decided record in the series at `places`. Returns false if its content is deleted. Throws the codes of the archive. */
-  count(decision: ArchivedDecision, places: readonly number[]): boolean {
+  /** Counts a decided record in the series at `all`. Returns false if its content is deleted. Throws the codes of the archive. */
+  count(decision: ArchivedDecision, all: readonly number[]): boolean {
     const { counter, inFlight } = this;
     const { entry } = decision;
     const slot = inFlight.withId(entry.decided.id);
@@ -176,16 +206,25 @@ export class KindWindows {
     // An attempt that was decided after the sighting would have ended it.
     const isRepeat = !seen?.isFirst && this.#counted.attemptsUnder(entry.keyHash).some(isEarlier);
     inFlight.delete(inFlight.find(proposal, inFlight.identityFor(proposal)));
-    const isBreach = item?.breach !== undefined;
+    // Members' schemas may differ for a while, and an approved record has its effect all the same.
+    const isBreach = item?.breach !== undefined && entry.decided.decision !== 'APPROVED';
+    if (this.hasOutcomes && !isBreach) {
+      const earlier = isRepeat ? this.#counted.attemptsUnder(entry.keyHash).filter(isEarlier) : [];
+      // After a review, any member may propose the record again.
+      const asFirst = { ...record, isOwn: this.#counted.isOwn(earlier.at(-1) ?? decision) };
+      if (decision.isCarriedOut) this.#countOutcome(proposal, asFirst, 'approved', all);
+      // The members reject a copy of an approved record, because its key is taken.
+      else if (entry.decided.decision === 'REJECTED' && !earlier.some(({ isCarriedOut }) => isCarriedOut))
+        this.#countOutcome(proposal, asFirst, 'rejected', all);
+    }
+    const places = this.#withOnly(undefined, all);
     // While commit time is ahead, the archive does not show that a record came too early.
     const isEarly = Number.isNaN(record.timeMs) && !wasAhead(record, decision) && timeMs < entry.timeMs;
     const maySkip = isRepeat || isBreach || isEarly;
     const skipped = maySkip ? this.#counted.skippedBy(identity) : [];
     const due = isRepeat ? places.filter((place) => skipped.includes(place)) : places;
     if (due.length === 0) return true;
-    const counting = due.filter(
-      (place) => !Number.isNaN(record.timeMs) && (!isBreach || this.#isHistory(decision, place)),
-    );
+    const counting = Number.isNaN(record.timeMs) || isBreach ? [] : due;
     if (entry.keyHash !== undefined && maySkip)
       this.#counted.keepSkipped(
         identity,
@@ -199,9 +238,33 @@ export class KindWindows {
     return true;
   }
 
-  /** True for a record that was approved before a series began. The schema may be newer than such a record, so it counts even if it does not fit. */
-  #isHistory({ entry }: ArchivedDecision, place: number): boolean {
-    const { fromMs, series, aheadMs = 0 } = this.progress[place]!;
-    return entry.decided.decision === 'APPROVED' && entry.timeMs < fromMs + reachMsOf(series) + aheadMs;
+  /** Counts the outcome that a review has given to an undecided record. Throws the codes of the archive. */
+  countRuled(undecided: ArchivedDecision, outcome: Outcome, all: readonly number[]): void {
+    const { entry } = undecided;
+    const data = undecided.record()?.data;
+    // An approved record with a key is proposed again, and counts at that decision.
+    if (data === undefined || (outcome === 'approved' && entry.keyHash !== undefined)) return;
+    const { proposal } = undecided.proposal()!;
+    const counted = this.#counted;
+    const item = counted.read(data);
+    const timeMs = countedTimeOf(this.#parts, entry.timeMs);
+    const record = this.counter.place(this.counter.read(item), timeMs, counted.isOwn(undecided));
+    if (item.breach !== undefined) {
+      if (outcome === 'rejected') return;
+      counted.countOnce(counted.identityOf(proposal), record, this.#withOnly(undefined, all), { isMarked: true });
+    }
+    this.#countOutcome(proposal, record, outcome, all);
+  }
+
+  #countOutcome(proposal: Proposal, record: Placed, outcome: Outcome, all: readonly number[]): void {
+    const places = this.#withOnly(outcome, all);
+    if (places.length > 0)
+      this.#counted.countOnce(this.#markedIdentityOf(proposal, record), record, places, { isMarked: true });
+  }
+
+  /** The places of the series with this `only`. */
+  #withOnly(only: Outcome | undefined, all: readonly number[]): readonly number[] {
+    if (only === undefined && !this.hasOutcomes) return all;
+    return all.filter((place) => this.counter.series[place]!.only === only);
   }
 }

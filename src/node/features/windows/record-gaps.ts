@@ -25,7 +25,7 @@ function gapText({ time }: WindowSet, { cause, detail }: Gap): string {
     no_time: `have no past time in ISO 8601 in their field ${time}, so all their windows are unknown. Correct the records, or "time" in the file of windows.`,
     late: `are older than "late" allows, so all their windows are unknown. Check the clock and the zone in their field ${time}.`,
     unusable: `have a value that windows cannot use, so these windows are unknown: ${detail}.`,
-    schema: `from other members do not fit this validator's schema: ${detail}. Its windows do not count them, even if they are approved. Agree on the schema with the other members.`,
+    schema: `from other members do not fit this validator's schema: ${detail}. Its windows count them only once they are approved. Agree on the schema with the other members.`,
     no_by: `lack ${detail}, so no window by that field counts or limits them. Say in a schema whether it is required.`,
   }[cause];
 }

@@ -1,7 +1,7 @@
 /** Digests of imported rows. They do not depend on a database's secret, and their sum does not depend on the order of the rows. */
 import { hash } from 'node:crypto';
 import { Column } from '../../../agent/records/column.ts';
-import type { Series } from '../../../agent/windows/series.ts';
+import type { Counter } from '../../../agent/windows/counter.ts';
 import type { JsonRecord } from '../../../app/record-format.ts';
 
 /** The sum of two digests must be a safe integer. */
@@ -9,15 +9,17 @@ const DIGEST_BYTES = 6;
 const MODULUS = 256 ** DIGEST_BYTES;
 
 /** The fields that tell rows without a key apart. Plain data. */
-export type RowFields = readonly (readonly [path: string, type: 'id' | 'number'])[];
+export type RowFields = readonly (readonly [path: string, type: 'id' | 'number' | 'value'])[];
 
 const columns = new WeakMap<RowFields, readonly Column[]>();
 
-export function rowFieldsOf(all: readonly Series[]): RowFields {
-  const fields = all.flatMap(({ by, type, fields }): RowFields[number][] => [
+export function rowFieldsOf({ series, set }: Counter): RowFields {
+  const fields = series.flatMap(({ by, type, fields }): RowFields[number][] => [
     ...by.map((path) => [path, 'id'] as const),
     ...fields.map((path) => [path, type === 'sums' ? 'number' : 'id'] as const),
   ]);
+  for (const { path } of set.windows.flatMap(({ where }) => where?.fields ?? []))
+    if (!fields.some(([each]) => each === path)) fields.push([path, 'value']);
   return [...new Map(fields.map((field) => [field.join(), field])).values()];
 }
 

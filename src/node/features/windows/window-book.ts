@@ -34,8 +34,6 @@ export interface Progress {
   cursor?: Cursor;
   /** It begins with the decisions of this time. */
   readonly fromMs: number;
-  /** The time by which later decisions were ahead of the clock when it began. */
-  readonly aheadMs?: number;
   /** The newest time at which a decision or its record was deleted before it was read. */
   lackingMs?: number;
   /** The oldest and the newest time of the rows that it has got from imports, if it began after the first one. */
@@ -113,16 +111,12 @@ export class WindowBook {
   }
 
   /** The progress of each window. */
-  progressFor(set: WindowSet, nowMs: number, commitAheadMs = 0): Progress[] {
+  progressFor(set: WindowSet, nowMs: number): Progress[] {
     const { head } = this;
     const known = head.progress.map(({ series }) => series);
     return seriesFor(set, known, () => head.nextId++).map((series) => {
       const found = head.progress.find((each) => each.series === series);
-      const progress = found ?? {
-        series,
-        fromMs: nowMs - reachMsOf(series),
-        ...(commitAheadMs > 0 && { aheadMs: commitAheadMs + 1 }),
-      };
+      const progress = found ?? { series, fromMs: nowMs - reachMsOf(series) };
       if (found === undefined) head.progress.push(progress);
       return progress;
     });

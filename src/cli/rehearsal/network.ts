@@ -1,0 +1,45 @@
+/** Asks the members of a rehearsal. A window with `only` needs the decision on each row before the next row is judged. */
+import type { Agent } from '../../agent/agent.ts';
+import { OPERATOR } from '../../agent/budget.ts';
+import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
+import { type Opinion, VERDICT } from '../../agent/opinion.ts';
+import type { ProposalData } from '../../agent/proposals.ts';
+import { type Answers, voteOn } from '../../agent/vote.ts';
+import type { Outcome } from '../../agent/windows/window-set.ts';
+import { PqError } from '../../errors.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { BATCH_MS } from '../model/file.ts';
+import { decide, type Rule } from './count.ts';
+
+export interface Network {
+  /** Several members may share an agent. */
+  readonly members: readonly { readonly agent: Agent }[];
+  readonly committee: Committee;
+  readonly ruleFor: (kind: string) => Rule;
+}
+
+/** Throws `MODEL_LATE`. */
+export async function answersOf(agent: Agent, items: readonly ProposalData[]): Promise<Answers> {
+  const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
+  if (answers === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
+  return answers;
+}
+
+/** The members vote as their models' files say. The first one sees `own`. Throws `MODEL_LATE`. */
+export async function outcomeIn(
+  network: Network,
+  own: ProposalData,
+  foreign: ProposalData,
+): Promise<Outcome | undefined> {
+  const agents = network.members.map(({ agent }) => agent);
+  const byAgent = new Map<Agent, Opinion>();
+  for (const agent of new Set(agents)) {
+    const answers = await answersOf(agent, [agent === agents[0] ? own : foreign]);
+    const opinion = voteOn(answers, agent.config.confidenceThreshold, () => agent.configuredThresholds(own.kind));
+    byAgent.set(agent, opinion);
+  }
+  const opinions = agents.map((agent) => byAgent.get(agent)!);
+  const [verdict] = decide(network.ruleFor(own.kind), network.committee, opinions);
+  if (verdict === VERDICT.ABSTAIN) return undefined;
+  return verdict === VERDICT.APPROVE ? 'approved' : 'rejected';
+}
