@@ -246,7 +246,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'every member counts a row as its own',
     file: 'cli/rehearsal/members-view.ts',
-    from: '!isProposer && isOwn',
+    from: '!isProposer && window.isOwn',
     to: 'false',
     tests: REHEARSAL,
   },

@@ -1,7 +1,6 @@
 /** Converts the values of windows for `ShowWindows` and `Explain`. */
 
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
-import { decidedOf } from '../agent/windows/window-values.ts';
 import { parseJson } from '../json.ts';
 import type { SeenWindows } from '../node/drive/judge.ts';
 import type { WindowSchema } from './gen/pq/v1/pq_pb.ts';
@@ -10,9 +9,10 @@ const CAUSES: Readonly<Record<string, string>> = { unknown: 'NOT_FILLED', 'no ti
 
 export function windowMessagesOf({ set, values }: SeenWindows): MessageInitShape<typeof WindowSchema>[] {
   return set.windows.map(({ name }, i) => {
-    const value = decidedOf(values[i]);
+    const seen = values[i];
+    const value = typeof seen === 'object' && seen !== null ? seen.decided : seen;
     if (typeof value === 'number') return { name, value };
-    return value === null ? { name } : { name, unknown: CAUSES[value] ?? 'UNUSABLE' };
+    return value === null ? { name } : { name, unknown: CAUSES[value ?? 'unknown'] ?? 'UNUSABLE' };
   });
 }
 

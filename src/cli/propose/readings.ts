@@ -105,7 +105,9 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
   for (const [kind, own] of Map.groupBy(entries, (entry) => entry.kind)) {
     const fields = own.flatMap((entry) => [...sourcesIn(entry), ...(isFields(entry.rules) ? entry.rules : [])]);
     const timeIn = (entry: JsonKind): string | undefined =>
-      typeof entry.time === 'string' ? entry.time : sourcesIn(entry).find(({ use }) => use === 'time')?.path;
+      typeof entry.time === 'string'
+        ? entry.time
+        : sourcesIn(entry).find(({ use }, i) => i === 0 && use === 'time')?.path;
     const timed = own.find(timeIn);
     const document = own.find(({ schema }) => schema)?.schema;
     const schema = document === undefined ? undefined : await schemaOf(document);

@@ -162,6 +162,8 @@ export class Windows {
   ): Promise<void> | undefined {
     if (this.#isClosed || this.#failure !== undefined) return undefined;
     if (!kinds.some((kind) => kind !== undefined && this.#sets.has(kind))) return undefined;
+    // A client may send its next record as soon as it has an answer, and `only` must count that answer.
+    if (this.#isReadDue && kinds.some((kind) => this.#kinds.get(kind ?? '')?.hasOutcomes)) this.#read();
     const catchUp = this.#catchUp;
     const wasAwaited = catchUp.isAwaited;
     catchUp.look();
