@@ -19,23 +19,27 @@ export interface DoorOptions {
   readonly scheme: 'http' | 'https';
 }
 
+/** Throws `API_TOKEN_MISSING`, `API_ORIGIN_INVALID`. */
+export function checkDoor({ host, access, origins = [] }: Omit<DoorOptions, 'scheme'>): void {
+  if (!access.isApiClosed && !isLoopback(host)) {
+    const message = `Other machines could reach the API at ${host}: add a client with pq clients add, set a token, or listen at 127.0.0.1.`;
+    throw new PqError('API_TOKEN_MISSING', message, { host });
+  }
+  for (const origin of origins) {
+    if (URL.canParse(origin) && new URL(origin).origin === origin) continue;
+    const message = `An origin is a scheme, a host and maybe a port, such as https://desk.example, not ${origin}.`;
+    throw new PqError('API_ORIGIN_INVALID', message, { origin });
+  }
+}
+
 /** Decides which requests come in. It reads only their headers. */
 export class Door {
   readonly #access: Access;
   readonly #origins: readonly string[];
   readonly #scheme: string;
 
-  /** Throws `API_TOKEN_MISSING`, `API_ORIGIN_INVALID`. */
   constructor({ host, access, origins = [], scheme }: DoorOptions) {
-    if (!access.isApiClosed && !isLoopback(host)) {
-      const message = `Other machines could reach the API at ${host}: add a client with pq clients add, set a token, or listen at 127.0.0.1.`;
-      throw new PqError('API_TOKEN_MISSING', message, { host });
-    }
-    for (const origin of origins) {
-      if (URL.canParse(origin) && new URL(origin).origin === origin) continue;
-      const message = `An origin is a scheme, a host and maybe a port, such as https://desk.example, not ${origin}.`;
-      throw new PqError('API_ORIGIN_INVALID', message, { origin });
-    }
+    checkDoor({ host, access, origins });
     this.#access = access;
     this.#origins = origins;
     this.#scheme = scheme;

@@ -215,6 +215,17 @@ export type NodeProblem =
   | 'NODE_NO_MODELS'
   | 'MODEL_UNREACHABLE';
 
+/** A lasting problem of a validator. */
+export interface StatusProblem {
+  /** docs/errors.md describes it. */
+  readonly code: string;
+  /** `error`: a part does not work. `warn`: all parts work, but an operator should act. */
+  readonly level: 'warn' | 'error';
+  /** The part that has the problem, such as `models` or `windows`. */
+  readonly about: string;
+  readonly message: string;
+}
+
 /** The doubts of a node about the time. All numbers are milliseconds. */
 export interface ClockStatus {
   /** A leap of the system clock that the node has not followed; negative if it went back, and 0 if there is none. */

@@ -11,8 +11,9 @@ import type { ReviewPage } from '../api/review.ts';
 import { PqError } from '../errors.ts';
 import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/features/review/limits.ts';
 import type { ReviewOptions } from '../node/features/review/reviews.ts';
-import type { Log } from '../node/log.ts';
 import { Agent } from './agent.ts';
+import type { Checks } from './validator/checks.ts';
+import type { PreflightConfig } from './validator/preflight.ts';
 import type { Settings } from './validator/settings.ts';
 
 /** Milliseconds that a new test network may take to begin its reviews, and between two looks at it. */
@@ -27,14 +28,10 @@ export async function untilReviewing(list: () => Promise<Partial<Pick<ReviewPage
   }
 }
 
-/**
- * Opens the slow models of each kind in an agent of their own, so that they share no queue and no process with the voting models.
- * `onOpened` gets each agent, which the caller must close. Throws `CONFIG_VALUE` and the errors of opening a model.
- */
+/** Opens the slow models of each kind in an agent of their own, so that they share no queue and no process with the voting models. */
 export async function openReviews(
-  settings: Settings,
-  log: Log,
-  onOpened: (agent: Agent, kind: string) => void,
+  { settings, reviewers, log }: PreflightConfig,
+  checks: Checks,
 ): Promise<ReviewOptions> {
   const options: Record<string, ReviewOptions[string]> = {};
   for (const [kind, given] of Object.entries(settings.review ?? {})) {
@@ -42,26 +39,28 @@ export async function openReviews(
     const models = files.length === 0 ? undefined : new Agent();
     options[kind] = { withinMs: within, limit, models };
     if (models === undefined) continue;
-    onOpened(models, kind);
+    reviewers.set(kind, models);
     const { confidenceThreshold } = settings;
     models.configure({ timeoutPhase: MODEL_TIMEOUT_MS, ...(confidenceThreshold && { confidenceThreshold }) });
     models.onProblem((message) =>
       log({ level: 'warn', code: 'REVIEW_MODEL_PROBLEM', message: `In reviews: ${message}` }),
     );
     for (const path of files) {
-      const model = await models.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
-      const file = basename(path);
-      requireReviewerOf(kind, model);
-      const data = { file, kind, sha256: model.sha256 };
-      log({ level: 'info', code: 'REVIEW_MODEL', message: `${file} reviews undecided records of kind ${kind}.`, data });
+      await checks.run(`model ${path}`, async () => {
+        const model = await models.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
+        const file = basename(path);
+        requireReviewerOf(kind, model);
+        const data = { file, kind, sha256: model.sha256 };
+        const message = `${file} reviews undecided records of kind ${kind}.`;
+        log({ level: 'info', code: 'REVIEW_MODEL', message, data });
+      });
     }
-    void models.warmUp();
   }
   return options;
 }
 
 /** Throws `CONFIG_VALUE` for a slow model of another kind. */
-export function requireReviewerOf(kind: string, model: Pick<Model, 'name' | 'kind'>): void {
+function requireReviewerOf(kind: string, model: Pick<Model, 'name' | 'kind'>): void {
   if (model.kind === kind || model.kind === ANY_KIND) return;
   const file = basename(model.name);
   const message = `review: ${file} judges records of kind ${model.kind}, not ${kind}. Choose another model, or change its kind.`;

@@ -15,7 +15,7 @@ export type RuleSetting = (
 /** One list of the setting `lists`: a file, a column of a file, or the entries themselves. */
 export type ListSetting =
   | string
-  | { readonly file: string; readonly column?: string; readonly sheet?: string }
+  | { readonly file: string; readonly column?: string; readonly sheet?: string; readonly mayShrink?: boolean }
   | readonly string[];
 
 const FORM = '{when: "amount > 100", verdict: reject} or {otherwise: approve}';
@@ -63,7 +63,9 @@ export const readRules: read.Reader<Readonly<Record<string, readonly RuleSetting
   readKind,
 );
 
-const fileFields = read.fieldsOf({ file: read.text, column: read.text, sheet: read.text }, ['file']);
+const fileFields = read.fieldsOf({ file: read.text, column: read.text, sheet: read.text, mayShrink: read.onOrOff }, [
+  'file',
+]);
 
 function readList(value: unknown, name: string): ListSetting {
   if (!Array.isArray(value))

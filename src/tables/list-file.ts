@@ -17,6 +17,8 @@ interface ListFile {
 
 const USUAL_HEADER =
   /^(?:[a-z]+[ _-]?)?(?:id|name|number|account|iban|card|customer|terminal|merchant|payee|country|code|domain|address|e-?mail|entry|value)s?$/i;
+/** The beginning of the page with which a server refuses a download. */
+const MARKUP = /^\s*<(?:[!?]|(?:html|head|body)\b)/i;
 /** Cells in which an export has lost the entry. */
 const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
 /** The columns of a file without a header. Its rows may end with a delimiter. */
@@ -36,6 +38,7 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
   const applies = (rows: readonly GridRow[]): boolean => {
     isCsv = true;
     const first = String(rows[0]!.cells[0]);
+    if (MARKUP.test(first)) throw new UsageError('CONFIG_LIST', 'It is a web page, and no table: fetch it again.');
     if (rows.every((row) => extentOf(row) === 1) && !isHeader(first)) firstEntry = first;
     return firstEntry !== undefined;
   };

@@ -149,6 +149,21 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
     .toMatch(/POLICY_CHANGED: .*windows\.json.*pq testnet stop/s);
 });
 
+test('a rehearsal and a test network warn of negative amounts in a sum', PATIENCE, async () => {
+  const { pq, write } = workspace();
+  const windows = { spent: { by: 'payee', over: '1h', value: 'sum(amount)' } };
+  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
+  const properties = { payee: { type: 'integer' }, time: { type: 'string' }, amount: { type: 'number' } };
+  write('card.json', JSON.stringify({ type: 'object', properties }));
+  write('rules.yaml', `${RULES}schemas: {card: card.json}`);
+  write('cards.csv', 'payee,time,amount,fraud\n1,2020-01-01T10:00:00Z,5,0\n4711,2020-01-01T10:01:00Z,5,1\n');
+  onTestFinished(async () => void (await pq('testnet stop')));
+  for (const command of ['rehearse cards.csv', 'testnet start --validators 1']) {
+    const { output } = await pq(`${command} --rules rules.yaml --windows windows.json`);
+    expect(output).toContain('The schema of card allows a negative amount');
+  }
+});
+
 test('a change of the file of --rules is shown until the reload', PATIENCE, async () => {
   const { folder, pq, write } = workspace();
   const [port] = await freePorts(1);

@@ -187,8 +187,9 @@ describe('a schema', () => {
     [{ anyOf: [{ type: 'number', exclusiveMinimum: 0 }, { type: 'null' }] }, 0],
     [{ enum: [5, 10] }, 0],
   ])('gets advice if a summed field can be negative: %j', async (amount, count) => {
-    const schemas = new Map([['card', await schemaOf({ properties: { amount } })]]);
-    const advice = policyAdvice(await policy({ windows: [parseWindowSet({ ...SET, late: 'any' })], schemas }));
+    const schemas = new Map([['card', await schemaOf({ properties: { amount, id: { type: 'string' } } })]]);
+    const windows = { spent: { by: 'id', over: '1d', value: 'sum(amount)' } };
+    const advice = checkPolicy(await policy({ windows: [parseWindowSet({ kind: 'card', windows })], schemas }));
     expect(advice).toEqual(Array(count).fill(expect.stringContaining('negative amount')));
   });
 

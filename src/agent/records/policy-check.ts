@@ -38,7 +38,15 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
       }
     }
   }
-  const doubts = [...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema));
+  const doubts = [
+    ...[...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema)),
+    ...windows.flatMap((set) =>
+      negativeSummandsOf(set, schemas.get(set.kind)).map(
+        (field) =>
+          `The schema of ${set.kind} allows a negative ${field}, so one record can lower a window's sum and let others pass a limit. Unless you need such numbers, give the field "minimum": 0.`,
+      ),
+    ),
+  ];
   // A validator whose only models are for every kind cannot tell which kinds exist.
   const named = judged.filter((kind) => kind !== ANY_KIND);
   if (named.length === 0) return doubts;
@@ -145,12 +153,6 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
           ({ name }) =>
             `A rule limits the window ${name} of ${set.kind}, but false times can move records out of it: back by "late", and up to five minutes ahead. They can then pass the limit together. ${set.late === 'any' ? 'After your replay, set "late" to a time again.' : 'Make the window at least as long as both.'}`,
         ),
-    ),
-    ...windows.flatMap((set) =>
-      negativeSummandsOf(set, schemas.get(set.kind)).map(
-        (field) =>
-          `The schema of ${set.kind} allows a negative ${field}, so one record can lower a window's sum and let others pass a limit. Unless you need such numbers, give the field "minimum": 0.`,
-      ),
     ),
   ];
 }

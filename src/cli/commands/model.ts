@@ -64,7 +64,7 @@ export function addModelCommand(program: Command): void {
       'let a running validator read its models, thresholds, rules, lists, schemas and windows again; SIGHUP does the same',
     )
     .requiredOption('--home <folder>', 'home that pq init made')
-    .option('--force', 'take new models even if they have lost their cards, or can read none of the recent records')
+    .option('--force', 'take the policy even if a card or most of a list is gone, or it fits no recent record')
     .action(async ({ home, force }: { readonly home: string; readonly force?: boolean }) =>
       (await import('../own/reload.ts')).askToReload(home, force),
     );

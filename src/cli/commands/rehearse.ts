@@ -4,13 +4,13 @@ import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
 import { Agent } from '../../agent/agent.ts';
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
-import { readSchemas } from '../../agent/records/schema.ts';
 import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
-import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { openRules, requireNoPooledReview } from '../../library/rules.ts';
+import { requireNoPooledReview } from '../../library/rules.ts';
+import { Checks } from '../../library/validator/checks.ts';
+import { loadPolicy } from '../../library/validator/policy.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
@@ -93,9 +93,9 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
   for (const file of [svg, json, out]) if (typeof file === 'string') requireFolderOf(file);
   const genesis = await genesisFor(options);
   const settings = options.rules === undefined ? {} : readRulesFile(options.rules);
-  const windows = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
-  const schemas = await readSchemas(settings.schemas);
-  const { rulebook, notes } = await openRules(settings, genesis.application.decide, windows);
+  const checks = new Checks();
+  const given = { ...settings, windows: options.windows === undefined ? [] : [options.windows] };
+  const { rulebook, windows, schemas } = await loadPolicy(given, genesis, checks);
   const hasModels = options.member.length > 0;
   const memberFiles = genesis.validators.map((_, i) => options.member[i] ?? '');
   // Members with the same files share an agent, so that each model judges the table once.
@@ -127,7 +127,7 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
       };
     });
     const policy = await rehearsedPolicy(agents, { rulebook, windows, schemas }, options);
-    printRemarks([...notes, ...policy.notes]);
+    printRemarks([...checks.problems.map(({ message }) => message), ...policy.notes]);
     const committee = committeeOf(loadKernels(), genesis);
     const ruleFor = (kind: string): Rule =>
       options.pooled === true || genesis.application.decide?.[kind] === 'pooled' ? 'pooled' : 'quorum';

@@ -7,7 +7,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
-import { ANY_KIND } from '../../agent/proposals.ts';
 import { readSchemas } from '../../agent/records/schema.ts';
 import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { Client } from '../../client/client.ts';
@@ -19,8 +18,8 @@ import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { untilReviewing } from '../../library/review-models.ts';
-import { openRules, ruleWarnings } from '../../library/rules.ts';
-import { historyOf, parseSettings, type RetentionSettings } from '../../library/validator/settings.ts';
+import { loadPolicy } from '../../library/validator/policy.ts';
+import { historyOf, parseSettings, picked, type RetentionSettings } from '../../library/validator/settings.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
@@ -32,6 +31,7 @@ import { CONSENSUS_OPTION, type ConsensusRules, defaultRules } from '../consensu
 import { curlLine, exampleRecord } from '../devnet/example-record.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
 import { launchNode } from '../devnet/launch.ts';
+import { policyOfLaunch } from '../devnet/launch-policy.ts';
 import { freePorts, isFree } from '../devnet/ports.ts';
 import { SCHEMA_OPTION, schemaFilesOf } from '../devnet/schema-option.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
@@ -234,15 +234,16 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   }
   await printStatus(terminal, false);
   const all = members();
+  const policy = await policyOfLaunch(all[0]!.launch, genesisOf(readLayout())).catch((error: unknown) => {
+    // Running nodes keep their policy, even if its files are gone.
+    terminal.line(harmless(errorLine(error)));
+  });
+  for (const warning of policy?.warnings ?? []) terminal.line(terminal.paint('yellow', harmless(warning)));
   const wait = readLayout().openMs === undefined ? '10s' : '30s';
   terminal.line(`Watch it in a browser: http://localhost:${all[0]!.launch.api}`);
   const { review } = readLayout();
   if (review !== undefined) return showReviewSteps(terminal, all, review, wait);
-  const own = await exampleRecord(all[0]!.launch).catch((error: unknown) => {
-    // Running nodes keep their policy, even if its files are gone.
-    terminal.line(harmless(errorLine(error)));
-    return { kind: 'KIND', data: undefined };
-  });
+  const own = policy ? exampleRecord(policy) : { kind: 'KIND', data: undefined };
   const { kind, data } = own ?? { kind: SAMPLE_KIND, data: { origin: 'app.uniswap.org', amount: 50 } };
   const other = own ? 'a table' : 'ten sample payments';
   terminal.line(`Let it decide on a record of your own (docs/api.md), or on ${other}; or stop it:`);
@@ -329,15 +330,7 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
     const message = 'The nodes run with other rules: stop them first (pq testnet stop), then start them with --rules.';
     throw new UsageError('TESTNET_RUNNING', message);
   }
-  const { rulebook, notes } = await openRules(
-    { ...ruled, windows: layout.windows ?? [] },
-    genesisOf(layout).application.decide,
-  );
-  const own = await Promise.all((layout.models ?? []).map((model) => openModelFile(model, {})));
-  const models = [...own, ...(hasShippedModel(ruled) ? [{ kind: ANY_KIND }] : [])];
-  const review = layout.review === undefined ? {} : { [layout.review]: {} };
-  for (const note of [...notes, ...ruleWarnings({ rules: rulebook.rules, models, modules: [] }, review)])
-    terminal.line(terminal.paint('yellow', harmless(note)));
+  await loadPolicy({ ...ruled, ...picked(layout, 'windows', 'schemas') }, genesisOf(layout));
   if (!hasShippedModel(ruled)) terminal.line('Rules approve in this network, so it runs without the shipped models.');
   writeLayout({ ...layout, ruled, rulesFile });
 }

@@ -1,28 +1,21 @@
 /** The record that `pq testnet start` suggests. */
 import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import { fieldUsersOf } from '../../agent/records/kind-readers.ts';
-import { readSchemas } from '../../agent/records/schema.ts';
-import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import type { JsonObject, JsonRecord } from '../../app/record-format.ts';
-import { openRules } from '../../library/rules.ts';
 import { recordData } from '../../node/drive/described.ts';
-import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import { EXAMPLE_TIME, exampleData, fittedTo } from '../model/example-data.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
 import { harmless } from '../ui/terminal.ts';
-import { NO_MODEL, type NodeLaunch } from './launch.ts';
+import type { NodeLaunch } from './launch.ts';
+import type { LaunchPolicy } from './launch-policy.ts';
 
-/** Undefined if the user gave no policy. It has no data if the policy would refuse the invented values. Throws the errors of the policy's files. */
-export async function exampleRecord(launch: NodeLaunch): Promise<{ kind: string; data?: JsonObject } | undefined> {
-  const [shipped, ...files] = launch.models ?? [];
-  const models = await Promise.all(files.map((file) => openModelFile(file, {})));
-  const windows = await readWindowSets(launch.windows ?? []);
-  const schemas = await readSchemas(launch.schemas);
-  const { rulebook } = await openRules(launch, {}, windows);
-  const kinds = [...models, ...rulebook.rules, ...windows].map(({ kind }) => kind).concat(...schemas.keys());
+/** Undefined if the user gave no policy. It has no data if the policy would refuse the invented values. */
+export function exampleRecord(policy: LaunchPolicy): { kind: string; data?: JsonObject } | undefined {
+  const { own, shipped, rulebook, windows, schemas } = policy;
+  const kinds = [...own, ...rulebook.rules, ...windows].map(({ kind }) => kind).concat(...schemas.keys());
   if (kinds.length === 0) return undefined;
-  if (models.length === 0 && shipped !== NO_MODEL) models.push(await openModelFile(shipped!, {}));
+  const models = own.length > 0 ? own : shipped;
 
   const kind = kinds.find((each) => each !== ANY_KIND) ?? DEFAULT_KIND;
   const judges = judgesOf(models, kind);

@@ -2,11 +2,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { fieldText } from '../../agent/features/fields.ts';
+import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import type { Settings } from '../../library/validator/settings.ts';
 import type { LearningOptions } from '../../node/features/learning/learner.ts';
 import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
 import type { LearnData } from '../../node/features/learning/progress-log.ts';
-import { fieldsOf } from '../../node/features/learning/source-reader.ts';
+import { fieldsOf, SourceReader } from '../../node/features/learning/source-reader.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { readingFor } from '../../tables/field-reading.ts';
@@ -57,7 +58,10 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
   return { lies: lie, ...(learnRounds !== undefined && { lastRound: learnRounds }) };
 }
 
-type Learners = Pick<NodeService, 'learning' | 'forests'>;
+interface Learners {
+  readonly learning: Pick<NodeService['learning'], 'teach'> & { readonly models: readonly { spec: SharedModelSpec }[] };
+  readonly forests: Pick<NonNullable<NodeService['forests']>, 'kinds' | 'teach'> | undefined;
+}
 
 interface Taught {
   readonly lines: string[];
@@ -65,9 +69,29 @@ interface Taught {
 }
 
 /** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
-export function teach(node: Learners, file: string, options: ReadingOptions = {}): Promise<Taught> {
+export function teach(
+  node: Pick<NodeService, 'learning' | 'forests'>,
+  file: string,
+  options: ReadingOptions = {},
+): Promise<Taught> {
   const read = (): Promise<Taught> => teachTable(node, file, options);
   return node.forests?.whileReading(read) ?? read();
+}
+
+/** Reads the file as {@link teach} does, without a node. */
+export function tryTeaching(specs: readonly SharedModelSpec[], file: string, settings: Settings): Promise<Taught> {
+  const kinds = Object.keys(settings.forests ?? {});
+  const readers = specs.map(({ kind, features }) => ({ kind, reader: new SourceReader(features).reader }));
+  const learners: Learners = {
+    learning: {
+      models: specs.map((spec) => ({ spec })),
+      teach: (item) =>
+        readers.filter(({ kind, reader }) => kind === item.kind && reader.missing({ ...item, text: '' }).length === 0)
+          .length,
+    },
+    forests: kinds.length === 0 ? undefined : { kinds, teach: ({ kind }) => kinds.includes(kind) },
+  };
+  return teachTable(learners, file, settings);
 }
 
 async function teachTable(node: Learners, file: string, options: ReadingOptions): Promise<Taught> {
@@ -114,7 +138,7 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
 
 /** Returns the number of records that the forests take. With forests for several kinds, each row must name its kind. */
 async function teachForests(
-  forests: NonNullable<NodeService['forests']>,
+  forests: NonNullable<Learners['forests']>,
   table: Table,
   { needs: _, ...reading }: RecordOptions,
   leftOut: string[],

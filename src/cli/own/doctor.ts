@@ -4,15 +4,9 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
-import type { Model } from '../../agent/model.ts';
-import { doubtsOf, sendDoubtsTo, uncomparedNotes } from '../../agent/model-doubt.ts';
-import type { PolicyReaders, ReadingModel } from '../../agent/records/kind-readers.ts';
-import { checkPolicy, policyAdvice } from '../../agent/records/policy-check.ts';
-import { readSchemas } from '../../agent/records/schema.ts';
-import { Rulebook } from '../../agent/rules/rulebook.ts';
-import { readWindowSets, requireKeptFor } from '../../agent/windows/window-set.ts';
+import { sendDoubtsTo, uncomparedNotes } from '../../agent/model-doubt.ts';
+import { policyAdvice } from '../../agent/records/policy-check.ts';
 import { closesQzmq, openPortWarning } from '../../api/access/access.ts';
-import { readClients } from '../../api/access/clients-file.ts';
 import { readTlsFiles } from '../../api/tls.ts';
 import { fromHex, toHex } from '../../bytes.ts';
 import { type Identity, MASTER_SEED_BYTES, nodeIdOf, type StoredKeys } from '../../crypto/identity.ts';
@@ -21,27 +15,29 @@ import { type Expiry, expiryWarning } from '../../crypto/tls-files.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { requireReviewerOf } from '../../library/review-models.ts';
-import { openRules, ruleWarnings } from '../../library/rules.ts';
-import { checkForests } from '../../library/validator/forest-settings.ts';
-import { historyOf, parseSettings, type Settings } from '../../library/validator/settings.ts';
-import { accessOptionsOf, apiTlsOf, otherKindsOf } from '../../library/validator/start.ts';
-import { keepMsOf, unworkableSettings } from '../../library/validator/unworkable-settings.ts';
+import { Agent } from '../../library/agent.ts';
+import { Checks } from '../../library/validator/checks.ts';
+import { accessOptionsOf, apiTlsOf, preflight } from '../../library/validator/preflight.ts';
+import { parseSettings, type Settings } from '../../library/validator/settings.ts';
+import { sharedModelsOf } from '../../library/validator/unworkable-settings.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { requireNoHold } from '../../node/disaster/hold.ts';
-import { openModelFile } from '../../node/features/learning/learned-model.ts';
+import { checkTimeoutPhase } from '../../node/drive/time-limit.ts';
 import { checkHome } from '../../node/home/check-home.ts';
 import { readGenesis, readHomeKeys } from '../../node/home/home.ts';
 import { hasAgreedKeys } from '../../node/home/next-keys.ts';
 import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
 import type { NodeMember } from '../../node/node.ts';
+import type { Problem } from '../../node/problem.ts';
 import { isSignerAddress, openIdentity, type SignerName, signerFallback } from '../../node/signer.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
-import { requireEndpoint } from '../../qzmq/endpoint.ts';
+import { type Endpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { type Greeted, greet } from '../../qzmq/greet.ts';
 import { isPrivate } from '../../store/keystore.ts';
 import { EXIT } from '../exit.ts';
+import { tryTeaching } from '../learning/member.ts';
 import { networkOf } from '../network.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { examineTransfer, isListedBackup } from './doctor-transfer.ts';
@@ -83,7 +79,7 @@ export function addDoctorCommand(program: Command): void {
     });
 }
 
-async function examine(home: string, settingsOf: () => Settings): Promise<Finding[]> {
+export async function examine(home: string, settingsOf: () => Settings): Promise<Finding[]> {
   if (isListedBackup(home)) return examineTransfer(home, {});
   const paths = homePaths(home);
   if (!existsSync(paths.keystore)) {
@@ -96,9 +92,10 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   }
   const findings: Finding[] = [keystoreMode(paths.keystore)];
   /** Adds the result of a check. `look` returns or throws the problem. */
-  const add = async (about: string, look: () => string | null | Promise<string | null>): Promise<void> => {
+  const add = async (about: string, look: () => unknown): Promise<void> => {
     try {
-      findings.push({ about, mend: await look() });
+      const mend = await look();
+      findings.push({ about, mend: typeof mend === 'string' ? mend : null });
     } catch (error) {
       if (!(error instanceof Error && 'code' in error)) throw error;
       findings.push({ about, mend: error.message });
@@ -107,12 +104,12 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   let settings: Settings = {};
   await add('settings', () => {
     settings = settingsOf();
-    historyOf(settings);
-    return null;
   });
   const hasSettings = findings.at(-1)!.mend === null;
+  // The preflight has the last word on settings that can be parsed.
+  if (hasSettings) findings.pop();
   findings.push(...(await examineTransfer(home, settings)));
-  const { passwordFile, models = [], signer = 'openssl', signerTls } = settings;
+  const { passwordFile, signer = 'openssl', signerTls } = settings;
   const open = (keys: StoredKeys): Identity => openIdentity(keys, signer, () => undefined, signerTls);
   const expiries: Expiry[] = [];
   await add('signer', async () => {
@@ -121,7 +118,6 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     const seed = new Uint8Array(MASTER_SEED_BYTES);
     const { signing } = open({ seed, signerKey: signerKey === undefined ? undefined : fromHex(signerKey) });
     await signing.check?.().finally(() => expiries.push(...(signing.expiries?.() ?? [])));
-    return null;
   });
   const canSign = findings.at(-1)!.mend === null;
   if (canSign && !isSignerAddress(signer)) findings.splice(-1, 1, examineSigner(signer));
@@ -129,7 +125,6 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   if (apiTls !== undefined) {
     await add('TLS files of the API', () => {
       expiries.push(...readTlsFiles(apiTls).expiries);
-      return null;
     });
   }
   findings.push(...expiries.map(examineExpiry));
@@ -138,7 +133,6 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     await add('password', async () => {
       const keys = await unlock(passwordFile, (password) => readHomeKeys(home, password));
       if (canSign) identity = open(keys);
-      return null;
     });
   }
   let genesis: Genesis | undefined;
@@ -148,76 +142,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     genesis = await readGenesis(home);
     return null;
   });
-  const opened: ReadingModel[] = [];
-  let policy: PolicyReaders = { models: opened, rulebook: Rulebook.EMPTY, windows: [], schemas: new Map() };
-  const beforePolicy = findings.length;
-  // The findings have the doubts.
-  sendDoubtsTo(() => undefined);
-  const examineModel = async (file: string, onOpened: (model: Model) => void): Promise<void> => {
-    const doubts: string[] = [];
-    await add(`model ${file}`, async () => {
-      const model = await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
-      onOpened(model);
-      doubts.push(...doubtsOf([model]));
-      findings.push(...uncomparedNotes([model]).map((about) => ({ about, mend: null })));
-      return null;
-    });
-    findings.push(...doubts.map((mend): Finding => ({ about: 'models', mend, isWarning: true })));
-  };
-  for (const file of models) await examineModel(file, (model) => opened.push(model));
-  for (const file of settings.shadowModels ?? []) await examineModel(file, () => undefined);
-  for (const [kind, { models: slow = [] }] of Object.entries(settings.review ?? {}))
-    for (const file of slow) await examineModel(file, (model) => requireReviewerOf(kind, model));
-  if (settings.windows !== undefined) {
-    const { windows } = settings;
-    await add('windows', async () => {
-      policy = { ...policy, windows: await readWindowSets(windows) };
-      requireKeptFor(policy.windows, keepMsOf(settings, genesis));
-      return null;
-    });
-  }
-  if ((settings.rules ?? settings.lists) !== undefined) {
-    const warnings: string[] = [];
-    await add('rules and lists', async () => {
-      const { rulebook, notes } = await openRules(settings, genesis?.application.decide);
-      policy = { ...policy, rulebook };
-      warnings.push(
-        ...notes,
-        ...ruleWarnings({ rules: rulebook.rules, models: opened, modules: [] }, settings.review, settings.forests),
-      );
-      return null;
-    });
-    findings.push(...warnings.map((mend): Finding => ({ about: 'rules', mend, isWarning: true })));
-  }
-  const isLoaded = findings.slice(beforePolicy).every(({ mend, isWarning }) => mend === null || isWarning);
-  if ((settings.schemas ?? settings.windows ?? settings.rules) !== undefined) {
-    const warnings: string[] = [];
-    await add('fields of records', async () => {
-      policy = { ...policy, schemas: await readSchemas(settings.schemas) };
-      // A part that could not be loaded would look like a misfit.
-      if (isLoaded) warnings.push(...checkPolicy(policy, otherKindsOf(settings, genesis)), ...policyAdvice(policy));
-      return null;
-    });
-    findings.push(...warnings.map((mend): Finding => ({ about: 'records', mend, isWarning: true })));
-  }
-  if (settings.forests !== undefined) {
-    const warnings: string[] = [];
-    await add('forests', async () => {
-      warnings.push(...checkForests(settings, genesis?.application.decide));
-      return null;
-    });
-    findings.push(...warnings.map((mend): Finding => ({ about: 'forests', mend, isWarning: true })));
-  }
-  if (
-    hasSettings &&
-    models.length + Object.values(settings.rules ?? {}).flat().length + Object.keys(settings.forests ?? {}).length === 0
-  ) {
-    findings.push({
-      about: 'models',
-      mend: 'the settings name none. Set models in config.yaml, or give --models at each start: without a model, this validator casts no votes',
-    });
-  }
-  for (const mend of unworkableSettings(settings, genesis)) findings.push({ about: 'settings', mend, isWarning: true });
+  if (hasSettings) findings.push(...(await examineSettings(home, settings, genesis)));
   await add('disk', async () => {
     const { bavail, bsize } = await statfs(home);
     return bavail * bsize >= MIN_FREE_BYTES
@@ -235,35 +160,74 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   let entry: Awaited<ReturnType<typeof entryOfHome>> | undefined;
   await add('validator.json', async () => {
     entry = await entryOfHome(home);
-    return null;
   });
   if (entry === undefined) return findings;
   const { endpoint } = entry;
   const listen = await listenAddress(settings.listen, endpoint);
-  await add('clients', () => {
-    readClients(home);
-    const port = settings.clientListen === undefined ? listen : requireEndpoint(settings.clientListen);
-    const mend = closesQzmq(accessOptionsOf(home, settings)) ? null : openPortWarning(home, port);
+  const forClients = settings.clientListen === undefined ? undefined : requireEndpoint(settings.clientListen);
+  if (findings.some(({ about, mend }) => about === 'clients' && mend === null)) {
+    const mend = closesQzmq(accessOptionsOf(home, settings)) ? null : openPortWarning(home, forClients ?? listen);
     if (mend !== null) findings.push({ about: 'strangers', mend, isWarning: true });
-    return null;
-  });
-  if (!existsSync(addressFile(home))) {
-    const { clientListen } = settings;
-    const users = clientListen === undefined ? 'validators and clients' : 'validators alone';
-    await add(`port ${listen.port} for ${users}`, () => busy(listen));
-    if (clientListen !== undefined) {
-      const own = requireEndpoint(clientListen);
-      await add(`port ${own.port} for clients`, () => busy(own));
-    }
-    if (settings.api !== undefined) await add(`port ${settings.api.port} for programs`, () => busy(settings.api!));
-  } else {
+  }
+  const isRunning = existsSync(addressFile(home));
+  const ports = Object.entries({
+    [forClients ? 'validators alone' : 'validators and clients']: listen,
+    clients: forClients,
+    programs: settings.api,
+    metrics: settings.metricsListen,
+  }).flatMap(([users, address]) => (address ? { users, host: '127.0.0.1', ...address } : []));
+  for (const [i, address] of ports.entries()) {
+    const about = `port ${address.port} for ${address.users}`;
+    const rival = ports.slice(0, i).find((other) => overlaps(address, other));
+    if (rival !== undefined) findings.push({ about, mend: `it is also the port for ${rival.users}. Choose another` });
+    else if (!isRunning) await add(about, () => busy(address));
+  }
+  if (isRunning) {
     const mend = await troubleOf(home).catch(() => 'it does not answer: see pq status');
     findings.push({ about: 'running validator', mend, isWarning: true });
     const advice = mend === null ? await switchAdviceOf(home).catch(() => null) : null;
     if (advice !== null) findings.push({ about: `consensus rules 2; ${advice}`, mend: null });
   }
-  if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, entry, identity)));
-  return findings;
+  if (genesis === undefined) return findings;
+  const { timeoutPhase } = settings;
+  // A validator that joins later may not know the voting window yet, so its start only warns.
+  if (timeoutPhase !== undefined && genesis.validators.some(({ publicKey }) => publicKey === entry!.publicKey)) {
+    const openMs = Math.max(genesis.parameters.openMs, (await newestCommittee(home))?.parameters.openMs ?? 0);
+    await add('timeoutPhase', () => checkTimeoutPhase(timeoutPhase, openMs));
+  }
+  return [...findings, ...(await examineNetwork(home, genesis, entry, identity))];
+}
+
+/** Loads the settings as a start does. */
+async function examineSettings(home: string, settings: Settings, genesis: Genesis | undefined): Promise<Finding[]> {
+  const { learn, models = [], rules = {}, forests = {} } = settings;
+  const checks = new Checks('list');
+  const agent = new Agent();
+  const reviewers = new Map<string, Agent>();
+  sendDoubtsTo((message) => checks.warn('MODEL_DOUBT', 'models', [`MODEL_DOUBT: ${message}`]));
+  try {
+    await preflight({ home, settings, genesis, agent, reviewers, log: () => undefined }, checks);
+  } finally {
+    await Promise.all([agent, ...reviewers.values()].map((each) => each.close()));
+  }
+  if (checks.errors === 0) checks.warn('POLICY_DOUBTFUL', 'records', policyAdvice(agent.readers.policy));
+  if (learn !== undefined && genesis !== undefined)
+    await checks.run('table to learn from', () => tryTeaching(sharedModelsOf(genesis), learn, settings));
+  if (models.length + Object.values(rules).flat().length + Object.keys(forests).length === 0) {
+    const message =
+      'the settings name none. Set models in config.yaml, or give --models at each start: without a model, this validator casts no votes';
+    checks.problems.push({ code: 'NO_MODEL', level: 'error', about: 'models', message });
+  }
+  const notes = uncomparedNotes([agent, ...reviewers.values()].flatMap((each) => each.models()));
+  return [...[...checks.passed, ...notes].map((about) => ({ about, mend: null })), ...checks.problems.map(findingOf)];
+}
+
+function findingOf({ level, about, message }: Problem): Finding {
+  return { about, mend: message, ...(level === 'warn' && { isWarning: true }) };
+}
+
+function overlaps(a: Endpoint, b: Endpoint): boolean {
+  return a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcard(a.host) || isWildcard(b.host));
 }
 
 /** Leaves out the problems that have a finding of their own. */
@@ -344,15 +308,20 @@ async function examineNetwork(
   return [...findings, ...(await Promise.all(others.map((other) => examinePeer(other, chainId, identity))))];
 }
 
-/** The last committee in the chain of epochs of a home that has not run yet. Undefined without a valid chain. */
+/** For a home that has not run yet. */
 async function membersOfChain(home: string): Promise<NodeMember[] | undefined> {
+  return (await newestCommittee(home))?.validators.map(({ name, publicKey, ed25519Key, gateKey }) => {
+    return { name, publicKey: toHex(publicKey), ed25519Key: toHex(ed25519Key), gateKey: toHex(gateKey) };
+  });
+}
+
+/** The last committee in a home's chain of epochs. Undefined without a valid chain. */
+async function newestCommittee(home: string): Promise<Committee | undefined> {
   const epochs = chainFile(home);
   if (epochs === undefined) return undefined;
   try {
     const { later } = await networkOf({ genesis: homePaths(home).genesis, epochs });
-    return later.at(-1)?.validators.map(({ name, publicKey, ed25519Key, gateKey }) => {
-      return { name, publicKey: toHex(publicKey), ed25519Key: toHex(ed25519Key), gateKey: toHex(gateKey) };
-    });
+    return later.at(-1);
   } catch (error) {
     if (!isPqError(error)) throw error;
     return undefined;

@@ -4,14 +4,7 @@ import type { DecisionRules } from '../../protocol/types.ts';
 import type { Settings } from './settings.ts';
 
 /** Returns warnings. `decide`: the decision rules of the genesis document. Throws `CONFIG_FORESTS`. */
-export function checkForests(
-  {
-    forests = {},
-    privacy,
-    review = {},
-  }: { readonly [Name in 'forests' | 'privacy' | 'review']?: Settings[Name] | undefined },
-  decide: DecisionRules = {},
-): string[] {
+export function checkForests({ forests = {}, privacy, review = {} }: Settings, decide: DecisionRules = {}): string[] {
   return Object.entries(forests).flatMap(([kind, { alone = 'review' }]) => {
     if (privacy !== undefined) {
       const message =

@@ -5,21 +5,24 @@ import { errorText } from '../../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { doubtsOf, uncomparedNotes } from '../../agent/model-doubt.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
-import { checkPolicy, trySchemas } from '../../agent/records/policy-check.ts';
-import { readSchemas } from '../../agent/records/schema.ts';
+import { trySchemas } from '../../agent/records/policy-check.ts';
 import { tryRules } from '../../agent/rules/trial.ts';
-import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
 import { requireWindows } from '../../agent/windows/trial.ts';
-import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
+import type { WindowSet } from '../../agent/windows/window-set.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { reloadReviews } from '../review-models.ts';
-import { openRules, rulesText, ruleWarnings } from '../rules.ts';
-import { checkForests } from './forest-settings.ts';
-import type { Settings } from './settings.ts';
-import { otherKindsOf, type Validator, type ValidatorConfig } from './start.ts';
+import { rulesText } from '../rules.ts';
+import { Checks } from './checks.ts';
+import { loadPolicy, otherKindsOf } from './policy.ts';
+import { requireApprovals, requireWholeLists } from './policy-change.ts';
+import { picked, type Settings } from './settings.ts';
+import type { Validator, ValidatorConfig } from './start.ts';
+
+/** The refusals that `--force` overrides. */
+const FORCIBLE = ['MODEL_UNREADABLE', 'MODEL_CARD_GONE', 'CONFIG_LIST_SHRUNK', 'POLICY_APPROVES_NOTHING'];
 
 export interface ReloadResult {
   readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT';
@@ -30,14 +33,16 @@ export interface ReloadResult {
 
 /** Models, shadow models, thresholds, rules, lists, windows, schemas and the settings of forests change together, or not at all. */
 export async function reload(
-  { agent, genesis, settings: { review, privacy } }: ValidatorConfig,
+  { agent, genesis, settings: atStart }: ValidatorConfig,
   readSettings: () => Settings,
   { node: { service }, reviewers }: Validator,
   isForced: boolean,
 ): Promise<ReloadResult> {
   try {
-    const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
-    const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
+    const settings = readSettings();
+    const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, forests = {} } = settings;
+    const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = settings;
+    const { review = {} } = atStart;
     const before = thresholdsText(agent);
     const uncompared = agent.models().filter(({ sample }) => sample === null);
     const recent = (sets: readonly WindowSet[]): ProposalData[] =>
@@ -47,16 +52,14 @@ export async function reload(
           sets.find(({ kind }) => kind === record.kind),
         ),
       );
-    const windows = await readWindowSets(more.windows ?? []);
+    const checks = new Checks();
+    // Reviews and privacy change only with a restart.
+    const policy = await loadPolicy({ ...settings, ...picked(atStart, 'privacy'), review }, genesis, checks);
+    const { windows, schemas, rulebook } = policy;
     service.windows.check(windows);
-    const schemas = await readSchemas(more.schemas);
-    const { rulebook, notes } = await openRules(more, genesis.application.decide, windows);
-    const { forests = {} } = more;
     const hadRules = agent.policy.rules !== undefined;
     const warnings = [
-      ...notes,
       ...trySchemas(schemas, agent.policy.schemas ?? {}, recent([])),
-      ...checkForests({ forests, review, privacy: privacy ?? more.privacy }, genesis.application.decide),
       ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
     ];
     const loaded = await agent.changeModels({
@@ -68,17 +71,20 @@ export async function reload(
       windows,
       schemas,
       check: (added) => {
-        warnings.push(
-          ...checkPolicy({ models: added, rulebook, windows, schemas }, otherKindsOf(more, genesis, agent)),
-        );
+        const { modules } = agent.policy;
+        policy.checkWith(added, modules);
         if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
         warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
+        if (isForced) return;
+        requireWholeLists(agent.policy, rulebook, settings);
+        const isJudged = otherKindsOf(atStart, genesis, modules);
+        requireApprovals(agent.readers.policy, { ...policy, models: added }, recent([]), isJudged);
       },
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
       warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
     const trial = { atStart: review, recent: recent(windows), isForced };
-    const reviews = await reloadReviews(reviewers, { ...more, allowOperator }, trial);
+    const reviews = await reloadReviews(reviewers, settings, trial);
     warnings.push(...reviews.notes);
     const lines = loaded.map(
       ({ name, kind, sha256, thresholds: own }) =>
@@ -88,12 +94,11 @@ export async function reload(
       thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
     const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
     const warning = [
+      ...checks.problems.map(({ message }) => message),
       ...warnings,
       ...doubtsOf(agent.models()),
       ...uncomparedNotes(loaded.filter(({ sha256 }) => !uncompared.some((model) => model.sha256 === sha256))),
       ...service.windows.lackedImports(),
-      ...ruleWarnings(agent.policy, review, forests),
-      misspeltThresholds(thresholds, loaded) ?? '',
     ].join(' ');
     const message =
       `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${[...lines, ...(service.forests?.kinds ?? []).map((kind) => `the forests for ${kind}`)].join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
@@ -118,9 +123,7 @@ export async function reload(
 function failureText(error: unknown): string {
   const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
   const advice =
-    isPqError(error, 'MODEL_UNREADABLE') || isPqError(error, 'MODEL_CARD_GONE')
-      ? ' If this change is meant, use pq model reload --force.'
-      : '';
+    isPqError(error) && FORCIBLE.includes(error.code) ? ' If this change is meant, use pq model reload --force.' : '';
   return reason + advice;
 }
 

@@ -1,23 +1,13 @@
-/** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
+/** This folder turns settings into a running validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
 
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { basename } from 'node:path';
-import { isAsked } from '../../agent/modules.ts';
-import { checkPolicy } from '../../agent/records/policy-check.ts';
-import { readSchemas } from '../../agent/records/schema.ts';
-import { misspeltThresholds } from '../../agent/thresholds.ts';
-import { readWindowSets } from '../../agent/windows/window-set.ts';
-import { Access, type AccessOptions, openPortWarning } from '../../api/access/access.ts';
+import { existsSync } from 'node:fs';
+import { Access, openPortWarning } from '../../api/access/access.ts';
 import { type MetricsPort, openMetrics } from '../../api/metrics.ts';
 import { type Api, openApi } from '../../api/server.ts';
-import type { TlsFiles } from '../../api/tls.ts';
-import { parseSpecs } from '../../app/learning/model-spec.ts';
 import { toHex } from '../../bytes.ts';
 import type { StoredKeys } from '../../crypto/identity.ts';
 import { watchExpiry } from '../../crypto/tls-files.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { PqError } from '../../errors.ts';
-import { parseUserJson } from '../../json.ts';
 import { closeInOrder } from '../../node/close-in-order.ts';
 import { isDevnetSeed } from '../../node/devnet.ts';
 import { checkHome } from '../../node/home/check-home.ts';
@@ -26,17 +16,12 @@ import type { Log } from '../../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../../node/node.ts';
 import { openIdentity, waitForSigner } from '../../node/signer.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
-import { MAX_CHECKPOINT_BYTES } from '../../protocol/proofs/checkpoint.ts';
-import { MAX_CHAIN_BYTES } from '../../protocol/proofs/epoch-chain.ts';
 import { requireEndpoint } from '../../qzmq/endpoint.ts';
-import { decodeText } from '../../text.ts';
 import type { Agent } from '../agent.ts';
 import { approvals } from '../approvals.ts';
-import { openReviews } from '../review-models.ts';
-import { openRules, rulesText, ruleWarnings } from '../rules.ts';
-import { checkForests } from './forest-settings.ts';
-import { historyOf, picked, requireLoopbackSettings, type Settings } from './settings.ts';
-import { unworkableSettings } from './unworkable-settings.ts';
+import { Checks } from './checks.ts';
+import { accessOptionsOf, apiTlsOf, preflight } from './preflight.ts';
+import { picked, requireLoopbackSettings, type Settings } from './settings.ts';
 
 const FREE_LOOPBACK_PORT = { host: '127.0.0.1', port: 0 } as const;
 
@@ -79,24 +64,21 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     );
   try {
     if (isDevnetSeed(seed)) requireLoopbackSettings(settings);
-    const history = historyOf(settings);
-    for (const message of checkForests(settings, genesis.application.decide))
-      log({ level: 'warn', code: 'FOREST_NO_REVIEW', message });
-    for (const message of unworkableSettings(settings, genesis))
-      log({ level: 'warn', code: 'SETTINGS_UNWORKABLE', message });
-    const access = new Access({ ...accessOptionsOf(home, settings, config.apiToken), log });
+    const accessOptions = accessOptionsOf(home, settings, config.apiToken);
+    const access = new Access({ ...accessOptions, log });
     closers.unshift(() => access.close());
-    // The API comes first, so that a port in use is noticed before other work.
+    // The API comes first, so that a port in use is noticed before other work, and probes get an answer while models load.
     const api = await openApiOf(config, access);
     closers.unshift(() => api?.close());
     const metrics = await openMetricsOf(config);
     closers.unshift(() => metrics?.close());
-    await prepareAgent(config);
+    if (!isDevelopment(config)) agent.guardUpgrades(approvals(home, log));
     const reviewers = new Map<string, Agent>();
-    const review = await openReviews(settings, log, (models, kind) => {
-      reviewers.set(kind, models);
-      closers.unshift(() => models.close());
-    });
+    closers.unshift(async () => void (await Promise.all(reviewers.values().map((models) => models.close()))));
+    const checks = new Checks();
+    const parts = await preflight({ ...config, apiToken: accessOptions.token, reviewers }, checks);
+    for (const { level, code, message } of checks.problems) log({ level, code, message });
+    for (const models of reviewers.values()) void models.warmUp();
     const identity = openIdentity({ seed, signerKey }, settings.signer, log, settings.signerTls);
     closers.unshift(() => identity.signing.close?.());
     const expiries = () => [...(api?.expiries() ?? []), ...(identity.signing.expiries?.() ?? [])];
@@ -112,12 +94,11 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     }
 
     const node = await startNode({
-      ...{ home, genesis, identity, joining, history, agent, access, review, log },
+      ...{ home, genesis, identity, joining, agent, access, log },
+      ...parts,
       listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),
       ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
       ...picked(settings, 'advertise', 'peers', 'forests'),
-      ...(settings.epochs !== undefined && { epochs: readEpochs(settings.epochs) }),
-      ...(settings.checkpoint !== undefined && { checkpoint: readCheckpoint(settings.checkpoint) }),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       doubts: config.doubts,
       ...config.trial,
@@ -149,39 +130,6 @@ function isDevelopment({ home, seed }: ValidatorConfig): boolean {
   return isDevnetSeed(seed) && !existsSync(homePaths(home).keystore);
 }
 
-/** Throws `CONFIG_EPOCHS`. */
-function readEpochs(path: string): Uint8Array {
-  const file = statSync(path, { throwIfNoEntry: false });
-  if (file?.isFile() && file.size <= MAX_CHAIN_BYTES) return readFileSync(path);
-  const message = `${path} is no file with a chain of epochs: write one with pq committee chain.`;
-  throw new PqError('CONFIG_EPOCHS', message, { path });
-}
-
-/** The parsed JSON. Throws `CONFIG_CHECKPOINT`. */
-function readCheckpoint(path: string): unknown {
-  const file = statSync(path, { throwIfNoEntry: false });
-  try {
-    if (file?.isFile() && file.size <= MAX_CHECKPOINT_BYTES) return parseUserJson(decodeText(readFileSync(path), path));
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-  }
-  throw new PqError('CONFIG_CHECKPOINT', `${path} is no file with a checkpoint: write one with pq checkpoint.`, {
-    path,
-  });
-}
-
-/** Throws the errors of reading the token's file. `token` counts before this file. */
-export function accessOptionsOf(home: string, settings: Settings, token?: string): AccessOptions {
-  const { api, apiTokenFile: file, clientAuth } = settings;
-  const isRead = token === undefined && file !== undefined && (api !== undefined || clientAuth !== undefined);
-  return { home, clientAuth, token: isRead ? decodeText(readFileSync(file), file).trim() : token };
-}
-
-/** Undefined for an API without TLS. */
-export function apiTlsOf({ apiCert: cert, apiKey: key, apiClientCa: clientCa }: Settings): TlsFiles | undefined {
-  return (cert ?? key ?? clientCa) === undefined ? undefined : { cert, key, clientCa };
-}
-
 async function openApiOf({ settings, log }: ValidatorConfig, access: Access): Promise<Api | undefined> {
   const { api, apiOrigins: origins, reportAnyMember } = settings;
   return api && openApi({ ...api, access, origins, reportAnyMember, tls: apiTlsOf(settings), log });
@@ -197,48 +145,4 @@ async function openMetricsOf({ settings, log }: ValidatorConfig): Promise<Metric
     data: { url: metrics.url },
   });
   return metrics;
-}
-
-async function prepareAgent(config: ValidatorConfig): Promise<void> {
-  const { home, settings, agent, log } = config;
-  agent.configure(picked(settings, 'confidenceThreshold', 'thresholds', 'timeoutPhase', 'maxProposalsPerSec'));
-  if (!isDevelopment(config)) agent.guardUpgrades(approvals(home, log));
-  agent.setWindows(await readWindowSets(settings.windows ?? []));
-  for (const path of settings.models ?? []) {
-    const { kind, sha256 } = await agent.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
-    const file = basename(path);
-    log({
-      level: 'info',
-      code: 'MODEL',
-      message: `${file} judges records of kind ${kind}.`,
-      data: { file, kind, sha256 },
-    });
-  }
-  const message = misspeltThresholds(settings.thresholds ?? {}, agent.models());
-  if (message !== null) log({ level: 'warn', code: 'THRESHOLDS_UNUSED', message });
-  await prepareRules(config);
-  agent.useSchemas(await readSchemas(settings.schemas));
-  for (const warning of checkPolicy(agent.readers.policy, otherKindsOf(settings, config.genesis, agent)))
-    log({ level: 'warn', code: 'POLICY_DOUBTFUL', message: warning });
-  for (const path of settings.shadowModels ?? [])
-    await agent.addShadowModel(path, { allowOperators: settings.allowOperator ?? [] });
-}
-
-/** Tells the kinds that forests, shared models or modules judge. */
-export function otherKindsOf({ forests = {} }: Settings, genesis?: Genesis, agent?: Agent): (kind: string) => boolean {
-  const { learning } = (genesis?.application.state ?? {}) as { readonly learning?: unknown };
-  const shared = learning === undefined ? [] : parseSpecs(learning);
-  return (kind) =>
-    Object.hasOwn(forests, kind) ||
-    shared.some((model) => model.kind === kind) ||
-    (agent?.policy.modules ?? []).some((module) => isAsked(module, kind));
-}
-
-async function prepareRules({ genesis, settings, agent, log }: ValidatorConfig): Promise<void> {
-  const { rulebook, notes } = await openRules(settings, genesis.application.decide);
-  agent.useRules(rulebook);
-  if (rulebook.rules.length > 0)
-    log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
-  for (const message of [...notes, ...ruleWarnings(agent.policy, settings.review, settings.forests)])
-    log({ level: 'warn', code: 'RULES_DOUBTFUL', message });
 }

@@ -1,4 +1,4 @@
-import { parseSpecs } from '../../app/learning/model-spec.ts';
+import { parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { keepBodiesMsIn } from '../../node/drive/applications.ts';
 import { DEFAULT_WITHIN_MS } from '../../node/features/review/limits.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
@@ -27,17 +27,17 @@ function* againstRetention(settings: Settings, genesis: Genesis | undefined): Ge
     else if (within > keepMs)
       yield `${open}, but keepDecisions deletes its decision and record after ${days(keepMs)}. Raise keepDecisions to ${days(within)} or more.`;
   }
-  const learns = Object.keys(forests).length > 0 || hasSharedModels(genesis);
+  const learns = Object.keys(forests).length > 0 || sharedModelsOf(genesis).length > 0;
   if (learns && typeof keepDecisions === 'number' && keepMs < recordsMs && Number.isFinite(recordsMs))
     yield `keepDecisions deletes records after ${days(keepMs)}, although the network keeps them for ${days(recordsMs)}. A label that comes later teaches no forest or shared model here. Raise keepDecisions.`;
 }
 
 function* withoutEffect({ privacy }: Settings, genesis: Genesis | undefined): Generator<string> {
-  if (privacy !== undefined && genesis !== undefined && !hasSharedModels(genesis))
+  if (privacy !== undefined && genesis !== undefined && sharedModelsOf(genesis).length === 0)
     yield 'The setting privacy protects only the gradients of shared models, and this network has none. Records and labels are sent as they are. Remove the setting.';
 }
 
-function hasSharedModels(genesis: Genesis | undefined): boolean {
+export function sharedModelsOf(genesis: Genesis | undefined): readonly SharedModelSpec[] {
   const { learning } = (genesis?.application.state ?? {}) as { readonly learning?: unknown };
-  return learning !== undefined && parseSpecs(learning).length > 0;
+  return learning === undefined ? [] : parseSpecs(learning);
 }

@@ -1,6 +1,8 @@
 /** The policies that this node has judged by, and their times. Each change is a file `TIME-ID-FILESID.policy`, and none is ever deleted. */
+
+import { existsSync } from 'node:fs';
 import type { Policy } from '../../../agent/policy.ts';
-import type { ArchiveDisk } from '../../../store/archive-disk.ts';
+import { ArchiveDirectory, type ArchiveDisk } from '../../../store/archive-disk.ts';
 import { readJson, writeJson } from '../../../store/json-file.ts';
 
 const NAME = /^(\d{15})-([0-9a-f]{16})-([0-9a-f]{16})\.policy$/;
@@ -19,6 +21,17 @@ interface Entry {
   /** The beginnings of the policy's ids, as votes show them. */
   readonly id: string;
   readonly filesId: string;
+}
+
+/** The policy that the node of this folder has used last. */
+export function lastPolicyIn(folder: string): Policy | undefined {
+  if (!existsSync(folder)) return undefined;
+  const disk = new ArchiveDirectory(folder);
+  try {
+    return new Periods(disk).at(Number.POSITIVE_INFINITY)?.policy;
+  } finally {
+    disk.close();
+  }
 }
 
 export class Periods {

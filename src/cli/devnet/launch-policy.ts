@@ -1,0 +1,35 @@
+/** The policy of a test network. Its nodes log to files, so `pq testnet start` loads it too, and shows its warnings. */
+
+import { Checks } from '../../library/validator/checks.ts';
+import type { LoadedPolicy } from '../../library/validator/policy.ts';
+import { loadPolicy } from '../../library/validator/policy.ts';
+import { picked, SETTINGS } from '../../library/validator/settings.ts';
+import { openModelFile } from '../../node/features/learning/learned-model.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { NO_MODEL, type NodeLaunch } from './launch.ts';
+
+type Models = readonly Awaited<ReturnType<typeof openModelFile>>[];
+
+export interface LaunchPolicy extends LoadedPolicy {
+  readonly own: Models;
+  /** It is opened only if the user gave rules, windows or schemas. */
+  readonly shipped: Models;
+  readonly warnings: readonly string[];
+}
+
+/** Throws the errors of the policy's files. */
+export async function policyOfLaunch(launch: NodeLaunch, genesis: Genesis): Promise<LaunchPolicy> {
+  const [first = NO_MODEL, ...files] = launch.models ?? [];
+  const checks = new Checks();
+  const review = SETTINGS.review.read(launch.review ?? {}, 'review');
+  const policy = await loadPolicy(
+    { ...picked(launch, 'rules', 'lists', 'windows', 'schemas'), review },
+    genesis,
+    checks,
+  );
+  const own = await Promise.all(files.map((file) => openModelFile(file, {})));
+  const isNeeded = first !== NO_MODEL && (launch.rules ?? launch.windows ?? launch.schemas) !== undefined;
+  const shipped = isNeeded ? [await openModelFile(first, {})] : [];
+  policy.checkWith([...shipped, ...own]);
+  return { ...policy, own, shipped, warnings: checks.problems.map(({ message }) => message) };
+}
