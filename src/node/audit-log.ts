@@ -1,9 +1,8 @@
 import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { filesIn } from '../disk/folders.ts';
+import { copyFile, filesIn } from '../disk/folders.ts';
 import { homePaths } from '../disk/home-layout.ts';
-import { Inventory } from '../disk/inventory.ts';
 import { replaceFile } from '../disk/replace-file.ts';
 import { parseJson } from '../json.ts';
 import { syncDirectory } from '../store/durable-file.ts';
@@ -80,10 +79,7 @@ async function append(home: string, subject: AuditSubject, line: string, limits:
   const newest = numbers.at(-1);
   const isFull = newest === undefined || (await stat(fileOf(folder, subject, newest))).size >= limits.fileBytes;
   const number = (newest ?? 0) + Number(isFull);
-  const inventory = new Inventory(home);
-  if (isFull) inventory.beforeWrite(fileOf(folder, subject, number));
   const file = await open(fileOf(folder, subject, number), 'a+', 0o600);
-  if (isFull) inventory.add(fileOf(folder, subject, number));
   try {
     if (isFull) await adopt(fileOf(folder, subject, number), folder);
     await file.appendFile(`${(await isCut(file)) ? '\n' : ''}${line}\n`);
@@ -92,7 +88,6 @@ async function append(home: string, subject: AuditSubject, line: string, limits:
     await file.close();
   }
   for (const old of numbers.filter((each) => each <= number - limits.files)) {
-    inventory.remove(fileOf(folder, subject, old));
     await rm(fileOf(folder, subject, old), { force: true });
   }
 }
@@ -186,6 +181,11 @@ export async function carryAudit(home: string, to: string): Promise<void> {
   const linesOf = async (file: string): Promise<string[]> =>
     ((await readFile(file, 'utf8').catch(unlessMissing)) ?? '').split('\n').filter((line) => line !== '');
   for (const name of filesIn(from)) {
+    // An operator's rotation may have compressed the file.
+    if (!name.endsWith('.jsonl')) {
+      copyFile(join(from, name), join(target, name));
+      continue;
+    }
     const [theirs, own] = await Promise.all([linesOf(join(from, name)), linesOf(join(target, name))]);
     const known = new Set(theirs);
     const lines = [...theirs, ...own.filter((line) => !known.has(line))];

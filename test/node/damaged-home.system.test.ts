@@ -37,7 +37,7 @@ const MAY_PASS: readonly [RegExp, readonly Noise[]][] = [
   [/data\.mdb$/, ['zeroed page', 'random page', 'changed byte', 'cut']],
   [/windows\/log/, ['cut', 'missing']],
   [/^config|^approvals|token$/, ['changed byte', 'cut', 'missing']],
-  [/^audit/, ['changed byte', 'cut']],
+  [/^audit/, ['changed byte', 'cut', 'empty', 'missing']],
   [/^(?:clients|keystore|validator|genesis)\.json|members\.json/, ['changed byte']],
   [/^approvals/, ['empty']],
   // The commands have checks of their own for the keys and the last-signed record.

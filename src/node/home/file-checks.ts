@@ -119,7 +119,6 @@ export async function checkAudit(home: string, depth: Depth): Promise<string[]> 
   return damagedAmong(
     newestOf(pathsIn(homePaths(home).audit, /\.jsonl$/), depth),
     (bytes) =>
-      bytes.length > 0 &&
       bytes
         .toString()
         .split('\n')

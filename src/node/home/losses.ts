@@ -30,7 +30,8 @@ export function lossesOf(home: string): Loss[] {
   const path = homePaths(home).losses;
   if (!existsSync(path)) return [];
   return (
-    contentOf<Loss[]>(readFileSync(path)) ??
+    // Release 0.3.0 noted rotated files of the audit log too.
+    contentOf<Loss[]>(readFileSync(path))?.filter(({ part, deleted }) => part !== 'audit' || deleted === undefined) ??
     HANDED_PARTS.map(({ name, isBlindIn }) => ({ part: name, unreadKey: '', isBlind: isBlindIn !== undefined }))
   );
 }

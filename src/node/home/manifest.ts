@@ -65,7 +65,6 @@ export const HOME_PARTS: readonly HomePart[] = [
     check: checkAudit,
     travel: [{ copy: carryAudit, takeOver: ({ from, home }) => carryAudit(from, home) }],
     paths: [AT.audit],
-    watched: /-\d+\.jsonl$/,
   },
   ...FEATURE_PARTS,
   {

@@ -1,14 +1,14 @@
-import { readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { Inventory } from '../../../src/disk/inventory.ts';
-import { auditOf } from '../../../src/node/audit-log.ts';
 import { writeKind } from '../../../src/node/features/forests/stored.ts';
 import { VoteLog } from '../../../src/node/features/policies/vote-log.ts';
 import { checkHome } from '../../../src/node/home/check-home.ts';
 import { acceptLoss, fillIn } from '../../../src/node/home/hand-over/loss-remedies.ts';
-import { allLossesOf } from '../../../src/node/home/losses.ts';
+import { allLossesOf, noteLosses } from '../../../src/node/home/losses.ts';
 import { HANDED_PARTS } from '../../../src/node/home/manifest.ts';
 import { backUp } from '../../../src/node/home/transfer.ts';
 import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
@@ -41,7 +41,6 @@ async function usedHome() {
 
 test.each([
   ['reasons', ['data/policies']],
-  ['audit', ['audit/labels-000001.jsonl']],
   ['forests', ['data/forests']],
   ['labels', ['labels']],
   ['clients', ['clients.json']],
@@ -66,18 +65,33 @@ test.each([
   expect([(await start(a)).warnings, await named(a)]).toEqual([[], []]);
 });
 
+test('a rotated audit log is no damage, and a backup has its compressed files unchanged', async () => {
+  const { folder, a } = await usedHome();
+  const file = 'audit/labels-000001.jsonl';
+  const problems = async () =>
+    (await checkHome(a, 'start', async () => undefined)).filter(({ part }) => part === 'audit');
+  const compressed = gzipSync(readFileSync(join(a, file)));
+  writeFileSync(join(a, `${file}.1.gz`), compressed);
+  writeFileSync(join(a, file), '');
+  expect(await problems()).toEqual([]);
+  remove(a, file);
+  // This is the note of release 0.3.0.
+  noteLosses(a, [{ part: 'audit', deleted: file }]);
+  expect(await problems()).toEqual([]);
+  await backUp(a, join(folder, 'later'), { nowMs: NOW });
+  expect(readFileSync(join(folder, 'later', `${file}.1.gz`))).toEqual(compressed);
+});
+
 test('a new file with the name of a deleted one does not hide the loss', async () => {
   const { a } = await usedHome();
-  remove(a, 'audit', 'data/forests', 'clients.json');
-  await give(a, 2, ['audit', 'clients']);
+  remove(a, 'data/forests', 'clients.json');
+  await give(a, 2, ['clients']);
   storeForests(a, 'b');
-  expect(await named(a)).toEqual(['clients', 'audit', 'forests']);
+  expect(await named(a)).toEqual(['clients', 'forests']);
 });
 
 test('expired files are no loss, and a file is watched from its creation', async () => {
   const { a } = await usedHome();
-  const audit = auditOf(a, () => undefined, Date.now, { fileBytes: 1, files: 1 });
-  for (const action of ['a', 'b']) await audit({ subject: 'labels', action, via: 'node', by: '', details: {} });
   storeForests(a, 'c');
   const disk = new ArchiveDirectory(homePaths(a).policies, new Inventory(a));
   const votes = new VoteLog(disk, () => 2);
@@ -85,8 +99,8 @@ test('expired files are no loss, and a file is watched from its creation', async
   votes.add(idOf(0), [], 2 * NOW);
   disk.close();
   expect(await named(a)).toEqual([]);
-  remove(a, 'audit/labels-000003.jsonl', `data/policies/${readdirSync(homePaths(a).policies)[0]}`);
-  expect(await named(a)).toEqual(['audit', 'reasons']);
+  remove(a, `data/policies/${readdirSync(homePaths(a).policies)[0]}`);
+  expect(await named(a)).toEqual(['reasons']);
 });
 
 test('restored and new homes lack nothing, unless a copy is deleted before their first start', async () => {
@@ -119,7 +133,6 @@ test('a removed link to clients is no loss, and neither is a file that the valid
 test('an inventory of format 1 is read', () => {
   expect(allLossesOf(join(import.meta.dirname, '../../compatibility/fixtures/inventory-1'))).toMatchObject([
     { part: 'labels', unreadKey: 'ab', deleted: 'labels/labels.jsonl' },
-    { part: 'audit', deleted: 'audit/labels-000001.jsonl' },
     { part: 'clients', deleted: 'clients.json' },
   ]);
 });
