@@ -47,6 +47,8 @@ export const HOME_LAYOUT = {
   forests: 'data/forests',
   /** Names the files that the home should have. The number is the format. */
   inventory: 'data/inventory-1',
+  /** Takes the place of `losses` after a start with an empty `data/`. */
+  lossesInData: 'data/lost-parts.json',
   epochs: 'data/epochs.bin',
   members: 'data/members.json',
   /** The last-signed record. Losing it means that this validator may not sign any more. */

@@ -284,7 +284,7 @@ async function examineNetwork(
   const findings: Finding[] = [];
   const { record, neverSigned } = homePaths(home);
   if (!existsSync(record) && !existsSync(neverSigned)) {
-    const mend = `it is lost or out of date, so this validator must not sign. If this member has a newer home, use that. Otherwise give it new keys: pq keys rotate --home ${home} --to FOLDER --endpoint HOST:PORT of another validator`;
+    const mend = `it is lost or out of date, so this validator must not sign. First check that the volume of data/ is mounted. If this member has a newer home, use that. Otherwise give it new keys: pq keys rotate --home ${home} --to FOLDER --endpoint HOST:PORT of another validator`;
     findings.push({ about: 'record of what it signed last', mend });
   }
   const isMember = hasAgreedKeys(home) || members.some((member) => member.publicKey === publicKey);

@@ -1,5 +1,5 @@
 /** The file `lost-parts.json` names the parts of which a home has lost data. It travels with each copy, until the operator accepts the loss. */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { homePaths } from '../../disk/home-layout.ts';
 import { Inventory } from '../../disk/inventory.ts';
@@ -27,8 +27,8 @@ export interface Loss {
 
 /** If the file is damaged, every part may have a loss. */
 export function lossesOf(home: string): Loss[] {
-  const path = homePaths(home).losses;
-  if (!existsSync(path)) return [];
+  const path = [homePaths(home).lossesInData, homePaths(home).losses].find((each) => existsSync(each));
+  if (path === undefined) return [];
   return (
     // Release 0.3.0 noted rotated files of the audit log too.
     contentOf<Loss[]>(readFileSync(path))?.filter(({ part, deleted }) => part !== 'audit' || deleted === undefined) ??
@@ -42,10 +42,19 @@ export function allLossesOf(home: string): Loss[] {
 }
 
 export function noteLosses(home: string, losses: readonly Loss[]): void {
-  const path = homePaths(home).losses;
-  const distinct = new Map(losses.map((loss) => [JSON.stringify(loss), loss]));
-  if (distinct.size > 0) replaceFile(path, jsonFileOf([...distinct.values()]));
+  const { losses: path, lossesInData } = homePaths(home);
+  const distinct = [...new Map(losses.map((loss) => [JSON.stringify(loss), loss])).values()];
+  if (existsSync(lossesInData)) replaceFile(lossesInData, jsonFileOf(distinct));
+  else if (distinct.length > 0) replaceFile(path, jsonFileOf(distinct));
   else if (existsSync(path)) rmSync(path);
+}
+
+/** Notes the losses of an empty `data/` inside it. If its volume was only not mounted, the note goes when the data comes back. */
+export function noteEmptyData(home: string): void {
+  const losses = unnotedLossesOf(home);
+  if (losses.length === 0) return;
+  mkdirSync(homePaths(home).data, { recursive: true, mode: 0o700 });
+  replaceFile(homePaths(home).lossesInData, jsonFileOf([...lossesOf(home), ...losses]));
 }
 
 /** The losses of a home whose store this process has opened. */

@@ -32,7 +32,17 @@ export const HOME_PARTS: readonly HomePart[] = [
     what: 'the encrypted keys',
     check: checkKeys,
     travel: [{ ...plainFiles(...NEXT_KEYS, AT.keystore, AT.entry), isBackupOnly: true }],
-    paths: [AT.keystore, AT.entry, AT.consent, AT.nextKeys, AT.previousHome, AT.losses, AT.backupList, AT.retired],
+    paths: [
+      AT.keystore,
+      AT.entry,
+      AT.consent,
+      AT.nextKeys,
+      AT.previousHome,
+      AT.losses,
+      AT.lossesInData,
+      AT.backupList,
+      AT.retired,
+    ],
   },
   {
     name: 'settings',

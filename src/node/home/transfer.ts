@@ -17,7 +17,7 @@ import {
   retire,
   signsIn,
 } from './hand-over/previous-home.ts';
-import { allLossesOf, lossesOf, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
+import { allLossesOf, noteEmptyData, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
 import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
 import { carriersOf } from './part.ts';
 import { storeCheckOf } from './stored-values.ts';
@@ -77,8 +77,7 @@ export async function backUp(
 /** Call it before a start makes `data/`, because the folder may be the copy of a backup. Throws `BACKUP_DAMAGED`. */
 export function checkRestored(home: string): void {
   if (isBackup(home) && existsSync(homePaths(home).backupList)) requireWhole(home);
-  const losses = unnotedLossesOf(home);
-  if (losses.length > 0) noteLosses(home, [...lossesOf(home), ...losses]);
+  noteEmptyData(home);
 }
 
 export interface Preparing {

@@ -10,7 +10,7 @@ import { checkHome } from '../../../src/node/home/check-home.ts';
 import { acceptLoss, fillIn } from '../../../src/node/home/hand-over/loss-remedies.ts';
 import { allLossesOf, noteLosses } from '../../../src/node/home/losses.ts';
 import { HANDED_PARTS } from '../../../src/node/home/manifest.ts';
-import { backUp } from '../../../src/node/home/transfer.ts';
+import { backUp, checkRestored } from '../../../src/node/home/transfer.ts';
 import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { everywhere, give, held, homeIn, idOf, NOW, rotate, SETTINGS, start, withStore } from './own-data.ts';
@@ -80,6 +80,19 @@ test('a rotated audit log is no damage, and a backup has its compressed files un
   expect(await problems()).toEqual([]);
   await backUp(a, join(folder, 'later'), { nowMs: NOW });
   expect(readFileSync(join(folder, 'later', `${file}.1.gz`))).toEqual(compressed);
+});
+
+test('a start without the volume of data/ leaves no loss once the volume is back', async () => {
+  const { folder, a } = await usedHome();
+  renameSync(homePaths(a).data, join(folder, 'volume'));
+  checkRestored(a);
+  await start(a);
+  expect((await start(a)).missing).toEqual(['windows']);
+  remove(a, 'data');
+  renameSync(join(folder, 'volume'), homePaths(a).data);
+  checkRestored(a);
+  expect(await start(a)).toMatchObject({ missing: [], warnings: [] });
+  expect(await held(a)).toEqual(everywhere(1));
 });
 
 test('a new file with the name of a deleted one does not hide the loss', async () => {
