@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { carryNamedFiles } from '../../src/cli/own/named-files.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
-test('a relative path that fits two files gets neither, and a guessed folder is named', async () => {
+test('a relative path that fits two files gets neither, and one that fits a single file needs no warning', async () => {
   const folder = temporaryDirectory();
   const [home, to] = [join(folder, 'home'), join(folder, 'copy')];
   for (const each of [home, to]) {
@@ -22,8 +22,7 @@ test('a relative path that fits two files gets neither, and a guessed folder is 
   expect(existsSync(join(to, 'cards.json'))).toBe(false);
   expect(readFileSync(join(to, 'config.yaml'), 'utf8')).not.toContain('home:cards.json');
   rmSync(join(folder, 'cards.json'));
-  const { doubts } = await carryNamedFiles(home, to, false);
-  expect(doubts).toEqual([expect.stringContaining(`${join(home, 'cards.json')} was copied`)]);
+  expect(await carryNamedFiles(home, to, false)).toMatchObject({ copied: ['cards.json', 'loans.json'], doubts: [] });
 });
 
 test('the places of a card are named although it does not exist yet', async () => {

@@ -40,7 +40,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
   } of named) {
     const inside = placeIn(home, path);
     const staysBehind = !withSecrets && SECRETS.includes(setting);
-    const doubt = staysBehind ? undefined : doubtAbout(home, path, inside);
+    const doubt = staysBehind || inside !== undefined ? undefined : doubtAbout(home, path);
     if (doubt !== undefined) doubts.add(doubt);
     if (inside === undefined || staysBehind) {
       leftOut.add(path);
@@ -94,15 +94,11 @@ function filesAt(home: string, path: string): string[] {
   return [...new Set(all)].filter((file) => existsSync(file));
 }
 
-/** A warning if a path is taken to begin at another folder than that of this command, or fits different files. */
-function doubtAbout(home: string, path: string, inside: string | undefined): string | undefined {
+/** A warning if a path that was not copied fits different files. */
+function doubtAbout(home: string, path: string): string | undefined {
   const files = filesAt(home, path);
-  const advice = `Write its whole path, or ${IN_HOME}FILE for a file in the home.`;
-  if (inside !== undefined && files[0] !== resolve(path))
-    return `The settings name ${path}, and ${files[0]} was copied for it. If the validator reads another file, do not use this copy. ${advice}`;
-  if (inside === undefined && files.length > 1)
-    return `The settings name ${path}, which may be ${files.join(' or ')}, so none was copied. ${advice}`;
-  return undefined;
+  if (files.length <= 1) return undefined;
+  return `The settings name ${path}, which may be ${files.join(' or ')}, so none was copied. Write its whole path, or ${IN_HOME}FILE for a file in the home.`;
 }
 
 /** A model's card, external data and tokenizer. */

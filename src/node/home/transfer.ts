@@ -1,8 +1,8 @@
 /** Copies the parts of a home into a backup, or into a home with new keys. `hand-over.ts` later adds what came after the copy. */
 
-import { existsSync, rmSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { checksumOf, filesIn, makeFolder } from '../../disk/folders.ts';
+import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { checksumOf, filesIn, makeFolder, removeDrafts } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { type BackupList, backupListOf, isBackup, requireWhole, writeBackupList } from './backup-list.ts';
@@ -21,6 +21,9 @@ import { allLossesOf, noteEmptyData, noteLosses, unnotedLossesOf, wholeLoss } fr
 import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
 import { carriersOf } from './part.ts';
 import { storeCheckOf } from './stored-values.ts';
+
+/** A draft without a write for so long belongs to no running backup. Milliseconds. */
+const ABANDONED_MS = 60 * 60_000;
 
 /** The parts that could not be read, each with the cause. */
 type Unread = BackupList['unread'];
@@ -42,6 +45,7 @@ export async function backUp(
   { leftOut = [], isLast = false, nowMs, archiveDamage = [], complete }: Backing,
 ): Promise<BackupList> {
   if (isBackup(home)) requireWhole(home);
+  removeDrafts(dirname(resolve(out)), (draft) => isAbandoned(draft, nowMs));
   const earlier = backupListOf(home);
   const isRetiring = isLast && !isBackup(home);
   const release = isRetiring ? holdStopped(home) : undefined;
@@ -72,6 +76,13 @@ export async function backUp(
   } finally {
     release?.();
   }
+}
+
+/** True for the leftover of an interrupted backup. Copies keep the `mtime` of their originals, so `ctime` tells the last write. */
+function isAbandoned(draft: string, nowMs: number): boolean {
+  if (!existsSync(homePaths(draft).keystore)) return false;
+  const names = readdirSync(draft, { recursive: true, encoding: 'utf8' });
+  return names.every((name) => lstatSync(join(draft, name)).ctimeMs < nowMs - ABANDONED_MS);
 }
 
 /** Call it before a start makes `data/`, because the folder may be the copy of a backup. Throws `BACKUP_DAMAGED`. */

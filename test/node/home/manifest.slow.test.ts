@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { homeTable, PAGE } from '../../../scripts/home-table.ts';
@@ -7,7 +7,9 @@ import { carryNamedFiles } from '../../../src/cli/own/named-files.ts';
 import { settingsOfHome } from '../../../src/cli/own/password.ts';
 import { copyFile, filesIn, makeFolder } from '../../../src/disk/folders.ts';
 import { HOME_LAYOUT } from '../../../src/disk/home-layout.ts';
+import { draftOf } from '../../../src/disk/replace-file.ts';
 import { partOfFile } from '../../../src/node/home/manifest.ts';
+import { backUp } from '../../../src/node/home/transfer.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { give, homeIn, withStore } from './own-data.ts';
 import { unlistedIn } from './unlisted.ts';
@@ -63,4 +65,16 @@ test('files of the settings travel from inside a home, and are found after a ren
   const volume = temporaryDirectory();
   await makeFolder(volume, (draft) => carryNamedFiles(home, draft, true));
   expect(filesIn(volume).sort()).toEqual([...files, 'password'].sort());
+});
+
+test('a backup removes the leftover of an interrupted one, but not the draft of one that may still run', async () => {
+  const home = homeIn(temporaryDirectory(), 'a');
+  const backups = temporaryDirectory();
+  const draft = draftOf(join(backups, 'mon'));
+  mkdirSync(draft);
+  writeFileSync(join(draft, 'keystore.json'), '');
+  await backUp(home, join(backups, 'at-once'), { nowMs: Date.now() });
+  expect(filesIn(draft)).toEqual(['keystore.json']);
+  await backUp(home, join(backups, 'tue'), { nowMs: Date.now() + 24 * 60 * 60_000 });
+  expect(readdirSync(backups)).toEqual(['at-once', 'tue']);
 });
