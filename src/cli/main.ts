@@ -4,6 +4,7 @@
  */
 import { Command, CommanderError, Help } from 'commander';
 import { exampleOr } from '../agent/example-file.ts';
+import { ignoreDebugSignal } from '../node/debug-signal.ts';
 import { packageVersion } from '../node/version.ts';
 import { EXIT, reportError } from './exit.ts';
 
@@ -119,4 +120,5 @@ for (const stream of [process.stdout, process.stderr]) {
     process.exit(error.code === 'EPIPE' ? (process.exitCode ?? EXIT.NEGATIVE) : EXIT.NEGATIVE);
   });
 }
+ignoreDebugSignal();
 await main();

@@ -147,7 +147,7 @@ process.on('message', ({ id, question }: Request) => {
   tail = tail.then(async () => send(id, await answer(id, question).catch(failed)));
 });
 // Terminals and service managers send signals to the whole process group, but only the parent decides when this process ends.
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => undefined);
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGUSR1'] as const) process.on(signal, () => undefined);
 // The parent is gone, so nobody waits for answers.
 process.on('disconnect', () => process.exit(0));
 // The processor time of the thread's start would otherwise count for the first record, which could then look late.

@@ -12,7 +12,7 @@ import { serve } from '../../signer/server.ts';
 import { readKeystore } from '../../store/keystore.ts';
 import { reportError, UsageError } from '../exit.ts';
 import { Terminal } from '../ui/terminal.ts';
-import { operatorLog } from './operator-log.ts';
+import { operatorLog, outliveLog } from './operator-log.ts';
 import { passwordFrom, unlock } from './password.ts';
 
 /** Least time between two log lines with one code, in milliseconds. */
@@ -84,6 +84,7 @@ async function init(options: KeyOptions & { readonly unusedKey?: boolean }): Pro
 
 async function start(options: StartOptions): Promise<void> {
   const { home, listen, tls, passwordFile } = options;
+  outliveLog();
   const log = operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true);
   const { guard, isRecordDamaged, close } = await openSigner(home, async () => {
     const outside = await outsideKey(options);

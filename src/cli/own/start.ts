@@ -18,7 +18,7 @@ import { readGenesis } from '../network.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { listenAddress } from './listen-address.ts';
-import { operatorLog } from './operator-log.ts';
+import { operatorLog, outliveLog } from './operator-log.ts';
 import { unlock } from './password.ts';
 import { startReloadable } from './reload.ts';
 import { announce } from './running.ts';
@@ -51,6 +51,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     throw new UsageError('HOME_MISSING', `${home} has no keystore: make a home with pq init.`, { home });
   }
   const genesis = await genesisFor(options);
+  outliveLog();
   const log = captureStderr(
     home,
     operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true),

@@ -15,6 +15,7 @@ import { PROTOCOL_VERSION } from '../../protocol/version.ts';
 import { readKeys, writeKeystore } from '../../store/keystore.ts';
 import { createSignedRecord } from '../../store/signed-record.ts';
 import { decodeText } from '../../text.ts';
+import { ignoreDebugSignal } from '../debug-signal.ts';
 
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */
 const MAX_GENESIS_BYTES = 64 * 1024 * 1024;
@@ -115,6 +116,7 @@ export async function readGenesis(home: string): Promise<Genesis> {
 
 /** The keys in the keystore of a home. Throws the codes of the keystore. */
 export function readHomeKeys(home: string, password: string): Promise<StoredKeys> {
+  ignoreDebugSignal();
   return readKeys(homePaths(home).keystore, password);
 }
 
