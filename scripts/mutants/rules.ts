@@ -8,8 +8,8 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'separators of thousands hide an entry',
     file: 'agent/rules/entry-list.ts',
-    from: '[GROUPED + digits]',
-    to: '[]',
+    from: 'this.#isRespelt(loose)',
+    to: 'false',
     tests: RULES,
   },
   {
@@ -239,7 +239,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a plus sign hides an id',
     file: 'agent/rules/entry-list.ts',
-    from: 'this.#isEntry(id.slice(1))',
+    from: 'this.#isEntry(loose)',
     to: 'false',
     tests: ['records/node'],
   },

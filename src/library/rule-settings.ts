@@ -15,7 +15,7 @@ export type RuleSetting = (
 /** One list of the setting `lists`: a file, a column of a file, or the entries themselves. */
 export type ListSetting =
   | string
-  | { readonly file: string; readonly column?: string; readonly sheet?: string; readonly mayShrink?: boolean }
+  | { readonly file: string; readonly column?: string | number; readonly sheet?: string; readonly mayShrink?: boolean }
   | readonly string[];
 
 const FORM = '{when: "amount > 100", verdict: reject} or {otherwise: approve}';

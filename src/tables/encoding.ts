@@ -8,6 +8,8 @@ import type { Source } from './source.ts';
 /** The text of a table from its beginning, without a byte order mark. */
 export type Text = () => AsyncIterable<string>;
 
+/** Ctrl-Z, with which some programs end a file. */
+const END_MARK = '\x1a';
 const LINE_FEED = 0x0a;
 /** A row ends at a line feed, at a carriage return, or in JSON at a closing brace. */
 const ROW_ENDS = [LINE_FEED, 0x0d, 0x7d];
@@ -74,6 +76,12 @@ async function* decoded({ name, chunks }: Source, encoding: string): AsyncGenera
       throw new UsageError('FILE_TEXT', `${name} is damaged UTF-16 text: save it as UTF-8.`, { path: name }, cause);
     }
   };
-  for await (const chunk of chunks()) yield decode(chunk);
+  let held = '';
+  for await (const chunk of chunks()) {
+    const text = held + decode(chunk);
+    const mark = text.lastIndexOf(END_MARK);
+    held = mark >= 0 && /^.\r?\n?$/.test(text.slice(mark)) ? text.slice(mark) : '';
+    yield text.slice(0, text.length - held.length);
+  }
   yield decode();
 }

@@ -2,14 +2,15 @@
 import { ListPacker, type PackedList } from '../agent/rules/entry-list.ts';
 import { MAX_LIST_BYTES, MAX_LIST_ENTRIES } from '../agent/rules/limits.ts';
 import { isPqError, UsageError } from '../errors.ts';
-import { extentOf, type GridRow } from './grid.ts';
+import { extentOf, type GridRow, headerIndex } from './grid.ts';
 import { errorOf, listed, quoted } from './problem.ts';
 import { valueIn } from './row.ts';
 import { openTable, type Table } from './table.ts';
 
 interface ListFile {
   readonly file: string;
-  readonly column?: string | undefined;
+  /** A name, or a place from 1 on. */
+  readonly column?: string | number | undefined;
   readonly sheet?: string | undefined;
   /** Names that its column may have: that of the list, and those of the fields that rules look up. */
   readonly names: readonly string[];
@@ -21,6 +22,8 @@ const USUAL_HEADER =
 const MARKUP = /^\s*<(?:[!?]|(?:html|head|body)\b)/i;
 /** Cells in which an export has lost the entry. */
 const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
+/** The empty cell of OFAC's sanctions lists. */
+const OFAC_NULL = '-0-';
 /** The columns of a file without a header. Its rows may end with a delimiter. */
 const [ENTRIES, REST] = ['entries', 'rest'];
 
@@ -29,23 +32,33 @@ const [ENTRIES, REST] = ['entries', 'rest'];
  * Throws `CONFIG_LIST`, and the errors of reading a table.
  */
 export async function readListFile(source: ListFile): Promise<{ packed: PackedList; notes: string[] }> {
-  const { file, column, sheet, names } = source;
+  const { file, sheet, names } = source;
+  const column = source.column?.toString();
   const isKnown = (name: string): boolean => names.some((each) => each.toLowerCase() === name.toLowerCase());
-  const isHeader = (name: string): boolean => column !== undefined || isKnown(name) || USUAL_HEADER.test(name);
+  const isUsual = (name: string): boolean => isKnown(name) || USUAL_HEADER.test(name);
+  const isHeader = (name: string): boolean => column !== undefined || isUsual(name);
   const packer = new ListPacker();
   let isCsv = false;
   let firstEntry: string | undefined;
+  /** The line at which the entries begin, if `column` is a place. */
+  let placedFrom: number | undefined;
   const applies = (rows: readonly GridRow[]): boolean => {
     isCsv = true;
+    const top = rows[headerIndex(rows)]!;
+    if (column !== undefined && isPlace(column, top)) {
+      headless.names = top.cells.map((_, i) => String(i + 1));
+      placedFrom = isUsual(String(top.cells[Number(column) - 1])) ? top.line + 1 : 1;
+      return true;
+    }
     const first = String(rows[0]!.cells[0]);
     if (MARKUP.test(first)) throw new UsageError('CONFIG_LIST', 'It is a web page, and no table: fetch it again.');
     if (rows.every((row) => extentOf(row) === 1) && !isHeader(first)) firstEntry = first;
     return firstEntry !== undefined;
   };
+  const headless = { names: [ENTRIES, REST], applies };
   let table: Table;
   try {
     const limits = { bytes: MAX_LIST_BYTES, rows: MAX_LIST_ENTRIES };
-    const headless = { names: [ENTRIES, REST], applies };
     table = await openTable(file, { expects: () => 'text', limits, headless, ...(sheet && { sheet }) });
   } catch (error) {
     if (!isPqError(error, 'RECORD_NONE')) throw error;
@@ -69,6 +82,7 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
     if (isHeadless && REST in row.data)
       throw new UsageError('CONFIG_LIST', `Line ${row.line} has two cells: put its entry in quotes.`);
     const entry = valueIn(row, chosen) ?? '';
+    if (placedFrom !== undefined && (row.line < placedFrom || entry === OFAC_NULL)) continue;
     if (typeof entry === 'string' && LOST.test(entry) && lost.count++ === 0) lost.firstLine = row.line;
     packer.add(entry, `Line ${row.line}`);
   }
@@ -82,11 +96,17 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
   return { packed: packer.pack(), notes: [...notes, note] };
 }
 
+/** A header may have a number as a name. A number in the first cell rather counts the rows, unless the next column goes on counting. */
+function isPlace(column: string, { cells }: GridRow): boolean {
+  const isName = cells.includes(column, cells[1] === String(Number(column) + 1) ? 0 : 1);
+  return /^[1-9]\d*$/.test(column) && Number(column) <= cells.length && !isName;
+}
+
 function columnOf(table: Table, named: string | undefined, isKnown: (name: string) => boolean): string {
   if (named !== undefined) table.require(named);
   const all = table.columns.map(({ name }) => name);
   const [only, other] = all.length === 1 ? all : all.filter((name) => (named ? name === named : isKnown(name)));
   if (only !== undefined && other === undefined) return only;
-  const message = `It has the columns ${listed(all)}. Name the one with the entries: {file: FILE, column: NAME}.`;
+  const message = `It has the columns ${listed(all)}. Name the one with the entries: {file: FILE, column: NAME}. In CSV without a header, write its number.`;
   throw new UsageError('CONFIG_LIST', message);
 }

@@ -26,6 +26,9 @@ test.each<[string, string | Uint8Array, string?]>([
   ['several columns', 'since;Empfänger\n2020;007\n2021;NA\n2022;Müller\n2023;\n'],
   ['a named column', 'Empfänger,to.id\na,007\nb,NA\nc,Müller\n', 'to.id'],
   ['wide digits, and a delimiter after each entry', '００７,\nNA,\nMüller,\n'],
+  ["the form of OFAC's lists", '2,"007",-0- \r\n3,"NA","a; b"\r\n4,-0- ,-0- \r\n5,"Müller",-0- \r\n\x1a', '2'],
+  ['a numbered column below a header', 'no,name\n1,007\n2,NA\n3,Müller\n\x1a\r\n', '2'],
+  ['numbers as names', '0,1\na,007\nb,NA\nc,Müller\n', '1'],
   ['UTF-16', Buffer.from('\ufeff007\nNA\nMüller', 'utf16le')],
   ['gzip', gzipSync('007\nNA\nMüller')],
   ['JSON', '[{"x":"007"},{"x":"NA"},{"x":"Müller"}]'],
@@ -63,4 +66,19 @@ test('a list names its empty cells and the errors of a spreadsheet', async () =>
   const file = fileOf('payee,reason\nA,x\n,y\n#REF!,z\n');
   const { notes } = await readListFile({ file, names: ['payee'] });
   expect(notes).toContainEqual(expect.stringMatching(/2 of 3 rows.*line 3/));
+});
+
+test.each([
+  ['XX11BANK12345678', 'xx11 bank 1234 5678'],
+  ['88123', '0088123'],
+  ['+49 (30) 123-4', '0049301234'],
+  ['Big.Thief@example.com', 'big.thief@example.com'],
+  ['GROSS CO., LTD.', 'Groß Co Ltd'],
+])('nobody knows whether %s is %s, whichever the list has', async (one, other) => {
+  expect((await loadList('blocked', [one], [], [])).has(other)).toHaveProperty('problem');
+  expect((await loadList('blocked', [other], [], [])).has(one)).toHaveProperty('problem');
+});
+
+test('an IP address with the same digits is another one', async () => {
+  expect((await loadList('blocked', ['10.1.23.4'], [], [])).has('10.12.3.4')).toBe(false);
 });

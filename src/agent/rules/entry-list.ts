@@ -1,8 +1,9 @@
 /** The entries of a list, sorted in one buffer. The garbage collector has no work with them, and a thread hands them over without a copy. */
 import { createHash } from 'node:crypto';
+import { isIP } from 'node:net';
 import { PqError } from '../../errors.ts';
 import { foldedName } from '../records/names.ts';
-import { converted, plainText, Unusable, withoutZeroFraction } from '../records/values.ts';
+import { converted, Unusable, withoutZeroFraction } from '../records/values.ts';
 import { MAX_ENTRY_LENGTH, MAX_LIST_ENTRIES } from './limits.ts';
 
 /** Texts in UTF-8, in the order of their UTF-16 code units. */
@@ -16,21 +17,28 @@ export interface PackedList {
   readonly entries: SortedTexts;
   /** The ids of entries with invisible characters. The entries keep these characters, because their hash is a part of a policy's id. */
   readonly cleaned: SortedTexts;
-  /** The whole numbers that entries spell in an unusual way, such as 4711 for `004711`. One that had separators is there again after {@link GROUPED}. */
+  /** The loose forms that differ from their entries. */
   readonly respelt: SortedTexts;
   /** The hash of the entries, in hex. It does not depend on their order, on repeats, or on the format of their file. */
   readonly sha256: string;
 }
 
-/** Leading zeros or a plus sign, or separators of thousands. */
-const RESPELT = /^(?:[0+]\d{1,30}|[1-9]\d{0,2}(?:[ ,.'’]\d{3})+)$/;
-const GROUPED = ',';
+const SEPARATORS = /[\p{P}\s+−]/gu;
+const RESPELT = new Unusable(
+  'is in the list with other capitals, separators or leading zeros: write both in the same way',
+);
 /** A longer list has ids, and no names of fields. */
 const MAX_NAMES = 10_000;
 
 /** A fraction or a boolean has lost its spelling, so a list cannot find it. */
 const idOf = (value: unknown): string | Unusable | undefined =>
   converted(converted(value, 'text'), 'id') as string | Unusable | undefined;
+
+/** An id in capitals, without separators and leading zeros. An IP address keeps its separators: 1.23.4.5 is not 12.3.4.5. */
+function looseForm(id: string): string {
+  const capitals = id.toLowerCase().toUpperCase();
+  return isIP(id) ? capitals : capitals.replace(SEPARATORS, '').replace(/^0+(?=.)/, '') || capitals;
+}
 
 /** Collects the entries of a list. */
 export class ListPacker {
@@ -55,10 +63,8 @@ export class ListPacker {
     if (id !== entry) this.#cleaned.push(id);
     // The hash of a list has always covered both spellings.
     if (withoutZeroFraction(entry) !== undefined) this.#entries.push(id);
-    else if (RESPELT.test(id)) {
-      const digits = id.replace(/\D/g, '').replace(/^0+(?=\d)/, '');
-      this.#respelt.push(digits, ...(/^[0+]/.test(id) ? [] : [GROUPED + digits]));
-    }
+    const loose = looseForm(id);
+    if (loose !== id) this.#respelt.push(loose);
   }
 
   pack(): PackedList {
@@ -117,17 +123,12 @@ export class EntryList {
     return this.#foldedNames.has(foldedName(name));
   }
 
-  /** A whole number is found by its digits. It cannot have leading zeros, so nobody knows whether 4711 is the entry `004711`. */
+  /** A whole number is found by its digits. Nobody knows whether a value is an entry that has only the same loose form. */
   has(value: unknown): boolean | Unusable {
     const id = idOf(value);
     if (typeof id !== 'string') return id ?? false;
     if (this.#isEntry(id)) return true;
-    if (/^\+\d+$/.test(id) && this.#isEntry(id.slice(1)))
-      return new Unusable('has a plus sign, and the list has it without one: write both in the same way');
-    if (this.#isRespelt(GROUPED + id))
-      return new Unusable('is in the list with separators of thousands: export the list without them');
-    const wasNumber = typeof value !== 'string' || withoutZeroFraction(plainText(value)) !== undefined;
-    if (!wasNumber || !this.#isRespelt(id)) return false;
-    return new Unusable('is a number, and the list has it with leading zeros or a plus sign: send it as text');
+    const loose = looseForm(id);
+    return this.#isRespelt(loose) || (loose !== id && this.#isEntry(loose)) ? RESPELT : false;
   }
 }
