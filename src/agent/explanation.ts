@@ -121,7 +121,9 @@ export async function explain(grounds: Grounds, explained: Explained, means: Mea
   for (const { name, problem } of grounds.rules?.failed ?? [])
     notes.add(`The rule ${name} ${failureText({ cause: 'error', error: problem }, 0)}.`);
   if (grounds.problem !== undefined) notes.add(grounds.problem);
-  if (grounds.failed && (grounds.forests?.problem === undefined || scores.length > 0))
+  if (grounds.rules?.breach !== undefined)
+    notes.add('The record does not fit the schema, so it could not be approved.');
+  else if (grounds.failed && (grounds.forests?.problem === undefined || scores.length > 0))
     notes.add('A model or module was late or failed on this record, so it could not be approved.');
   const panel =
     grounds.forests && (await import('./reasons/forests.ts')).explainForests(grounds, grounds.forests, notes);

@@ -167,8 +167,9 @@ export class ModuleSet {
     if (sums === null || outcomes === null) return null;
     return sums.map((sum, i) => {
       const breach = breaches[i];
-      const rules: RuleOutcome | undefined =
-        breach === undefined ? outcomes[i] : { verdict: 'reject', fired: [], breach };
+      const rules = outcomes[i];
+      // A rejection would outlast the difference between the members' schemas. An undecided record can be sent again.
+      if (breach !== undefined) return { ...sum, hasFailed: true, rules: { fired: [], ...rules, breach } };
       return rules === undefined ? sum : { ...sum, hasFailed: sum.hasFailed || rules.failed !== undefined, rules };
     });
   }

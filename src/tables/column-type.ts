@@ -23,6 +23,7 @@ const LONG_ID = /^\d{16,}$/;
 /** Calculations that failed. They cost their rows, but do not make a column text. */
 export const FAILED = /^(?:#[A-Z/0 ]+[!?]|[-+]?(?:inf|Inf|Infinity))$/;
 const IP_ADDRESS = /^\d{3}(?:\.\d{3}){3}$/;
+const PLAIN_DIGITS = { useGrouping: false, maximumFractionDigits: 20 };
 
 interface Cell {
   readonly text: string;
@@ -160,6 +161,22 @@ export function numberIn(cell: string | number, notation: Notation): number | bo
   }
   const value = chosenReading(text, readings, notation);
   return value instanceof Unreadable || fitsRecord(value) ? value : tooLarge(text);
+}
+
+/** An amount as a text with a decimal point and at least `places` digits behind it. A cell of that form keeps its spelling. */
+export function decimalTextIn(
+  cell: string | number,
+  notation: Notation,
+  places: number,
+): string | undefined | Unreadable {
+  // A text can hold an amount that is too large for a number.
+  const value =
+    typeof cell === 'string' && /^-?\d{16,}(?:\.\d+)?$/.test(cell) ? Number(cell) : numberIn(cell, notation);
+  if (typeof value !== 'number') return typeof value === 'boolean' ? String(cell) : value;
+  const written = String(Number(cell) === value ? cell : value);
+  const text = /e/i.test(written) ? value.toLocaleString('en-US', PLAIN_DIGITS) : written;
+  const [whole, fraction = ''] = text.split('.');
+  return fraction.length < places ? `${whole}.${fraction.padEnd(places, '0')}` : text;
 }
 
 function chosenReading(text: string, readings: Readings, { mark, isCertain }: Notation): number | Unreadable {

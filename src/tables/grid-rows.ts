@@ -2,7 +2,15 @@
 
 import type { Json } from '../app/record-format.ts';
 import { UsageError } from '../errors.ts';
-import { ColumnProfile, markNotes, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
+import {
+  ColumnProfile,
+  decimalTextIn,
+  markNotes,
+  type Notation,
+  notationOf,
+  numberIn,
+  Unreadable,
+} from './column-type.ts';
 import { type Grid, type GridRow, isEmpty, NOT_CALCULATED, namesOf } from './grid.ts';
 import { holdsAmounts, IdColumn, type IdReading } from './ids.ts';
 import { refuseRows, STREAMED } from './limits.ts';
@@ -25,6 +33,8 @@ import { totalIn } from './total.ts';
 interface TypedColumn extends Column {
   readonly steps: readonly string[];
   readonly notation: Notation;
+  /** Present for amounts that become texts. */
+  readonly places: number | undefined;
   readonly ids: IdColumn | undefined;
   /** Undefined for ids that something reads as numbers. */
   readonly idReading: IdReading | undefined;
@@ -76,7 +86,7 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
     }),
   );
   return {
-    columns,
+    columns: columns.map((column) => (column.places === undefined ? column : { ...column, type: 'text' })),
     count,
     async *batches() {
       for await (const batch of grid.rows(padded)) {
@@ -140,7 +150,9 @@ function typedColumns(
     // In the first column, pandas and R write the numbers of the rows.
     if (name === null && i > 0 && profile.type !== 'other') notes.push(`Column ${i + 1} has no name and is skipped.`);
     if (name === null) return [];
-    const given = namedType(name, options) ?? typeOfExpected(options.expects?.(name));
+    const places = namedType(name, options) === 'text' ? undefined : options.decimalPlaces?.(name);
+    const given =
+      places === undefined ? (namedType(name, options) ?? typeOfExpected(options.expects?.(name))) : 'number';
     const type = given ?? profile.type;
     const isLiteral = isTyped || namedType(name, options) === 'text';
     const idReading =
@@ -149,7 +161,7 @@ function typedColumns(
         : undefined;
     if (idReading !== undefined) notes.push(...ids[i]!.notes(idReading));
     else if (given === undefined) notes.push(...typeNotes(name, profile));
-    return [{ name, column: i + 1, type, profile, ids: ids[i], idReading }];
+    return [{ name, column: i + 1, type, places, profile, ids: ids[i], idReading }];
   });
   const numeric = named.filter(({ type, idReading }) => type === 'number' && !idReading);
   const tableMarks = {
@@ -190,12 +202,16 @@ function typedRow({ line, cells }: GridRow, columns: readonly TypedColumn[]): Ta
   return { line, data, problems };
 }
 
-function typedValue(cell: Json, { type, notation, ids, idReading }: TypedColumn): Json | undefined | Unreadable {
+function typedValue(
+  cell: Json,
+  { type, notation, places, ids, idReading }: TypedColumn,
+): Json | undefined | Unreadable {
   if (typeof cell === 'object') return cell;
   if (cell === NOT_CALCULATED) return new Unreadable('a formula without a result: open and save the workbook');
   const refusal = ids?.refusalOf(cell);
   if (refusal !== undefined) return refusal;
   if (idReading !== undefined) return ids!.read(cell, idReading, notation.mark);
   if (type === 'text') return String(cell);
-  return typeof cell === 'boolean' ? cell : numberIn(cell, notation);
+  if (typeof cell === 'boolean') return cell;
+  return places === undefined ? numberIn(cell, notation) : decimalTextIn(cell, notation, places);
 }

@@ -48,6 +48,8 @@ export interface TableOptions {
   readonly expects?: (name: string) => Expected | undefined;
   /** Says whether a window or a rule reads a column as ids or as times. `kind`: the kind that a row of JSON states. */
   readonly uses?: (name: string, kind?: string) => 'id' | 'time' | undefined;
+  /** For a column of amounts that records have as text: the fewest digits behind their point. */
+  readonly decimalPlaces?: (name: string) => number | undefined;
   /** True for a column that a window or a rule reads in any way. */
   readonly reads?: ((name: string) => boolean) | undefined;
   /** The schema of all rows, or its file. It comes before `schemaFor`. */

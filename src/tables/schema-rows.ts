@@ -1,6 +1,6 @@
 /** Fits the rows of a table to the schema of their kind. */
 
-import type { DeclaredField } from '../agent/records/declared-fields.ts';
+import { type DeclaredField, declaredAt } from '../agent/records/declared-fields.ts';
 import { foldedName } from '../agent/records/names.ts';
 import type { RecordSchema } from '../agent/records/schema.ts';
 import { scalarOf } from '../agent/records/values.ts';
@@ -23,9 +23,17 @@ import { inUtc } from './zoned-rows.ts';
 
 /** The options with the types of the schema. They come before those that the caller expects. */
 export function withDeclaredTypes(options: ReadOptions): ReadOptions {
-  const typesOf = (name: string, kind?: string) => options.schemaFor?.(kind)?.fields.get(name)?.types ?? [];
+  const fieldOf = (name: string, kind?: string): DeclaredField | undefined => {
+    const schema = options.schemaFor?.(kind);
+    return schema && declaredAt(schema.fields, name);
+  };
+  const typesOf = (name: string, kind?: string) => fieldOf(name, kind)?.types ?? [];
   return {
     ...options,
+    decimalPlaces(name) {
+      if (!typesOf(name).includes('string') || typesOf(name).includes('integer')) return undefined;
+      return fieldOf(name)!.decimalPlaces ?? (options.expects?.(name) === 'number' ? 0 : undefined);
+    },
     expects(name) {
       const types = typesOf(name);
       const isNumeric = types.includes('integer') || types.includes('boolean');

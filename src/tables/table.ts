@@ -4,6 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import type { DeclaredFields } from '../agent/records/declared-fields.ts';
 import { readSchema } from '../agent/records/schema.ts';
 import { UsageError } from '../errors.ts';
 import { binaryFormatOf } from '../text.ts';
@@ -28,6 +29,8 @@ export interface Table {
   readonly envelopeNames: readonly string[];
   /** Names of the columns that a schema keeps out of the records. `valueIn` still finds them. */
   readonly asideNames: readonly string[];
+  /** The fields of the option `schema`. A reader needs them for amounts that are texts. */
+  readonly declared?: DeclaredFields | undefined;
   /** Number of rows, at least 1. */
   readonly count: number;
   /** Lines that tell the user about the reader's own choices, such as a skipped title. */
@@ -62,7 +65,15 @@ async function tableOf(source: Source, options: TableOptions): Promise<Table> {
   if (source.head.length === 0)
     throw new UsageError('RECORD_NONE', `${name} holds no records: it is empty.`, { isEmpty: true });
   const notes: string[] = [];
-  const { columns, envelopeNames = [], asideNames = [], count, batches } = await fittedRowsOf(source, options, notes);
+  const schema = typeof options.schema === 'string' ? await readSchema(options.schema) : options.schema;
+  const schemaFor = schema === undefined ? options.schemaFor : () => schema;
+  const {
+    columns,
+    envelopeNames = [],
+    asideNames = [],
+    count,
+    batches,
+  } = await fittedRowsOf(source, { ...options, schemaFor }, notes);
   if (count === 0) throw new UsageError('RECORD_NONE', `${name} holds no records: a header alone is none.`);
   const hash = createHash('sha256');
   for await (const chunk of source.chunks()) hash.update(chunk);
@@ -72,6 +83,7 @@ async function tableOf(source: Source, options: TableOptions): Promise<Table> {
     columns,
     envelopeNames,
     asideNames,
+    declared: schema?.fields,
     count,
     notes:
       notes.length > MAX_NOTES
@@ -95,10 +107,9 @@ async function tableOf(source: Source, options: TableOptions): Promise<Table> {
 /** The rows with the zone and the schema of the options. */
 async function fittedRowsOf(source: Source, given: TableOptions, notes: string[]): Promise<Rows> {
   const zone = given.zone === undefined ? undefined : zoneOf(given.zone);
-  const schema = typeof given.schema === 'string' ? await readSchema(given.schema) : given.schema;
-  const schemaFor = schema === undefined ? given.schemaFor : () => schema;
+  const { schemaFor } = given;
   if (schemaFor === undefined && zone === undefined) return rowsOf(source, given, notes);
-  const options = withDeclaredTypes({ ...given, schemaFor });
+  const options = withDeclaredTypes(given);
   const zoned = await zonedRows(await rowsOf(source, options, notes), options, zone, notes);
   return schemaFor === undefined ? zoned : schemaRows(zoned, options, notes);
 }

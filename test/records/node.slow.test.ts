@@ -169,10 +169,10 @@ describe('a schema', () => {
     );
   });
 
-  test('gets a warning if it allows text for a number', async () => {
+  test('gets no warning if it allows text for a number', async () => {
     const decimal = await schemaOf({ properties: { amount: { anyOf: [{ type: 'number' }, { type: 'string' }] } } });
     const warnings = checkPolicy(await policy({ models: [model('amount')], schemas: new Map([['card', decimal]]) }));
-    expect(warnings).toEqual([expect.stringContaining('allows text for amount')]);
+    expect(warnings).toEqual([]);
   });
 
   test('does not bind a model for every kind that cannot judge its records', async () => {
@@ -282,7 +282,7 @@ describe('a veto', () => {
   });
 });
 
-test("a member rejects another's record by its schema and its veto, and its imports keep apart from another's keys", async () => {
+test("a member rejects another's record by its veto, and its imports keep apart from another's keys", async () => {
   const agents = [new Agent(), new Agent()];
   for (const agent of agents) agent.addModule('all', { verdict: 'approve', weight: 1 }, ['card']);
   const windows = [jsonFile({ ...SET, windows: { spent: SPENT, reported: { ...SPENT, value: 'reported' } } })];
@@ -306,16 +306,12 @@ test("a member rejects another's record by its schema and its veto, and its impo
   };
   const valuesOf = async (card) =>
     (await bob('ShowWindows', { kind: 'card', data: { card } })).windows.map(({ value }) => value);
-  for (const [more, module] of [
-    [{ memo: 1 }, { name: 'schema', reason: 'memo is not declared.' }],
-    [{ card: 'X' }, { name: 'mine' }],
-  ]) {
-    const { id, act } = await fromAlice(module.name, more);
-    expect([act, await bob('Explain', { id })]).toMatchObject([
-      'NO',
-      { verdict: 'REJECT', modules: [{ ...module, verdict: 'REJECT' }, {}] },
-    ]);
-  }
+  const { id, act } = await fromAlice('mine', { card: 'X', amount: 'no number' });
+  expect(act).toBe('NO');
+  expect(await bob('Explain', { id })).toMatchObject({
+    verdict: 'REJECT',
+    modules: [{ name: 'mine', verdict: 'REJECT' }, { name: 'schema', reason: 'amount must be a number.' }, {}],
+  });
 
   const imported = (...parts) =>
     bob('ImportWindows', { kind: 'card', rows: [{ record: record(...parts), label: 'REJECT' }] });
@@ -398,4 +394,53 @@ test.each([
     schemas: { card: { properties: { orders } } },
   });
   expect(await act({ orders: [{ tags: { 0: 'casino' } }] })).toBe('VETO_UNKNOWN');
+});
+
+test('members change their schemas one after another, and no good payment gets a lasting NO', async () => {
+  const agents = Array.from({ length: 4 }, () => new Agent());
+  for (const agent of agents) agent.addModule('all', { verdict: 'approve', weight: 1 }, ['card']);
+  const network = await startTestNetwork({ validators: 4, agent: (i) => agents[i], log: () => {} });
+  onTestFinished(() => network.stop());
+  const use = async (members, document) => {
+    const schema = await schemaOf(document);
+    for (const agent of members) agent.useSchemas(new Map([['card', schema]]));
+  };
+  const send = (member, key, data) => network.node(member).propose({ kind: 'card', key, data });
+  const allowing = { ...SCHEMA, properties: { ...SCHEMA.properties, channel: { type: 'string' } } };
+  await use(agents, SCHEMA);
+  for (const [i, agent] of agents.entries()) {
+    await expect(send(i, `early ${i}`, payment({ channel: 'web' }))).rejects.toMatchObject({ code: 'RECORD_SCHEMA' });
+    await use([agent], allowing);
+    expect((await send(0, `new ${i}`, payment({ channel: 'web' }))).act).toBe('YES');
+  }
+  await use(agents.slice(1), { ...allowing, required: ['channel'] });
+  const old = payment();
+  expect((await send(0, 'old', old)).decision).toBe('EXPIRED');
+  await use(agents, allowing);
+  expect((await send(0, 'old', old)).act).toBe('YES');
+});
+
+test('a node counts, imports and limits amounts that are texts, and approves one spelling of a key', async () => {
+  const amount = { type: 'string', minimum: 0 };
+  const { act, call, scanned } = await policyNode({
+    windows: [SET],
+    rules: limit('veto'),
+    models: [{ kind: 'card', input: ['amount'], weights: [1], bias: -500 }],
+    schemas: { card: { ...SCHEMA, properties: { ...SCHEMA.properties, amount } } },
+  });
+  const rows = ['100.00', '200.00'].map((amount) => ({ record: { kind: 'card', data: payment({ amount }) } }));
+  expect(await call('ImportWindows', { kind: 'card', rows })).toEqual({ counted: 2 });
+  expect(await act(payment({ amount: '400.00' }), '7001')).toBe('YES');
+  expect(await act(payment({ amount: '300.01' }))).toBe('RECORD_VETOED');
+  expect(await act(payment({ amount: '-5.00' }))).toBe('RECORD_SCHEMA');
+  expect(await act(payment({ amount: '1,00' }))).toBe('VETO_UNKNOWN');
+  expect(await act(payment({ amount: '600.00', card: 'B' }))).toBe('NO');
+  expect(await scanned()).toBeGreaterThan(0);
+
+  const small = payment({ amount: '1' });
+  for (const key of ['7001.0', '7001  ']) expect(await act(small, key)).toBe('KEY_TAKEN');
+  for (const key of ['7002.0', '7002.0', '07001']) expect(await act(small, key)).toBe('YES');
+  const records = ['P-9', 'P-9 '].map((key) => ({ kind: 'card', key, data: small }));
+  const { results } = await call('ProposeMany', { records, wait: '30s' });
+  expect(results.map((result) => result.proposal?.act ?? result.code)).toEqual(['YES', 'KEY_TAKEN']);
 });

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { kindReaderOf } from '../../src/agent/records/kind-readers.ts';
 import { readSchema, schemaOf } from '../../src/agent/records/schema.ts';
 import { linearPattern } from '../../src/agent/records/schema-patterns.ts';
 import { readWindowSets } from '../../src/agent/windows/window-set.ts';
@@ -48,9 +49,6 @@ describe.each(['pydantic', 'zod'])('a schema from %s', async (name) => {
 test.each([
   [{ type: 'number', maximun: 5 }, 'maximun'],
   [{ type: 'float' }, 'type'],
-  [{ type: 'string', format: 'iban' }, 'iban'],
-  [{ type: 'string', format: 'password' }, '"password" of x'],
-  [{ items: { contentMediaType: 'application/json' } }, 'contentMediaType'],
   [{ $ref: 'https://schemas.example/card.json' }, 'not followed'],
   [{ $ref: '#/$defs/gone' }, 'gone'],
   [{ pattern: '(a)\\1' }, 'RE2'],
@@ -96,4 +94,56 @@ test.each([
   writeFileSync(file, text);
   await expect(readWindowSets([file])).rejects.toMatchObject({ code: 'WINDOWS_INVALID' });
   await expect(readSchema(file)).rejects.toMatchObject({ code: 'SCHEMA_INVALID' });
+});
+
+test.each([
+  [{ format: 'iban', pattern: '^[A-Z]{2}(?!00)\\d\\d$' }, 'XX11', 'XX00'],
+  [{ multipleOf: 50_000 }, 100_000, 100_004],
+  [{ multipleOf: 0.01 }, 8121936351.73, 19.9900001],
+  [{ multipleOf: 1e-8 }, 9383.56887435, 9383.568874351],
+  [{ pattern: '^\\S+$' }, 'a😀', 'a\u00a0b'],
+  [{ pattern: '^[\\p{L}\\s-]+$' }, 'a\u00a0b-', 'a1'],
+  [{ pattern: '^[^\\S\\n]$' }, '\u3000', '\n'],
+  [{ format: 'email' }, 'a@münchen.de', 'a.de'],
+  [{ format: 'uri' }, 'https://example.com/?a[]=1', 'example'],
+  [{ format: 'time' }, '10:30:00', '25:00:00'],
+  [{ format: 'duration' }, 'PT1.5S', '1s'],
+  [{ type: 'string', format: 'decimal', maximum: 5 }, '5.00', '5.01'],
+  [{ anyOf: [{ type: 'number', exclusiveMinimum: 0 }, { type: 'string' }] }, '19.99', '-5.00'],
+  [{ type: ['integer', 'string'], minimum: 1 }, '000', 0],
+  [{ minimum: 5, exclusiveMinimum: true, nullable: true }, 6, 5],
+])('the part %j takes %j and refuses %j', async (part, good, bad) => {
+  const { breachOf } = await withField(part);
+  expect(breachOf({ x: good })).toBeUndefined();
+  expect(breachOf({ x: bad })).toMatch(/^x must /);
+});
+
+test('an unknown format is named once, unless a pattern checks it', async () => {
+  const properties = { a: { format: 'byte' }, b: { format: 'byte' }, c: { format: 'iban', pattern: '^X' } };
+  const schema = await schemaOf({ $ref: '#/components/schemas/pay', components: { schemas: { pay: { properties } } } });
+  expect(schema.uncheckedFormats).toEqual(['byte']);
+});
+
+test.each([
+  ['const', undefined],
+  ['pattern', 'the record cannot be checked'],
+])('the work on a union that refers to itself is bounded, if a %s tells its choices apart', async (keyword, breach) => {
+  const oneOf = ['a', 'b', 'c'].map((tag) => ({ properties: { owner: { $ref: '#' }, type: { [keyword]: tag } } }));
+  const { breachOf } = await schemaOf({ oneOf });
+  const deep = Array.from({ length: 25 }).reduce((owner) => ({ owner, type: 'c' }), { type: 'c' });
+  expect(breachOf(deep)).toBe(breach);
+  expect(breachOf({ type: 'a', owner: { type: 'b' } })).toBeUndefined();
+});
+
+test("another member's record may have undeclared fields, unless one could pass for a declared field", async () => {
+  const fee = { type: 'object', properties: { net: { minimum: 0 } }, unevaluatedProperties: false };
+  const schema = await schemaOf({ properties: { fee, fees: { items: fee } }, additionalProperties: false });
+  const reader = kindReaderOf([], schema);
+  for (const data of [{ channel: 1 }, { fee: { tax: 1 } }, { fees: [{ tax: 1 }] }]) {
+    expect(reader.of({ data }).breach).toBeUndefined();
+    expect(reader.of({ data }).ownBreach).toMatch(/is not declared/);
+    expect(kindReaderOf([], schema, true).of({ data }).breach).toMatch(/is not declared/);
+  }
+  for (const data of [{ 'fee.net': -1 }, { fee_net: -1 }, { Fee: 1 }, { channel: 1, fee: { net: -1 } }])
+    expect(reader.of({ data }).breach).toBeDefined();
 });

@@ -233,7 +233,7 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
 
 test('a record that broke the schema is reported, and counts once when it is approved or a later attempt fits', async () => {
   const { network, agents, logs, first } = await start();
-  const strict = await schemaOf({ properties: { card: {}, amount: {} }, additionalProperties: false });
+  const strict = await schemaOf({ properties: { card: {}, amount: {}, doubt: false, channel: false } });
   agents[0].useSchemas(new Map([['card', strict]]));
   const spent = async () => (await first('ShowWindows', { kind: 'card', data: { card: 'A' } })).windows[0].value;
   await network.node(1).propose(card('k', { doubt: true }));

@@ -163,7 +163,8 @@ export function groundsOf(
   if (rules?.breach !== undefined)
     fired.push({
       name: 'schema',
-      verdict: 'reject',
+      // In the stored votes of release 0.3.0, the breach itself rejects.
+      verdict: rules.verdict === 'reject' && rules.fired.length === 0 ? 'reject' : 'abstain',
       weight: 0,
       rule: 'the record does not fit',
       reason: `${rules.breach}.`,

@@ -1,7 +1,7 @@
 /** The usual record that a model's reasons are measured against. It is made once from approved records, and then stays as it is. */
 import type { Field } from '../features/fields.ts';
 import { hashOfJson } from '../model-source.ts';
-import { isAbsent } from '../records/values.ts';
+import { decimalOf, isAbsent } from '../records/values.ts';
 import { type Data, leafAt, leavesOf, plainName, withLeaf } from './leaves.ts';
 
 /** Number of approved records that a reference is made from, at most. */
@@ -54,8 +54,9 @@ function usualRecord(approved: readonly Data[], read: readonly Field[] | undefin
     const values = approved.map((data) => leafAt(data, steps)).filter((value) => !isAbsent(value));
     if (2 * values.length < approved.length) return usual;
     const name = plainName(steps.join('.'));
-    const categories = read?.find(({ path }) => plainName(path) === name)?.categories ?? [];
-    return withLeaf(usual, steps, usualValue(values, categories));
+    const { categories = [], wants } = read?.find(({ path }) => plainName(path) === name) ?? {};
+    const typed = wants === 'number' ? values.map((value) => decimalOf(value) ?? value) : values;
+    return withLeaf(usual, steps, usualValue(typed, categories));
   }, {});
 }
 

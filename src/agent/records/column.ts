@@ -1,7 +1,8 @@
 /** A column is one field of records, read as one type. */
 import { namedValue } from '../../protocol/named-value.ts';
+import { type DeclaredFields, declaredAt } from './declared-fields.ts';
 import { type Spelling, valuesNamed } from './spellings.ts';
-import { converted, type Data, isAbsent, Unusable, type ValueType, valueAt } from './values.ts';
+import { converted, type Data, decimalOf, isAbsent, Unusable, type ValueType, valueAt } from './values.ts';
 
 interface Values {
   readonly number: number;
@@ -21,6 +22,7 @@ interface ModelFacts {
   readonly spelling?: Spelling;
 }
 
+const NO_DECIMAL = new Unusable('must be a decimal number, such as 1234.50');
 const SEVERAL = new Unusable('fits several fields: name one in the card');
 
 export class Column<Type extends ValueType = ValueType> {
@@ -55,8 +57,11 @@ export class Column<Type extends ValueType = ValueType> {
     return second === undefined ? first : SEVERAL;
   }
 
-  /** Converts a result of {@link find}. */
-  cellOf(value: unknown): Cell<Type> {
+  /** Converts a result of {@link find}. A text is a number only if the schema's fields, `declared`, allow text there. */
+  cellOf(value: unknown, declared?: DeclaredFields): Cell<Type> {
+    const mayBeDecimal = typeof value === 'string' && this.#type === 'number' && declared !== undefined;
+    if (mayBeDecimal && declaredAt(declared, this.path, this.spelling)?.types.includes('string'))
+      return (decimalOf(value) ?? NO_DECIMAL) as Cell<Type>;
     return value === undefined ? undefined : (converted(value, this.#type, this.#categories) as Cell<Type>);
   }
 }

@@ -7,9 +7,10 @@ import { ANY_KIND, judgesOf, KIND_NAME, type ProposalData } from '../proposals.t
 import type { Rulebook } from '../rules/rulebook.ts';
 import { sourcesOf, type WindowSet } from '../windows/window-set.ts';
 import { Column } from './column.ts';
-import { ReadRecord, RecordReader, type SchemaCheck } from './reader.ts';
+import { ReadRecord, type RecordCheck, RecordReader } from './reader.ts';
 import { type ReadCounts, type RecordEncoding, RecordScanner } from './scanner.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
+import { withoutUnread } from './unread-fields.ts';
 
 /** The readers of so many kinds are kept. Clients choose the kinds. */
 const MAX_KINDS = 256;
@@ -87,7 +88,9 @@ export class KindReaders {
   of(kind: string): RecordReader {
     let reader = this.#readers.get(kind);
     if (reader === undefined) {
-      reader = kindReaderOf(this.#wantedOf(kind), this.policy.schemas.get(kind));
+      const modelled = judgesOf(this.policy.models, kind).flatMap((model) => model.reader?.fields ?? []);
+      const readsAll = modelled.some(({ path }) => path === WHOLE_RECORD);
+      reader = kindReaderOf(this.#wantedOf(kind), this.policy.schemas.get(kind), readsAll);
       this.#readers.set(kind, reader);
     }
     return reader;
@@ -116,12 +119,16 @@ export class KindReaders {
   }
 }
 
-/** `wanted`: the fields of all models, rules and windows of a kind. */
-export function kindReaderOf(wanted: readonly Field[], schema: RecordSchema | undefined): RecordReader {
+/** `wanted`: the fields of all models, rules and windows of a kind. `readsAll`: a model reads the whole text of a record. */
+export function kindReaderOf(
+  wanted: readonly Field[],
+  schema: RecordSchema | undefined,
+  readsAll = false,
+): RecordReader {
   const declared = [...(schema?.fields ?? [])].flatMap(([path, { types }]) =>
     path === '' ? [] : ({ path, wants: types.includes('object') ? 'value' : 'text' } as const),
   );
-  return new RecordReader([...wanted, ...declared], schema && checkOf(schema, wanted), schema?.fields);
+  return new RecordReader([...wanted, ...declared], schema && checkOf(schema, wanted, readsAll), schema?.fields);
 }
 
 /** JSON Schema takes an empty text for a value, and the reader does not. So a required id must not be empty, or it could be left out after all. */
@@ -132,13 +139,17 @@ function requiredIdsOf({ fields }: RecordSchema, wanted: readonly Field[]): Colu
     .map((path) => new Column(path, 'id', { categories: [''] }));
 }
 
-function checkOf(schema: RecordSchema, wanted: readonly Field[]): SchemaCheck {
+function checkOf(schema: RecordSchema, wanted: readonly Field[], readsAll: boolean): RecordCheck {
   const required = requiredIdsOf(schema, wanted);
-  return (data) => {
+  const readPartOf = withoutUnread(
+    schema.fields,
+    wanted.map(({ path }) => path),
+  );
+  return (data, isOwn) => {
     const empty = required.find((column) => {
       const value = column.find(data);
       return value !== undefined && column.cellOf(value) === undefined;
     });
-    return schema.breachOf(data) ?? (empty && `${empty.path} must not be empty`);
+    return schema.breachOf(isOwn || readsAll ? data : readPartOf(data)) ?? (empty && `${empty.path} must not be empty`);
   };
 }

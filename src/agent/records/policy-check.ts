@@ -4,10 +4,9 @@ import type { Field } from '../features/fields.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import { RULE_VERDICTS, type Rulebook, type RuleVerdict } from '../rules/rulebook.ts';
 import { countsLabels, lateMsOf, type Window, type WindowSet } from '../windows/window-set.ts';
-import { type DeclaredField, type JsonType, typesText } from './declared-fields.ts';
+import { type DeclaredField, declaredAt, type JsonType, typesText } from './declared-fields.ts';
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
-import { spelt } from './spellings.ts';
 import { MAX_AHEAD_MS } from './time.ts';
 import type { ValueType } from './values.ts';
 
@@ -19,6 +18,9 @@ const READS: Readonly<Record<ValueType, readonly [string, readonly JsonType[]]>>
   time: ['a time', ['string', 'integer']],
   value: ['a value', ['string', 'integer', 'boolean', 'object', 'array']],
 };
+
+/** Some schemas declare an amount as any text. */
+const AMOUNT_NAME = /(?:amount|amt|value|price|total|balance|fee)$/i;
 
 /**
  * Returns warnings. `isJudged`: true for a kind that a module or a forest judges. Throws `SCHEMA_MISMATCH`, and `WINDOWS_KIND` for windows
@@ -59,35 +61,37 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
   return [...doubts, ...unused];
 }
 
-/** Returns warnings about numbers that may come as text, as the decimals of Pydantic do. */
+/** Returns a warning about the formats that are not checked. */
 function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): string[] {
-  const doubtful = new Set<string>();
-  const windows = policy.windows.find((set) => set.kind === kind)?.windows.map(({ name }) => name) ?? [];
+  const windows = policy.windows.find((set) => set.kind === kind)?.windows ?? [];
+  const isAmount = (path: string): boolean =>
+    AMOUNT_NAME.test(path) || windows.some(({ field, measure }) => field === path && measure !== 'distinct');
   // Forests take their fields from the records, and change while the validator runs.
   for (const { name, fields, isGeneral } of fieldUsersOf({ ...policy, forests: [] }, kind)) {
-    const own = fields.filter(({ path }) => !windows.includes(path));
+    const own = fields.filter(({ path }) => !windows.some((window) => window.name === path));
     if (isGeneral && own.some((field) => !field.isOptional && declarationOf(schema, field) === undefined)) continue;
     for (const field of own) {
       const declared = declarationOf(schema, field);
-      if (field.wants === 'number' && declared?.types.includes('string')) doubtful.add(field.path);
+      const readsText = field.wants === 'number' && declared?.types.includes('string');
+      if (readsText && (declared!.decimalPlaces !== undefined || isAmount(field.path))) continue;
       const problem = mismatchOf(field, declared, kind);
       if (problem === undefined) continue;
-      const message = `${name} reads ${field.path}${problem}. Correct one of the two.`;
+      const hint = readsText ? ' If the text is an amount, give it "format": "decimal".' : '';
+      const message = `${name} reads ${field.path}${problem}. Correct one of the two.${hint}`;
       throw new PqError('SCHEMA_MISMATCH', message, { kind, field: field.path });
     }
   }
-  return Array.from(
-    doubtful,
-    (path) =>
-      `The schema of ${kind} allows text for ${path}, which is read as a number, so such records stay undecided. Declare it as a number only.`,
-  );
+  const formats = schema.uncheckedFormats.join(', ');
+  return formats === ''
+    ? []
+    : [`The schema of ${kind} has formats that are not checked: ${formats}. To restrict such a field, add a pattern.`];
 }
 
 /** Null for an element of a declared list, whose type is not looked at. */
 function declarationOf({ fields }: RecordSchema, { path, spelling }: Field): DeclaredField | null | undefined {
-  const declared = fields.get(path) ?? fields.entries().find(([name]) => spelt(name, spelling) === path)?.[1];
   const list = /^(.+?)\.(?:\d+|length)(?:\.|$)/.exec(path)?.[1];
-  return declared ?? (list !== undefined && fields.get(list)?.types.includes('array') ? null : undefined);
+  const isElement = list !== undefined && !fields.has(path) && fields.get(list)?.types.includes('array');
+  return isElement ? null : declaredAt(fields, path, spelling);
 }
 
 function mismatchOf(field: Field, declared: DeclaredField | null | undefined, kind: string): string | undefined {
@@ -171,5 +175,5 @@ function limitedIn(
 /** The fields that these windows sum, and that the schema allows to be negative. */
 function negativeSummandsOf({ windows }: WindowSet, schema: RecordSchema | undefined): string[] {
   const summed = new Set(windows.flatMap(({ measure, field }) => (measure === 'sum' ? field! : [])));
-  return [...summed].filter((field) => schema?.fields.get(field)?.mayBeNegative === true);
+  return [...summed].filter((field) => schema && declaredAt(schema.fields, field)?.mayBeNegative);
 }

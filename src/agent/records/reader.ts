@@ -14,27 +14,32 @@ export type RecordData = Pick<ProposalData, 'data'> & Partial<ProposalData>;
 /** Says how a record breaks its schema; undefined if it does not. */
 export type SchemaCheck = (data: Data) => string | undefined;
 
+/** `isOwn`: the record comes from a client of this member, so it must not have undeclared fields either. */
+export type RecordCheck = (data: Data, isOwn: boolean) => string | undefined;
+
 /** Records that are read together. Each column is made once, when a first model, rule or window wants it. */
 class Batch {
   readonly reader: RecordReader;
+  readonly ownBreaches: readonly (string | undefined)[] | undefined;
   readonly breaches: readonly (string | undefined)[] | undefined;
   readonly problems: readonly (ReadonlyMap<string, Unusable> | undefined)[];
   readonly #records: readonly Data[];
   #columns: Map<unknown, readonly unknown[]> | undefined;
 
-  constructor(reader: RecordReader, records: readonly Data[], names: FieldNames, check: SchemaCheck | undefined) {
+  constructor(reader: RecordReader, records: readonly Data[], names: FieldNames, check: RecordCheck | undefined) {
     this.reader = reader;
-    this.breaches = check && records.map((data) => check(data));
+    this.ownBreaches = check && records.map((data) => check(data, true));
+    this.breaches = this.ownBreaches?.map((breach, row) => breach && check!(records[row]!, false));
     this.problems = records.map((data) => names.problemsIn(data));
     this.#records = records;
   }
 
   cellOf(column: Column, row: number): unknown {
-    if (this.#records.length === 1) return column.cellOf(column.find(this.#records[0]!));
+    if (this.#records.length === 1) return column.cellOf(column.find(this.#records[0]!), this.reader.declared);
     this.#columns ??= new Map();
     let cells = this.#columns.get(column.key);
     if (cells === undefined) {
-      cells = this.#records.map((data) => column.cellOf(column.find(data)));
+      cells = this.#records.map((data) => column.cellOf(column.find(data), this.reader.declared));
       this.#columns.set(column.key, cells);
     }
     return cells[row];
@@ -55,11 +60,16 @@ export abstract class ReadRecord implements ProposalData {
     return this.#reader;
   }
 
-  /** Says how the record breaks the schema of its kind; undefined if it does not. It never quotes a value. */
+  /** Says how the record breaks the schema of its kind, apart from undeclared fields that nothing reads. It never quotes a value. */
   abstract get breach(): string | undefined;
   abstract get data(): Data;
   abstract get text(): string;
   abstract value<Type extends ValueType>(column: Column<Type>): Cell<Type>;
+
+  /** As {@link breach}, for a record of this member's clients. Every undeclared field counts. */
+  get ownBreach(): string | undefined {
+    return this.breach;
+  }
 
   /** The problem that another name of the record makes for a column. */
   problemOf(_column: Column): Unusable | undefined {
@@ -96,6 +106,10 @@ class ParsedRecord extends ReadRecord {
     return this.#batch.breaches?.[this.#row];
   }
 
+  override get ownBreach(): string | undefined {
+    return this.#batch.ownBreaches?.[this.#row];
+  }
+
   override problemOf({ path }: Column): Unusable | undefined {
     return this.#batch.problems[this.#row]?.get(path);
   }
@@ -109,13 +123,13 @@ export class RecordReader {
   /** The fields of the schema, by path. */
   readonly declared: ReadonlyMap<string, DeclaredField> | undefined;
   readonly #fields: readonly NamedField[];
-  readonly #check: SchemaCheck | undefined;
+  readonly #check: RecordCheck | undefined;
   #names: FieldNames | undefined;
   /** For another reader: a reader of the fields of both. */
   readonly #joined = new WeakMap<RecordReader, RecordReader>();
 
   /** `fields`: all that anybody wants of these records. */
-  constructor(fields: readonly NamedField[], check?: SchemaCheck, declared?: RecordReader['declared']) {
+  constructor(fields: readonly NamedField[], check?: RecordCheck, declared?: RecordReader['declared']) {
     this.declared = declared;
     this.#fields = fields;
     this.#check = check;

@@ -86,7 +86,9 @@ function valueCheck(schema: RecordSchema, part: Part, { slot, members }: LayoutN
 /** Types and bounds are checked in the row. The library gets the single value for all other keywords. */
 function scalarCheck(schema: RecordSchema, content: Data, steps: readonly string[], slot: number): RowCheck {
   const { minLength = 0 } = content;
-  if (!hasOnly(content, [...OBJECT_KEYWORDS, ...BOUNDS, 'minLength']) || (minLength as number) > 1) {
+  const bounds = BOUNDS.flatMap((keyword) => content[keyword] ?? []);
+  const hasPlainBounds = bounds.every((bound) => typeof bound === 'number' && !allows(content, 'string'));
+  if (!hasPlainBounds || !hasOnly(content, [...OBJECT_KEYWORDS, ...BOUNDS, 'minLength']) || (minLength as number) > 1) {
     const fits = schema.checkOfPart(steps);
     return (record) => fits(record.scalarAt(slot));
   }

@@ -58,7 +58,7 @@ export class ScannedRecord extends ReadRecord {
       if (tag >= TAG.OBJECT || found !== undefined) return this.#parsedValue(column);
       found = this.scalarAt(slot);
     }
-    if (found !== '') return column.cellOf(found);
+    if (found !== '') return column.cellOf(found, this.#block.reader.declared);
     if (!column.knowsEmptyText) return undefined;
     return column.steps.length === 1 ? column.cellOf(found) : this.#parsedValue(column);
   }

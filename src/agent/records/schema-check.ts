@@ -5,35 +5,42 @@ import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { fullFormats } from 'ajv-formats/dist/formats.js';
 import { isPqError, PqError } from '../../errors.ts';
+import { namedValue } from '../../protocol/named-value.ts';
 import { isRecord } from '../onnx/card.ts';
 import { type JsonType, stepsOfPointer, typesText } from './declared-fields.ts';
 import type { RecordSchema } from './schema.ts';
+import { NUMBER_KEYWORDS, normalizeLimits } from './schema-numbers.ts';
 import { linearPattern } from './schema-patterns.ts';
 import { timeOf } from './time.ts';
-import type { Data } from './values.ts';
+import { type Data, decimalOf } from './values.ts';
 
 /** The name under which the library keeps the schema. */
 const ROOT = 'pq-record';
 const DRAFTS = { 'draft/2020-12': Ajv2020, 'draft/2019-09': Ajv2019, 'draft-07': Ajv };
-/** Notes of OpenAPI, which restrict no record. So are all keywords that begin with `x-`. */
-const NOTES = ['discriminator', 'example', 'externalDocs', 'xml'];
-/** Ajv takes these, and checks nothing. */
-const UNCHECKED = ['contentEncoding', 'contentMediaType', 'contentSchema', '$async'];
+/** Keywords that restrict no record. Most are those of OpenAPI. */
+const NOTES = /^(?:discriminator|example|externalDocs|xml|content(?:Encoding|MediaType|Schema)|x-.*)$/s;
 const PART_MAPS = ['properties', 'patternProperties', 'dependentSchemas', 'dependencies', '$defs', 'definitions'];
 const PARTS =
   /^(?:(?:all|any|one)Of|not|if|then|else|contains|propertyNames|items|(?:prefix|additional|unevaluated)\w+)$/;
-/** Zod writes these formats together with a pattern that checks them. */
-const ZOD_FORMATS =
-  /^(?:base64(?:url)?|e164|starts_with|ends_with|includes|(?:upp|low)ercase|hex|cidrv[46]|(?:ul|nano|x|ksu|cu)id|cuid2)$/;
+/** References that the check of one record may follow. Choices that refer to themselves multiply them at each level. */
+const MAX_REFERENCES = 50_000;
+/** The keyword that counts them. */
+const COUNTED = 'x-counted';
 /** A client chooses the names in a message. */
 const MAX_PATH_LENGTH = 100;
 const MAX_DETAIL_LENGTH = 200;
 
 /** Other formats of the library check nothing, or can take very long. */
-const LIBRARY_FORMATS = /^(?:date|time|duration|uri|email|hostname|ipv[46]|uuid|int32|int64|float|double)$/;
+const LIBRARY_FORMATS = /^(?:date|hostname|ipv[46]|uuid|int32|int64|float|double)$/;
 const FORMATS: Record<string, Format> = {
   ...Object.fromEntries(Object.entries(fullFormats).filter(([name]) => LIBRARY_FORMATS.test(name))),
   'date-time': (text) => timeOf(text)?.hasZone === true && text === text.trim(),
+  // Pydantic and Zod write more forms of these four than their RFCs allow.
+  time: fullFormats['iso-time'],
+  duration: (text) => (fullFormats.duration as RegExp).test(text.replace(/^-|\.\d+(?=S$)/g, '')),
+  uri: /^[a-z][a-z\d+.-]*:\S+$/i,
+  email: /^[^\s@]+@[^\s@.]+(?:\.[^\s@.]+)+$/,
+  decimal: (text) => decimalOf(text) !== undefined,
   // The following formats are those of Pydantic.
   ipvanyaddress: (text) => isIP(text) !== 0,
   ...Object.fromEntries(
@@ -48,11 +55,11 @@ function refuse(message: string, cause?: unknown): never {
   throw new PqError('SCHEMA_INVALID', message, {}, cause);
 }
 
-/** Throws `SCHEMA_INVALID`, also for a keyword or a format that would not be checked. */
+/** Throws `SCHEMA_INVALID`, also for a keyword that would not be checked. */
 export function compileSchema({
   $schema = 'draft/2020-12',
   ...document
-}: Data): Pick<RecordSchema, 'breachOf' | 'checkOfPart'> {
+}: Data): Pick<RecordSchema, 'breachOf' | 'checkOfPart' | 'uncheckedFormats'> {
   const [, Validator] = Object.entries(DRAFTS).find(([name]) => String($schema).includes(name)) ?? [];
   if (Validator === undefined) refuse('"$schema" must name JSON Schema 2020-12, 2019-09 or draft 7, or be left out.');
   const ajv = new Validator({
@@ -60,18 +67,27 @@ export function compileSchema({
     code: { regExp: Object.assign((pattern: string) => linearPattern(pattern), { code: 'linearPattern' }) },
     ownProperties: true,
     allowMatchingProperties: true,
-    // Otherwise 19.99 is no multiple of 0.01.
-    multipleOfPrecision: 4,
     strictTypes: false,
     strictTuples: false,
     logger: false,
   });
+  let references = 0;
+  const count = (_: unknown, value: unknown): boolean =>
+    typeof value !== 'object' ||
+    value === null ||
+    ++references <= MAX_REFERENCES ||
+    refuse('Its references never end: remove the circle.');
+  ajv.addKeyword({ keyword: COUNTED, before: '$ref', errors: false, validate: count }).addKeyword('components');
+  for (const each of NUMBER_KEYWORDS) ajv.removeKeyword(each.keyword).addKeyword(each);
+  const unchecked = new Set<string>();
   try {
-    const validate = ajv.addSchema(withoutNotes(document), ROOT).getSchema(ROOT)!;
+    const validate = ajv.addSchema(checkedCopy(document, unchecked), ROOT).getSchema(ROOT)!;
     // A schema that only refers to itself fails here.
     validate({});
     return {
+      uncheckedFormats: [...unchecked],
       breachOf: (data) => {
+        references = 0;
         try {
           return validate(data) ? undefined : breachText(validate.errors!);
         } catch {
@@ -105,34 +121,46 @@ function partCheck(ajv: Ajv, steps: readonly string[]): (value: unknown) => bool
   };
 }
 
-/** A copy that has only keywords which Ajv checks, or refuses. Throws `SCHEMA_INVALID`. */
-function withoutNotes(document: Data): Data {
+/** A copy that has only keywords which Ajv checks, or refuses. Adds to the `unchecked` formats. Throws `SCHEMA_INVALID`. */
+function checkedCopy(document: Data, unchecked: Set<string>): Data {
   const copy = structuredClone(document);
-  const open: [field: string, part: unknown][] = [['the record', copy]];
+  const open = new Set([copy, ...Object.values((copy.components as Data | undefined)?.schemas ?? {})]);
   // The loop also visits the entries that are added while it runs.
-  for (const [field, each] of open) {
+  for (const each of open) {
     if (!isRecord(each)) continue;
     const part = each as Record<string, unknown>;
-    if (part.pattern !== undefined && ZOD_FORMATS.test(String(part.format)))
-      for (const keyword of ['format', 'contentEncoding']) delete part[keyword];
+    normalizeLimits(part);
+    // In OpenAPI 3.0, it has no effect without a type.
+    if (part.type === undefined) delete part.nullable;
     for (const [keyword, value] of Object.entries(part)) {
       // Some versions of Zod write the name of a part as `id`.
-      if (NOTES.includes(keyword) || keyword.startsWith('x-') || (keyword === 'id' && typeof value === 'string'))
-        delete part[keyword];
-      else if (UNCHECKED.includes(keyword)) refuse(`The keyword ${keyword} of ${field} is not checked: remove it.`);
-      else if (keyword === 'format' && !Object.hasOwn(FORMATS, String(value)))
-        refuse(
-          `The format ${JSON.stringify(value)} of ${field} is not checked: write a pattern, or use ${Object.keys(FORMATS).join(', ')}.`,
-        );
-      else if (keyword === '$ref' && !/^#(?:\/|$)/.test(String(value)))
+      if (NOTES.test(keyword) || (keyword === 'id' && typeof value === 'string')) delete part[keyword];
+      else if (keyword === '$async') refuse('The keyword $async is not checked: remove it.');
+      else if (keyword === 'format' && !Object.hasOwn(FORMATS, String(value))) {
+        if ((part.pattern ?? part.enum) === undefined) unchecked.add(String(value));
+        delete part.format;
+      } else if (keyword === '$ref' && !/^#(?:\/|$)/.test(String(value)))
         refuse(
           `The reference ${JSON.stringify(value)} is not followed: put that part into "$defs", and write "#/$defs/NAME".`,
         );
-      else if (PART_MAPS.includes(keyword) && isRecord(value)) open.push(...Object.entries(value));
-      else if (PARTS.test(keyword)) for (const inner of [value].flat()) open.push([field, inner]);
+      else if (PART_MAPS.includes(keyword) && isRecord(value))
+        for (const inner of Object.values(value)) open.add(inner);
+      else if (PARTS.test(keyword)) for (const inner of [value].flat()) open.add(inner);
     }
+    if (part.$ref !== undefined) part[COUNTED] = true;
+    if (isRecord(part.properties)) part.properties = withTagsFirst(part.properties, copy);
   }
   return copy;
+}
+
+/** A wrong choice of a union then fails at its tag, before the objects inside of it are checked. */
+function withTagsFirst(properties: Data, document: Data): Data {
+  const isTag = (part: unknown): boolean => {
+    const own =
+      isRecord(part) && typeof part.$ref === 'string' ? namedValue(document, stepsOfPointer(part.$ref)) : part;
+    return isRecord(own) && (own.const ?? own.enum) !== undefined;
+  };
+  return { ...Object.fromEntries(Object.entries(properties).filter(([, part]) => isTag(part))), ...properties };
 }
 
 /** Each choice of `anyOf` gives an error. The deepest one that is not about the type belongs to the choice that the client meant. */

@@ -15,6 +15,8 @@ export interface RecordSchema {
   readonly sha256: string;
   /** By path. The empty path stands for the record itself. */
   readonly fields: ReadonlyMap<string, DeclaredField>;
+  /** The unknown formats of texts that have no pattern either. */
+  readonly uncheckedFormats: readonly string[];
   /** Such as `amount must be a number`. It never quotes a value. */
   readonly breachOf: SchemaCheck;
   /** The check of a single value against the part of the document at these steps. */

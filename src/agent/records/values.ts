@@ -125,6 +125,12 @@ export function scalarOf(text: string): number | boolean | undefined {
   return /^(?:true|false)$/i.test(text) ? text.toLowerCase() === 'true' : undefined;
 }
 
+/** The number of a text such as `60.00`. Undefined for any other value, and for a number that no record can hold. */
+export function decimalOf(value: unknown): number | undefined {
+  const number = typeof value === 'string' && DECIMAL.test(value) ? Number(value) : Number.NaN;
+  return Math.abs(number) <= Number.MAX_SAFE_INTEGER ? number : undefined;
+}
+
 function spells(text: string, value: number | boolean): boolean {
   return scalarOf(text) === value;
 }

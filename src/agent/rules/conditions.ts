@@ -2,9 +2,11 @@
 import { isCelError, parse, plan, unparse } from '@bufbuild/cel';
 import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
+import type { DeclaredFields } from '../records/declared-fields.ts';
 import { type ReadRecord, type RecordData, RecordReader } from '../records/reader.ts';
 import type { Window } from '../windows/window-set.ts';
 import { type Ceiling, ceilingOf, isBeyond } from './ceilings.ts';
+import { convertDecimals } from './decimal-reading.ts';
 import type { EntryList } from './entry-list.ts';
 import { Evaluation } from './evaluation.ts';
 import { environmentOf } from './functions.ts';
@@ -14,7 +16,7 @@ import { ownMaximaIn } from './own-maximum.ts';
 import { plainReading } from './plain-reading.ts';
 import { Program } from './program.ts';
 import { Mistake, mayBeTruth, Rewriter } from './rewrite.ts';
-import { type Comparison, type Role, sharedRoles, typeFor } from './roles.ts';
+import { type Comparison, type Role, Roles, sharedRoles, typeFor } from './roles.ts';
 import type { Expr } from './syntax.ts';
 
 export interface Condition {
@@ -24,7 +26,7 @@ export interface Condition {
   readonly unreachable: readonly string[];
   /** See {@link ownMaximaIn}. */
   readonly ownMaxima: readonly Window[];
-  readonly program: Program;
+  readonly program: Pick<Program, 'quick' | 'test'>;
 }
 
 /** Forms of other languages, and their form in CEL. */
@@ -79,7 +81,7 @@ export class Compiler {
   /** Throws `CONFIG_RULE`. */
   compile(rule: string, when: string): Condition {
     try {
-      const condition = this.#compile(parsed(when));
+      const condition = this.#compile(when);
       this.#conditions.push(condition);
       return condition;
     } catch (cause) {
@@ -88,11 +90,11 @@ export class Compiler {
     }
   }
 
-  #compile(expr: Expr): Condition {
+  #compile(when: string): Condition {
+    const expr = parsed(when);
     if (!mayBeTruth(expr)) throw new Mistake(`is neither true nor false: ${FORM}`);
     const ownMaxima = ownMaximaIn(expr, this.#windows);
-    const rewriter = new Rewriter(this.#env, this.#run, this.#lists, [...this.#ceilings.keys()]);
-    rewriter.rewrite(expr);
+    const rewriter = this.#rewrite(expr);
     for (const call of rewriter.constantCalls) {
       this.#run.meter.left = MAX_RULE_STEPS;
       if (!isCelError(plan(this.#env, call)())) continue;
@@ -115,7 +117,6 @@ export class Compiler {
       const ceiling = this.#ceilings.get(path);
       return ceiling !== undefined && isBeyond(ceiling, operator, number) ? ceiling.problem : [];
     });
-    const plans = { written: plan(this.#env, expr), plain: plan(this.#env, plainReading(expr, rewriter.asWritten)) };
     let fields: Field[] | undefined;
     return {
       get fields() {
@@ -124,7 +125,36 @@ export class Compiler {
       },
       unreachable,
       ownMaxima,
-      program: new Program(expr, plans, rewriter, this.#run, this.#ceilings),
+      program: this.#underSchemas(when, this.#programOf(expr, rewriter)),
+    };
+  }
+
+  #rewrite(expr: Expr): Rewriter {
+    const rewriter = new Rewriter(this.#env, this.#run, this.#lists, [...this.#ceilings.keys()]);
+    rewriter.rewrite(expr);
+    return rewriter;
+  }
+
+  #programOf(expr: Expr, rewriter: Rewriter): Program {
+    const plans = { written: plan(this.#env, expr), plain: plan(this.#env, plainReading(expr, rewriter.asWritten)) };
+    return new Program(expr, plans, rewriter, this.#run, this.#ceilings);
+  }
+
+  /** A schema can change while the rules stay. So a condition that computes with declared texts is compiled again at a schema's first record. */
+  #underSchemas(when: string, usual: Program): Condition['program'] {
+    const programs = new WeakMap<DeclaredFields, Program>();
+    const compile = (declared: DeclaredFields): Program => {
+      const expr = parsed(when);
+      const isChanged = convertDecimals(expr, declared, new Roles([...this.#ceilings.keys()]));
+      const program = isChanged ? this.#programOf(expr, this.#rewrite(expr)) : usual;
+      programs.set(declared, program);
+      return program;
+    };
+    const under = (declared: DeclaredFields | undefined): Program =>
+      declared === undefined ? usual : (programs.get(declared) ?? compile(declared));
+    return {
+      quick: usual.quick && ((record) => under(record.reader.declared).quick?.(record)),
+      test: (inputs, steps, strict) => under(inputs.declared).test(inputs, steps, strict),
     };
   }
 }

@@ -15,10 +15,12 @@ import {
   listType,
 } from '@bufbuild/cel';
 import { plainText, scalarOf, Unusable } from '../records/values.ts';
+import { ARITHMETIC } from './arithmetic.ts';
 import { collectionFunctions } from './collections.ts';
 import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
+import { CONVERSIONS } from './decimal-reading.ts';
 import type { Evaluation } from './evaluation.ts';
-import { ARITHMETIC, INTERVAL_FUNCTIONS, isInterval, withIntervals } from './intervals.ts';
+import { INTERVAL_FUNCTIONS, isInterval, withIntervals } from './intervals.ts';
 import { ignoringCapitals } from './key-spellings.ts';
 import { CHARACTERS_PER_STEP } from './limits.ts';
 import { stepsFor } from './meter.ts';
@@ -101,7 +103,13 @@ export function environmentOf(run: Evaluation): CelEnv {
     celFunc('@found', [DYN], BOOL, (value) => value !== -1n),
   ];
   const funcs = [...standard, ...own, ...INTERVAL_FUNCTIONS].map((func) => metered(func, run));
-  return celEnv({ funcs: [...funcs, ...collectionFunctions(run)] });
+  const conversions = Object.entries(CONVERSIONS).map(([name, convert]) =>
+    celFunc(name, [DYN], DYN, (value) => {
+      meter.spend(stepsFor(value));
+      return convert(value);
+    }),
+  );
+  return celEnv({ funcs: [...funcs, ...conversions, ...collectionFunctions(run)] });
 }
 
 function metered(func: CelFunc, run: Evaluation): CelFunc {

@@ -1,7 +1,7 @@
 /** Gives the values of the reader to the CEL library. Each field is copied once for a record, however many rules read it. */
 import { type CelInput, type CelMap, celMap } from '@bufbuild/cel';
 import type { Column } from '../records/column.ts';
-import type { DeclaredField } from '../records/declared-fields.ts';
+import { type DeclaredField, declaredAt } from '../records/declared-fields.ts';
 import type { ReadRecord, RecordReader } from '../records/reader.ts';
 import { type Data, isAbsent, plainText, Unusable } from '../records/values.ts';
 
@@ -28,10 +28,14 @@ export class Inputs {
     this.#innerReader = innerReader;
   }
 
+  get declared(): RecordReader['declared'] {
+    return this.#record.reader.declared;
+  }
+
   field(column: Column<'value'>): Input {
     let input = this.#fields.get(column.path);
     if (input === undefined) {
-      input = this.#inputOf(this.#record.value(column), this.#record.reader.declared?.get(column.path));
+      input = this.#inputOf(this.#record.value(column), this.declared && declaredAt(this.declared, column.path));
       this.#fields.set(column.path, input);
     }
     return input;

@@ -1,16 +1,9 @@
 /** Computes with a number of which only bounds are known, such as a window that has stopped counting. */
 import { type CelFunc, CelScalar, type CelValue, celFunc } from '@bufbuild/cel';
+import { ARITHMETIC } from './arithmetic.ts';
 import { numberOr, ORDERINGS } from './comparisons.ts';
 
 const { BYTES, DYN } = CelScalar;
-
-export const ARITHMETIC: Readonly<Record<string, (left: number, right: number) => number>> = {
-  '_+_': (left, right) => left + right,
-  '_-_': (left, right) => left - right,
-  '_*_': (left, right) => left * right,
-  '_/_': (left, right) => left / right,
-  '_%_': (left, right) => left % right,
-};
 
 /** The library takes no new types of values, but it passes bytes on as they are. So an interval travels as bytes. */
 export class Interval extends Uint8Array {

@@ -5,10 +5,11 @@
 import type { Column } from '../records/column.ts';
 import type { ReadRecord } from '../records/reader.ts';
 import { plainText } from '../records/values.ts';
+import { ARITHMETIC } from './arithmetic.ts';
 import type { Ceiling } from './ceilings.ts';
 import { ORDERINGS, sameScalars } from './comparisons.ts';
+import { CONVERSIONS } from './decimal-reading.ts';
 import type { Evaluation } from './evaluation.ts';
-import { ARITHMETIC } from './intervals.ts';
 import { type Expr, literalOf } from './syntax.ts';
 
 /** Undefined leaves the answer to the library. */
@@ -112,6 +113,8 @@ function membership(wanted: Closure, elements: readonly Closure[]): Closure {
 
 /** An operator with one operand has no `right`. */
 function operator(name: string, left: Closure, right: Closure): Closure | undefined {
+  const convert = CONVERSIONS[name];
+  if (convert !== undefined) return (values) => convert(left(values));
   if (name === '!_' || name === '-_') {
     return (values) => {
       const value = left(values);

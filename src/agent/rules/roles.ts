@@ -1,7 +1,7 @@
 /** Finds out from the text of a condition how it uses each value. Schemas are checked against this, and tables are typed by it. */
 import type { Field } from '../features/fields.ts';
 import { timeOf } from '../records/time.ts';
-import { ARITHMETIC } from './intervals.ts';
+import { ARITHMETIC } from './arithmetic.ts';
 import { type Call, callOf, type Expr, literalOf, nameOf, partsOf } from './syntax.ts';
 
 /** `any`: the condition asks for the value's type, so it expects several. */
@@ -27,8 +27,8 @@ export class Roles {
     const parts = partsOf(call);
     const all = (each: Role | undefined): (Role | undefined)[] => parts.map(() => each);
     if (/^(?:_[-*/%]_|-_)$/.test(name)) return all('number');
-    if (name === '_+_') return all(this.#typeAmong(parts) ?? (role === 'id' || role === 'time' ? 'text' : role));
-    if (/^_[<>]=?_$/.test(name)) return all(parts.some(isTime) ? 'time' : this.#typeAmong(parts));
+    if (name === '_+_') return all(this.typeAmong(parts) ?? (role === 'id' || role === 'time' ? 'text' : role));
+    if (/^_[<>]=?_$/.test(name)) return all(parts.some(isTime) ? 'time' : this.typeAmong(parts));
     if (/^_[!=]=_$/.test(name)) return all(this.#idAmong(parts));
     if (name === '@in') return [this.#idAmong(keysOf(parts[1]!))];
     if (name === '_[_]')
@@ -43,18 +43,18 @@ export class Roles {
 
   /** A value that must equal a text keeps its spelling. One that must equal a number may be a number or a text. */
   #idAmong(parts: readonly Expr[]): 'id' | undefined {
-    return this.#typeAmong(parts) === 'text' ? 'id' : undefined;
+    return this.typeAmong(parts) === 'text' ? 'id' : undefined;
   }
 
   /** The type of the first expression that shows one. */
-  #typeAmong(parts: readonly Expr[]): 'number' | 'text' | undefined {
+  typeAmong(parts: readonly Expr[]): 'number' | 'text' | undefined {
     for (const part of parts) {
       const [literal, call] = [literalOf(part), callOf(part)];
       const name = call?.function ?? '';
       if (typeof literal === 'string' || GIVES_TEXT.test(name)) return 'text';
       if (typeof literal === 'number' || GIVES_NUMBER.test(name) || this.#numbers.includes(nameOf(part)!))
         return 'number';
-      const inner = name === '_+_' || name === '_?_:_' ? this.#typeAmong(call!.args.slice(-2)) : undefined;
+      const inner = name === '_+_' || name === '_?_:_' ? this.typeAmong(call!.args.slice(-2)) : undefined;
       if (inner !== undefined) return inner;
     }
     return undefined;

@@ -2,6 +2,7 @@
 import { PqError } from '../../errors.ts';
 import type { LabelledItem } from '../model.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
+import { ReadRecord } from '../records/reader.ts';
 
 /** The correct decision on an item. 1 stands for `approve`, −1 for `reject`. */
 export type Label = 'approve' | 'reject' | 1 | -1;
@@ -38,6 +39,7 @@ export function shouldReject({ label, feedback }: { readonly label?: Label; read
 
 /** Throws `TRAINING_LABEL`. */
 export function labelledItem(record: LabelledRecord): LabelledItem {
+  if (record.input instanceof ReadRecord) return { item: record.input, reject: shouldReject(record) };
   const { kind, data } = record.input;
   const item = new LazyData(kind, data, () => JSON.stringify({ data, kind }, withSortedNames));
   return { item, reject: shouldReject(record) };

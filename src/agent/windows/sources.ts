@@ -97,7 +97,7 @@ export class WindowSources {
     let respelled: Map<number, string> | undefined;
     for (let i = 0; i < cells.length; i++) {
       const written = record.value(this.#written[i]!);
-      const cell = this.#columns[i]!.cellOf(written);
+      const cell = this.#columns[i]!.cellOf(written, record.reader.declared);
       cells[i] = cell;
       if (cell instanceof Unusable)
         unusable = (unusable ?? new Map<string, string>()).set(this.#columns[i]!.path, cell.problem);

@@ -33,5 +33,5 @@ async function writeSchema(file: string, options: SchemaOptions & { readonly out
   if (size > 0 && (size !== Buffer.byteLength(text) || readTextSync(out) !== text))
     throw new UsageError('FILE_OUT', `${out} exists with other content: name another file with --out.`, { path: out });
   replaceFile(out, text);
-  printRemarks([`Wrote ${out}. Check it, and add the limits that you know, such as "minimum": 0.`]);
+  printRemarks([`Wrote ${out}. Check it, and add the limits that you know, such as a "maximum".`]);
 }

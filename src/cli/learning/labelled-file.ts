@@ -107,7 +107,9 @@ function wellTyped(records: readonly ModelRecord[], columns: Table['columns'], n
     columns.map(({ name, type }) => ({ path: name, wants: type === 'text' ? 'text' : 'number', isOptional: true })),
   );
   const tally = new FieldTally(reader);
-  const kept = records.filter(({ item, line }) => {
+  const kept = records.filter(({ item: { kind, data, text }, line }) => {
+    // Shared models learn from records as they are written, whatever a member's schema declares.
+    const item = { kind, data, text };
     const isRead = reader.read(item) !== null;
     tally.add(item, line, isRead);
     return isRead;

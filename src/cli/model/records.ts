@@ -1,5 +1,6 @@
 /** The rows of a table as records for a model, with their labels. */
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
+import { RecordReader } from '../../agent/records/reader.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
@@ -47,12 +48,14 @@ export function recordsOf(table: Table, options: RecordOptions): AsyncIterable<R
   const column = table.columns.find(({ name }) => name === labelName)?.column || 1;
   const isNeeded = ({ field }: RowProblem): boolean =>
     field === null || (field !== labelName && field !== expect && needs(field));
+  const reader = table.declared && new RecordReader([], undefined, table.declared);
   return (async function* () {
     for await (const row of table.rows()) {
       const { line, envelope } = row;
       const kind = (envelope?.kind as string | undefined) ?? options.kind ?? ANY_KIND;
       const data = without(expect === undefined ? row.data : without(row.data, expect), labelName);
-      const item = recordData({ kind: kind === ANY_KIND ? DEFAULT_KIND : kind, data });
+      const plain = recordData({ kind: kind === ANY_KIND ? DEFAULT_KIND : kind, data });
+      const item = reader?.of(plain) ?? plain;
       const problems = [...row.problems.filter(isNeeded), ...refusalOf(item, line)];
       const label = labelOf(valueIn(row, labelName), { line, column });
       yield typeof label === 'boolean'

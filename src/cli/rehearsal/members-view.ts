@@ -34,7 +34,7 @@ export class MembersView implements Receiver {
     this.#policy = policy;
     this.#decide = decide;
     // A validator's check is stricter than the schema alone: it refuses an empty id.
-    this.#schema = schema && { ...schema, breachOf: (data) => checking.of({ data }).breach };
+    this.#schema = schema && { ...schema, breachOf: (data) => checking.of({ data }).ownBreach };
   }
 
   /** `stated`: the kind that a row of JSON states. */

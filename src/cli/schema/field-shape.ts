@@ -13,13 +13,24 @@ const DIGITS = /^\d+$/;
 export class FieldShape {
   /** How a window reads the field. */
   source: Pick<Field, 'wants' | 'use'> | undefined;
+  /** True if a window sums it. A negative value would then make room under a limit. */
+  isSummed = false;
   readonly #path: string;
   readonly #depth: number;
   readonly #inner = new Map<string, FieldShape>();
   readonly #types = new Set<string>();
   readonly #order: DayOrder;
   readonly #counts = { filled: 0, objects: 0, noTimes: 0 };
-  readonly #has = { fraction: false, digits: false, clock: false, noZone: false, otherText: false, emptyText: false };
+  readonly #has = {
+    negative: false,
+    leadingZero: false,
+    fraction: false,
+    digits: false,
+    clock: false,
+    noZone: false,
+    otherText: false,
+    emptyText: false,
+  };
 
   constructor(path = '', depth = 0) {
     this.#path = path;
@@ -41,6 +52,7 @@ export class FieldShape {
     this.#types.add(Array.isArray(value) ? 'array' : typeof value);
     if (value === '') this.#has.emptyText = true;
     else this.#counts.filled++;
+    this.#has.negative ||= typeof value !== 'object' && Number(value) < 0;
     if (typeof value === 'number') this.#has.fraction ||= !Number.isInteger(value);
     else if (typeof value === 'string' && value !== '') this.#addText(value);
     else if (isObject(value) && this.#depth < MAX_RECORD_DEPTH) {
@@ -49,7 +61,7 @@ export class FieldShape {
     }
   }
 
-  /** It has no ranges and no lists of values, because later records may have others. `zoneless` gets the times that need `--zone`. */
+  /** It has no lists of values and no upper limits, because later records may have other values. `zoneless` gets the times that need `--zone`. */
   schema(zoneless: string[], isRequired = true): JsonObject {
     const own = this.#jsonTypes();
     if (own.length === 0) return {};
@@ -60,7 +72,9 @@ export class FieldShape {
       return { ...schema, format: 'date-time' };
     }
     const text = isRequired && own.includes('string') && { minLength: 1 };
-    return { ...schema, ...text, ...(own.includes('object') && this.#objectSchema(zoneless)) };
+    const decimal = this.source?.wants === 'number' && own.includes('string') && { format: 'decimal' };
+    const limit = this.isSummed && !this.#has.negative && { minimum: 0 };
+    return { ...schema, ...text, ...decimal, ...limit, ...(own.includes('object') && this.#objectSchema(zoneless)) };
   }
 
   #objectSchema(zoneless: string[]): JsonObject {
@@ -80,6 +94,8 @@ export class FieldShape {
     const { wants, use } = this.source ?? {};
     if (wants === 'number' || use === 'time')
       return types.size > 0 ? [...types] : [use === 'time' ? 'string' : 'number'];
+    // As a number, 004711 would be another id with a limit of its own.
+    if (this.#has.leadingZero && !types.has('number')) return [...types];
     const { digits, fraction } = this.#has;
     const isId = use === 'id' || (!fraction && isIdName(this.#path));
     if (digits || (isId && types.has('number')) || (use === 'id' && types.size === 0)) {
@@ -99,6 +115,7 @@ export class FieldShape {
   #addText(text: string): void {
     const has = this.#has;
     has.digits ||= DIGITS.test(text);
+    has.leadingZero ||= /^0\d+$/.test(text);
     if (has.otherText) return;
     if (isNoTime(text)) {
       this.#counts.noTimes++;

@@ -71,6 +71,7 @@ export async function firstSchema(
   // A column that is empty in every row is in no record.
   for (const { name, column } of table.columns) if (column > 0 && !leftOut.includes(name)) record.at(name);
   for (const source of sources) record.at(source.path).source = source;
+  for (const { measure, field } of set?.windows ?? []) if (measure === 'sum') record.at(field!).isSummed = true;
   for (const { name, type } of table.columns)
     if (uses(name) === 'id' && (holdsAmounts(name, type) || options.number?.includes(name)))
       record.at(name).source = { wants: 'number' };

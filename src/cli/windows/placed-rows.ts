@@ -47,7 +47,7 @@ export class PlacedRows {
     const header = table.columns.flatMap(({ name, column }) =>
       column > 0 ? ({ path: name, wants: 'text' } as const) : [],
     );
-    this.reader = reader ?? new RecordReader([...sourcesOf(set), ...header]);
+    this.reader = reader ?? new RecordReader([...sourcesOf(set), ...header], undefined, table.declared);
     this.#table = table;
     this.#flags = flags;
   }

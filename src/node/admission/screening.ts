@@ -154,10 +154,10 @@ export class Screening {
   /** The refusal that a valid record would get now. It changes nothing. */
   refusalOf(proposal: IdentifiedProposal, record = this.#read(proposal)): Refusal | undefined {
     const { readers, windows } = this.#parts;
-    if (record.breach !== undefined)
+    if (record.ownBreach !== undefined)
       return {
         code: 'RECORD_SCHEMA',
-        message: `The record does not fit the schema of ${record.kind}: ${record.breach}.`,
+        message: `The record does not fit the schema of ${record.kind}: ${record.ownBreach}.`,
       };
     const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
     const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));

@@ -1,5 +1,6 @@
 /** Answers the calls of clients about records: submit, propose and get. */
 
+import { converted } from '../../agent/records/values.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import type { Caller } from '../../api/access/access.ts';
 import { hasKind, KIND_DENIED, type Submitter } from '../../api/access/scope.ts';
@@ -318,8 +319,22 @@ export class RecordService {
     if (key !== undefined) freshness.require('this key is free');
     requireNo(this.#parts.kindGate.refusalOf(record, sender.caller.host));
     this.#requireJudged(record);
+    if (key !== undefined) this.#requireTidyKeyFree(record.kind, key, proposal);
     if (key !== undefined) pending.add(proposal, sender.caller.owner);
     return repeat;
+  }
+
+  /** Keys are agreed as they are written. But an export can turn `7001` into `7001.0`, and that payment must not be approved twice. */
+  #requireTidyKeyFree(kind: string, key: string, proposal: Proposal): void {
+    const { kernels, archivist, pending, screening } = this.#parts;
+    const tidy = converted(key, 'id');
+    if (typeof tidy !== 'string' || tidy === key) return;
+    const hash = recordKey(kernels, kind, tidy);
+    const isApproved = archivist.keys.winner(hash) !== undefined;
+    if (!isApproved && pending.under(hash).length === 0) return;
+    requireNo(screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal))));
+    const message = `The key ${JSON.stringify(key)} is another spelling of ${JSON.stringify(tidy)}, under which a record ${isApproved ? 'was approved' : 'awaits its decision'}. For the same event, repeat the call with that key.`;
+    throw new PqError('KEY_TAKEN', message);
   }
 
   #requireJudged(record: JsonRecord): void {
@@ -327,7 +342,7 @@ export class RecordService {
     if (agent.readers.policy.rulebook.judges(record.kind)) return;
     const item = agent.readers.one(recordData(record));
     // The screening refuses it with a better reason, unless it repeats a call from before the schema.
-    if (item.breach !== undefined) return;
+    if (item.ownBreach !== undefined) return;
     const unjudged = agent.unjudged(withAnyWindows(item, windows.setOf(record.kind)));
     if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
   }

@@ -32,7 +32,8 @@ export function createWindows(core: FeatureHost): Windows {
 export function asJudgedBy({ parts }: FeatureHost, windows: Windows, policies: Policies | undefined): AsJudged {
   return (decision, item) => {
     const set = windows.setOf(item.kind);
-    if (set === undefined) return item;
+    if (set === undefined)
+      return parts.agent.readers.policy.schemas.has(item.kind) ? parts.agent.readers.one(item) : item;
     return withWindows(parts.agent.readers.one(item), set, (decision && policies?.windowsAtVote(decision, set)) ?? []);
   };
 }

@@ -1,6 +1,7 @@
 /** Digests of imported rows. They do not depend on a database's secret, and their sum does not depend on the order of the rows. */
 import { hash } from 'node:crypto';
 import { Column } from '../../../agent/records/column.ts';
+import { decimalOf } from '../../../agent/records/values.ts';
 import type { Counter } from '../../../agent/windows/counter.ts';
 import type { JsonRecord } from '../../../app/record-format.ts';
 
@@ -24,7 +25,11 @@ export function rowFieldsOf({ series, set }: Counter): RowFields {
 }
 
 export function digestOf({ key, data }: JsonRecord, timeMs: number, fields: RowFields): number {
-  const content = key ?? columnsOf(fields).map((column) => column.cellOf(column.find(data)));
+  const cellOf = (column: Column, i: number): unknown => {
+    const value = column.find(data);
+    return column.cellOf(fields[i]![1] === 'number' ? (decimalOf(value) ?? value) : value);
+  };
+  const content = key ?? columnsOf(fields).map(cellOf);
   return hash('sha256', JSON.stringify([timeMs, content]), 'buffer').readUIntLE(0, DIGEST_BYTES);
 }
 

@@ -282,7 +282,7 @@ export class Windows {
   show(kind: string, data: JsonRecord['data'], timeMs = this.#nowMs): SeenWindows {
     const windows = this.#require(kind);
     const { counter, inFlight } = windows;
-    const record = { ...counter.read(data), timeMs, isOwn: false };
+    const record = { ...counter.read(this.#parts.readers().of(kind).of({ kind, data })), timeMs, isOwn: false };
     const values = counter.valuesOf(record, { isQuery: true, more: inFlight, stop: this.#parts.time.doubtedStop });
     return { set: counter.set, values: hiding(values, this.#unknownOf(windows)) };
   }

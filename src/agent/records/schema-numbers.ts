@@ -1,0 +1,54 @@
+/** The keywords of a JSON Schema that restrict amounts. They also hold for a number that is written as text. */
+import type { FuncKeywordDefinition } from 'ajv';
+import { type Data, plainText, scalarOf } from './values.ts';
+
+/** The relative error of a quotient of two decimals. Without it, 19.99 is no multiple of 0.01. */
+const LAST_BITS = 4 * Number.EPSILON;
+
+function isMultiple(value: number, unit: number): boolean {
+  if (Number.isInteger(unit)) return value % unit === 0;
+  const quotient = value / unit;
+  return Math.abs(quotient - Math.round(quotient)) <= LAST_BITS * Math.abs(quotient);
+}
+
+const LIMITS: Readonly<Record<string, readonly [words: string, holds: typeof isMultiple]>> = {
+  minimum: ['>=', (value, limit) => value >= limit],
+  maximum: ['<=', (value, limit) => value <= limit],
+  exclusiveMinimum: ['>', (value, limit) => value > limit],
+  exclusiveMaximum: ['<', (value, limit) => value < limit],
+  multipleOf: ['multiple of', isMultiple],
+};
+
+/** They replace those of the library. A field that is a whole number or a text is an id, so its texts have no limits. */
+export const NUMBER_KEYWORDS = Object.entries(LIMITS).map(
+  ([keyword, [words, holds]]) =>
+    ({
+      keyword,
+      type: ['number', 'string'],
+      schemaType: 'number',
+      errors: false,
+      error: { message: ({ schema }) => `must be ${words} ${schema}` },
+      compile(limit: number, { type }: Data) {
+        const isId = [type].flat().includes('integer') && ![type].flat().includes('number');
+        return (value: unknown) => {
+          const number = typeof value === 'string' && !isId ? scalarOf(plainText(value)) : value;
+          return typeof number !== 'number' || holds(number, limit);
+        };
+      },
+    }) satisfies FuncKeywordDefinition,
+);
+
+/** Changes the limits of a part in place, to the form that {@link NUMBER_KEYWORDS} check. */
+export function normalizeLimits(part: Record<string, unknown>): void {
+  // OpenAPI 3.0 writes "exclusiveMinimum": true beside "minimum".
+  for (const [flag, bound] of Object.entries({ exclusiveMinimum: 'minimum', exclusiveMaximum: 'maximum' })) {
+    if (part[flag] === true) part[flag] = part[bound] ?? true;
+    else if (part[flag] === false) delete part[flag];
+  }
+  // Pydantic writes the limits of a decimal only for the number, and sends the text.
+  const choices = [part.anyOf ?? part.oneOf].flat() as (Record<string, unknown> | undefined)[];
+  const [number, other] = choices.filter((choice) => choice?.type === 'number');
+  if (number === undefined || other !== undefined) return;
+  for (const text of choices.filter((choice) => choice?.type === 'string' && !(choice.enum ?? choice.const)))
+    for (const keyword of Object.keys(LIMITS)) if (keyword in number) text![keyword] ??= number[keyword];
+}

@@ -1,0 +1,101 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { KindReaders } from '../../src/agent/records/kind-readers.ts';
+import { checkPolicy } from '../../src/agent/records/policy-check.ts';
+import { schemaOf } from '../../src/agent/records/schema.ts';
+import { ARITHMETIC } from '../../src/agent/rules/arithmetic.ts';
+import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { firstSchema } from '../../src/cli/schema/first-schema.ts';
+import { openTable } from '../../src/tables/table.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const MONEY = { type: 'string', pattern: '^\\d+\\.\\d\\d$' };
+const EITHER = { anyOf: [{ type: 'number' }, { type: 'string' }] };
+const schema = await schemaOf({
+  properties: {
+    net: MONEY,
+    tax: MONEY,
+    gross: EITHER,
+    payer: EITHER,
+    payee: EITHER,
+    amount: { type: 'string' },
+    fees: { type: 'object', additionalProperties: MONEY },
+    items: { type: 'array', items: { properties: { price: MONEY, count: { type: 'string' } } } },
+  },
+});
+const data = {
+  net: '0.10',
+  tax: '0.20',
+  gross: '0.3',
+  payer: '007',
+  payee: '7',
+  amount: '60.00',
+  fees: { bank: '10.00' },
+  items: [{ price: '1.10', count: '3' }],
+};
+
+function fileOf(text: string): string {
+  const file = join(temporaryDirectory(), 'file');
+  writeFileSync(file, text);
+  return file;
+}
+
+test.each([
+  'net + tax == gross && gross - tax == net && net * 3 == gross && gross % net == 0 && gross / net == 3',
+  'amount > 9 && -net < 0 && net in [0.1, 5] && 1.0 / 3 * 3 == 1',
+  'net == "0.10" && net.endsWith("0") && size(net) == 4 && string(net) == "0.10" && type(net) == string',
+  'double(net) + double(tax) == 0.3 && net + tax == "0.100.20" && (net + tax).matches("00")',
+  'payer != payee && payer == "007"',
+  'fees.bank > 9 && fees.all(k, fees[k] > net) && (has(tax) ? data["tax"] : 0) == 0.2',
+  'items[0].price > 1 && items.exists(i, i.price * i.count == 3.3) && int(items[0].price) == 1',
+  'items.filter(i, i.count > 1).map(i, i.price).exists(p, p == 1.1)',
+])('%s holds for amounts that a schema declares as text', async (when) => {
+  // Only the library computes `size`, so the second rule takes the full path.
+  const rules = [when, `size("a") == 1 && ${when}`].map((each, i) => ({
+    kind: 'pay',
+    name: `${i}`,
+    when: each,
+    verdict: 'approve',
+  }));
+  const policy = {
+    models: [],
+    windows: [],
+    rulebook: await Rulebook.of(rules, new Map()),
+    schemas: new Map([['pay', schema]]),
+  };
+  expect(checkPolicy(policy)).toEqual([]);
+  const record = new KindReaders(policy).one({ kind: 'pay', data, text: '' });
+  expect(policy.rulebook.judge(record)).toEqual({ verdict: 'approve', fired: ['0', '1'] });
+});
+
+test('the arithmetic of rules agrees with that of whole cents', () => {
+  for (let i = 1; i < 500; i++) {
+    const large = i ** 4 + 7;
+    const small = 37 * i;
+    expect(ARITHMETIC['_+_'](large / 100, small / 100)).toBe((large + small) / 100);
+    expect(ARITHMETIC['_-_']((large + 1) / 100, large / 100)).toBe(0.01);
+    expect(ARITHMETIC['_*_'](large / 100, 1.19)).toBe((large * 119) / 10_000);
+    expect(ARITHMETIC['_%_'](large / 100, small / 100)).toBe((large % small) / 100);
+  }
+  expect(ARITHMETIC['_+_'](2 ** 53 - 2, 1)).toBe(2 ** 53 - 1);
+});
+
+test.each(['net,x\n60.50,a\n1200.00,a', 'net,x\n60.5,a\n"1,200",a', 'net;x\n60,5;a\n1.200;a'])(
+  'the table %j gives amounts as the schema wants them',
+  async (text) => {
+    const table = await openTable(fileOf(text), { schema });
+    expect(await Array.fromAsync(table.rows(), (row) => row.data.net)).toEqual(['60.50', '1200.00']);
+  },
+);
+
+test('a first schema lets neither lost zeros nor a negative amount pass a limit', async () => {
+  const sum = (field) => ({ by: 'account', over: '1d', value: `sum(${field})` });
+  const windows = fileOf(JSON.stringify({ kind: 'pay', windows: { spent: sum('amount'), moved: sum('change') } }));
+  const table = fileOf('account,amount,change\n004711,5,-1\n123456,6,1');
+  expect((await firstSchema(table, { windows }, () => {})).properties).toEqual({
+    account: { type: 'string', minLength: 1 },
+    amount: { type: 'number', minimum: 0 },
+    change: { type: 'number' },
+  });
+});
