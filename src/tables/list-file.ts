@@ -16,10 +16,12 @@ interface ListFile {
   readonly names: readonly string[];
 }
 
-const USUAL_HEADER =
-  /^(?:[a-z]+[ _-]?)?(?:id|name|number|account|iban|card|customer|terminal|merchant|payee|country|code|domain|address|e-?mail|entry|value)s?$/i;
 /** The beginning of the page with which a server refuses a download. */
 const MARKUP = /^\s*<(?:[!?]|(?:html|head|body)\b)/i;
+const HEADER_WORD =
+  '(?:id|name|number|account|iban|card|customer|terminal|merchant|payee|country|code|domain|address|e-?mail|entry|value)';
+/** The word must stand apart, or a first entry such as Rashid would be lost. */
+const USUAL_HEADER = new RegExp(`^(?:[a-z]+[ _-]|user|device|${HEADER_WORD})?${HEADER_WORD}s?$`, 'i');
 /** Cells in which an export has lost the entry. */
 const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
 /** The empty cell of OFAC's sanctions lists. */
@@ -35,7 +37,8 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
   const { file, sheet, names } = source;
   const column = source.column?.toString();
   const isKnown = (name: string): boolean => names.some((each) => each.toLowerCase() === name.toLowerCase());
-  const isUsual = (name: string): boolean => isKnown(name) || USUAL_HEADER.test(name);
+  const isUsual = (name: string): boolean =>
+    isKnown(name) || USUAL_HEADER.test(name.replace(/([a-z])([A-Z])/, '$1 $2'));
   const isHeader = (name: string): boolean => column !== undefined || isUsual(name);
   const packer = new ListPacker();
   let isCsv = false;

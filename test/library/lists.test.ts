@@ -82,3 +82,11 @@ test.each([
 test('an IP address with the same digits is another one', async () => {
   expect((await loadList('blocked', ['10.1.23.4'], [], [])).has('10.12.3.4')).toBe(false);
 });
+
+test.each([
+  ['Rashid', 2],
+  ['shopId', 1],
+  ['accountnumber', 1],
+])('a list of two lines that begins with %s has the size %i', async (first, size) => {
+  expect(new EntryList((await read(`${first}\nAnn`)).packed).size).toBe(size);
+});
