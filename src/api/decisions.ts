@@ -13,6 +13,7 @@ import type { NodeService } from '../node/service/service.ts';
 import type { Access, Caller } from './access/access.ts';
 import { readsAll, requireRole } from './access/rules.ts';
 import { hasKind } from './access/scope.ts';
+import { isPlain, sharedProofsOf, withoutProof } from './answer-proofs.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, feedRequestOf } from './event-feed.ts';
 import {
@@ -114,7 +115,12 @@ export class DecisionsService {
         'There is no record: send {"record": {"kind": "loan", "data": {"amount": 5000}}}.',
       );
     }
-    return proposalFor(caller, await this.#service().records.propose(recordOf(request.record), options, caller));
+    const service = this.#service();
+    const outcome = await service.records.propose(recordOf(request.record), options, caller);
+    if (!request.proof || !isPlain(outcome)) return proposalFor(caller, outcome);
+    const details = { proof: true, visibility: service.visibilityOf(caller) };
+    const proved = await service.records.get(outcome.id, details).catch(withoutProof);
+    return proposalFor(caller, { ...outcome, ...proved });
   }
 
   async proposeMany(
@@ -126,7 +132,10 @@ export class DecisionsService {
     const results = await service.records.submitMany(request.records.map(recordOf), options, caller);
     const outcomes =
       request.wait && (await service.records.outcomesOf(results, this.#waitOf(request.wait, signal), caller));
-    return { results: results.map((result, i) => resultOf(result, outcomes?.[i], caller)) };
+    const messages = results.map((result, i) => resultOf(result, outcomes?.[i], caller));
+    if (!request.proof || outcomes === undefined) return { results: messages };
+    const { paths, certificates } = sharedProofsOf(service.proofs, outcomes);
+    return { results: messages.map((message, i) => Object.assign(message, paths.get(outcomes[i]))), certificates };
   }
 
   async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {

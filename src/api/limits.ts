@@ -2,6 +2,8 @@
 
 /** Records in one call. */
 export const MAX_BATCH = 1000;
+/** The bytes of all certificates in the answer to such a call. */
+export const MAX_ANSWER_CERTIFICATE_BYTES = 2 * 1024 * 1024;
 /** When a record expires if the client does not say, in milliseconds from now. The node takes at most 30 s with the default genesis. */
 export const DEFAULT_EXPIRY_MS = 25_000;
 /** The longest that a call waits for a decision. */
@@ -19,7 +21,7 @@ export const DEFAULT_PAGE_SIZE = 100;
 export const MAX_PAGE_SIZE = 1000;
 /** The bytes of one page. gRPC clients take 4 MiB by default. */
 export const MAX_PAGE_BYTES = 3 * 1024 * 1024;
-/** Proofs in one page. Each needs the Merkle tree of its commit, and the node does nothing else meanwhile. */
+/** Proofs in one page, and certificates in one answer. Each may need the Merkle tree of its commit, and the node does nothing else meanwhile. */
 export const MAX_PAGE_PROOFS = 20;
 /** Decisions that one call tests against its filter. */
 export const MAX_SCANNED_DECISIONS = 10_000;

@@ -13,11 +13,11 @@ import { readSeal } from '../../node/archive/seal-file.ts';
 import { archiveProofIn } from '../../node/archive/seals.ts';
 import { cursorIn, type Segment } from '../../node/archive/segment.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
-import { certifiedProof } from '../../node/history/proofs.ts';
 import { DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.ts';
 import { ARCHIVE_SEGMENT_COMMITS, CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { cursorText } from '../../protocol/cursor.ts';
 import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
+import { CommitProofs } from '../../protocol/proofs/commit-proofs.ts';
 import { encodeArchiveProof } from '../../protocol/proofs/seal.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
 import { UsageError } from '../exit.ts';
@@ -66,9 +66,10 @@ function* linesOf(kernels: Kernels, { disk, files }: StoredArchive, { first, las
       const rows = whole(name, () => segment.rows(start, startOf(commit + 1)));
       const certificate = seal ? undefined : kept.of(commit);
       const leaves = rows.map((row) => row.subarray(0, DECISION_LEAF_BYTES));
+      const proofs = certificate && new CommitProofs(kernels, certificate, leaves);
       for (const [position, row] of rows.entries()) {
         const sealed = seal && whole(name, () => archiveProofIn(kernels, segment, seal, start + position));
-        const proof = sealed ? encodeArchiveProof(sealed) : certifiedProof(kernels, certificate, leaves, position);
+        const proof = sealed ? encodeArchiveProof(sealed) : proofs?.proofAt(position);
         yield { ...fieldsOf(segment, row), ...(proof && { proof: toBase64(proof) }) };
       }
       start += rows.length;

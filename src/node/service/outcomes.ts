@@ -7,6 +7,7 @@ import { RULING_KIND, readRecord, saltIn } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeProblem } from '../../client/messages.ts';
 import { commonCodeOf } from '../../client/node-problems.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { cursorText } from '../../protocol/cursor.ts';
 import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
@@ -16,10 +17,12 @@ import type { Owners } from '../features/owners/owners.ts';
 import type { Visibility } from '../features/owners/visibility.ts';
 import { idOf, isUndecided } from '../features/review/rulings.ts';
 import type { Standing, Standings } from '../features/review/standing.ts';
-import { type ProofSources, proofAt } from '../history/proofs.ts';
+import type { Proofs } from '../history/proofs.ts';
 import type { Found } from './lookup.ts';
 
-export interface OutcomeParts extends ProofSources {
+export interface OutcomeParts {
+  readonly kernels: Kernels;
+  readonly proofs: Proofs;
   readonly archivist: Archivist;
   readonly standings: Pick<Standings, 'of' | 'whileOpen'>;
   readonly owners: Pick<Owners, 'clientAt'>;
@@ -143,7 +146,7 @@ export class Outcomes {
     // Without a head, only an archive proof shows the hash of a key, or that there is none.
     const prove = (decision: ArchivedDecision, needsKey: boolean): { proof?: Uint8Array; head?: Uint8Array } => {
       const head = needsKey ? decision.stripped() : undefined;
-      const proof = proofAt(this.#parts, decision.cursor, sealed || (needsKey && head === undefined));
+      const proof = this.#parts.proofs.at(decision.cursor, sealed || (needsKey && head === undefined));
       if (proof === undefined) this.#parts.archivist.requireProof(decision.cursor.commit);
       return { ...(proof && proof.length > 0 && { proof }), ...(head && { head }) };
     };

@@ -16,7 +16,7 @@ import type { Admission } from '../admission/admission.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import type { Owners } from '../features/owners/owners.ts';
 import type { Certificates } from '../history/certificates.ts';
-import { type ProofSources, proofAt } from '../history/proofs.ts';
+import type { ProofSources, Proofs } from '../history/proofs.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { Decisions } from '../notifications/decisions.ts';
 import type { Follower } from '../notifications/followers.ts';
@@ -26,6 +26,7 @@ import type { Freshness } from './freshness.ts';
 import { NOT_SIGNING, refuseAll, submitList } from './submit-queue.ts';
 
 export interface ProposalServiceParts extends ProofSources {
+  readonly proofs: Proofs;
   readonly admission: Admission;
   readonly decisions: Decisions;
   readonly archivist: Archivist;
@@ -91,10 +92,10 @@ export class ProposalService {
     return certificate === undefined ? new Uint8Array(0) : encodeCertificate(certificate);
   }
 
-  /** The encoded proof of the decision on a proposal; empty while no certified commit holds one. `prefersSeal`: see `proofAt`. */
+  /** The encoded proof of the decision on a proposal; empty while no certified commit holds one. `prefersSeal`: see {@link Proofs.at}. */
   proof(id: Uint8Array, prefersSeal = false): Uint8Array {
     const found = this.#parts.archivist.decision(id);
-    const proof = found && proofAt(this.#parts, { commit: found.commitIndex, position: found.position }, prefersSeal);
+    const proof = found && this.#parts.proofs.at({ commit: found.commitIndex, position: found.position }, prefersSeal);
     return proof ?? new Uint8Array(0);
   }
 

@@ -38,6 +38,7 @@ import type { TableSpan } from '../features/windows/unfinished-imports.ts';
 import type { AsJudged, Imported, Windows } from '../features/windows/windows.ts';
 import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
+import { Proofs } from '../history/proofs.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { EventHub } from '../monitor/event-hub.ts';
 import type { KindGate } from '../monitor/kind-gate.ts';
@@ -65,7 +66,7 @@ const INDEX_WAIT_MS = 3000;
 /** The parts of a node that the service answers from. */
 export interface ServiceParts
   extends Pick<NodeParts, 'genesis' | 'identity' | 'store' | 'agent' | 'application' | 'randomSalt' | 'audit'>,
-    Omit<ProposalServiceParts, 'freshness' | 'store' | 'own' | 'owners'>,
+    Omit<ProposalServiceParts, 'freshness' | 'store' | 'own' | 'owners' | 'proofs'>,
     Pick<LapsedParts, 'maxExpiryAt'>,
     Omit<FreshnessParts, 'archivist' | 'store'> {
   readonly epochs: Epochs;
@@ -96,6 +97,7 @@ export class NodeService {
   readonly stopping: Promise<void>;
   readonly records: RecordService;
   readonly proposals: ProposalService;
+  readonly proofs: Pick<Proofs, 'ofCommit'>;
   /** Lists and streams of decisions. */
   readonly finder: DecisionFinder;
   readonly lapsed: LapsedService;
@@ -151,8 +153,11 @@ export class NodeService {
     admission.onSettled = (ids, at) => pending.settled(ids, at);
     const { standings } = parts.reviews;
     const lookup = new Lookup({ ...parts, archive, keys, pending, standings });
+    const proofs = new Proofs(parts);
+    this.proofs = proofs;
     const outcomes = new Outcomes({
       ...parts,
+      proofs,
       standings,
       problem: () => status().problem,
     });
@@ -160,7 +165,7 @@ export class NodeService {
     this.time = parts.timeWatch;
     this.windows = parts.windows;
     const own = (ids: readonly Uint8Array[], caller: Submitter): Promise<void> => this.#own(ids, caller);
-    this.proposals = new ProposalService({ ...parts, freshness, own });
+    this.proposals = new ProposalService({ ...parts, freshness, own, proofs });
     const waiting = new WaitingCalls(clock, this.proposals);
     this.waiting = waiting;
     void parts.stopping.then(() => waiting.stop());

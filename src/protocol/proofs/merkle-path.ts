@@ -30,7 +30,7 @@ export function rootOfPath(kernels: Kernels, leaf: Uint8Array, path: MerklePath)
   });
 }
 
-function requirePosition(position: number, count: number): void {
+export function requirePosition(position: number, count: number): void {
   if (position < count) return;
   throw new PqError('PROOF_POSITION', 'The path names a position that the tree does not have.', { position, count });
 }

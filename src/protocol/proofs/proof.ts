@@ -3,7 +3,7 @@
  * from this leaf to the commit's root; and the certificate that makes the commit final. To check it, a verifier needs the genesis document,
  * and for a later epoch the chain of epochs (`epoch-chain.ts`).
  */
-import { equalBytes } from '../../bytes.ts';
+import { concatBytes, equalBytes } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels, MerklePath } from '../../kernels/kernels.ts';
 import {
@@ -81,6 +81,11 @@ export function encodeProof(proof: ProposalProof): Uint8Array {
   const writer = new SszWriter(PROOF_FIXED_BYTES).variable(encodeCertificate(proof.certificate));
   writeDecisionLeaf(writer, proof.decided, proof.decided.receipt);
   return writer.u32(position).u32(count).variable(hashes.finish()).finish();
+}
+
+/** The encoded proof that `path` is a part of. The path has all of its bytes except those of the certificate. */
+export function joinProof(path: Uint8Array, certificate: Uint8Array): Uint8Array {
+  return concatBytes(path.subarray(0, PROOF_FIXED_BYTES), certificate, path.subarray(PROOF_FIXED_BYTES));
 }
 
 /**
