@@ -4,6 +4,7 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { CODES } from '../src/codes.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 export const ERRORS_PAGE = join(ROOT, 'docs/errors.md');
@@ -26,10 +27,6 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
   ['EVIDENCE_CHAIN', 'The two headers are of another chain: they prove nothing.'],
   ['EVIDENCE_SAME', 'The two headers are the same, or not in order: they prove nothing.'],
   ['FILES_DELETED', 'Files of a home were deleted: the message says how to restore them, or to accept the loss.'],
-  [
-    'HISTORY_WANTED',
-    'This validator lacks old decisions, and takes no record with a key until a peer has supplied them.',
-  ],
   ['INTERRUPTED', 'Stopped before the end.'],
   [
     'KIND_UNJUDGED',
@@ -44,21 +41,7 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
     'MODEL_UNCOMPARED',
     "A model has no sample, so it was never compared with Python's scores: photon_quasar.save_model writes one.",
   ],
-  ['MODEL_UNREACHABLE', 'Too many members get no answer from a language model: pq status names them.'],
   ['MODEL_UNPROVEN', 'The node has no proof of the shared model yet: try again after the next commit.'],
-  [
-    'RATE_LIMITED',
-    'This node takes only so many proposals a second, and looks up only so many expired ones: the message says how long to wait.',
-  ],
-  [
-    'NODE_BUSY',
-    'This node has too much work of this kind, or too few members can approve it at the moment: call again in a second.',
-  ],
-  [
-    'NODE_NO_MODELS',
-    'This validator has no usable model or rule, or too many members have none: pq status names them.',
-  ],
-  ['POLICY_CHANGED', 'Files of the policy have changed since the validator read them: run pq model reload.'],
   ['POLICY_DOUBTFUL', 'The policy lacks a protection, or its parts do not fit: the message says what to change.'],
   [
     'RETENTION_UNSAVED',
@@ -90,9 +73,30 @@ const HEAD = `# Error codes
 Every error of \`pq\`, of the library and of the API has a code. Codes stay the same; messages may change. \`…\` stands for names and numbers of the single case.
 \`PQ_DEBUG=1\` makes \`pq\` print what led to an error.
 
+## Codes of a running node
+
+"It" is the node. "Retried" means that the library or a command repeats such a call by itself.
+
+| code | meaning | what to do | HTTP | retried |
+|---|---|---|---|---|
+`;
+
+const OTHERS_HEAD = `
+## Other codes
+
+The API answers \`STORE_…\` with HTTP 503, and the others with 400.
+
 | code | says |
 |---|---|
 `;
+
+function describedRows(): string {
+  const rows = Object.entries(CODES).map(
+    ([code, { meaning, remedy, http = '', retries }]) =>
+      `| \`${code}\` | ${meaning} | ${remedy} | ${http} | ${retries.length > 0 ? 'yes' : ''} |\n`,
+  );
+  return rows.sort().join('');
+}
 
 export function errorsPage(): string {
   const messages = new Map(OTHERS);
@@ -105,8 +109,13 @@ export function errorsPage(): string {
       if (text.includes(' ') && !messages.has(code!)) messages.set(code!, text);
     }
   }
-  const rows = [...messages].sort(([a], [b]) => (a < b ? -1 : 1));
-  return HEAD + rows.map(([code, text]) => `| \`${code}\` | ${text.replaceAll('|', '\\|')} |\n`).join('');
+  const rows = [...messages].filter(([code]) => !(code in CODES)).sort(([a], [b]) => (a < b ? -1 : 1));
+  return (
+    HEAD +
+    describedRows() +
+    OTHERS_HEAD +
+    rows.map(([code, text]) => `| \`${code}\` | ${text.replaceAll('|', '\\|')} |\n`).join('')
+  );
 }
 
 /** Where the last `const name = ` before a place begins its value. */

@@ -75,7 +75,15 @@ const ABOVE_NODE_CORE = /^node\/(?:(?:features|home|service)\/|(?:node|node-part
 const CONSTANTS: readonly string[] = ['protocol/constants.ts'];
 
 /** What everyone may import. Other files at the top of src/ are the package's entry points, which may import anything. */
-const GROUND: readonly string[] = ['errors.ts', 'bytes.ts', 'text.ts', 'json.ts', 'descriptors.ts', 'bounded-map.ts'];
+const GROUND: readonly string[] = [
+  'errors.ts',
+  'codes.ts',
+  'bytes.ts',
+  'text.ts',
+  'json.ts',
+  'descriptors.ts',
+  'bounded-map.ts',
+];
 
 /** What is agreed is computed here: no time, no chance, no machine. */
 const PURE: readonly string[] = ['protocol', 'consensus'];

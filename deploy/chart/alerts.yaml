@@ -83,8 +83,10 @@ groups:
           runbook_url: docs/operate.md#dag-conflicts
 
       - alert: PqModelFailing
+        # The second part is for releases without pq_problems.
         expr: >-
-          pq_model_problems > 0
+          sum without (code, about, level) (pq_problems{about=~"models|forests", level="error"}) > 0
+          or (pq_model_problems > 0 unless ignoring (code, about, level) pq_problems)
           or sum without (result) (rate(pq_opinions_total{result!="scored"}[5m]))
           / sum without (result) (rate(pq_opinions_total[5m])) > 0.1
         for: 10m
@@ -92,6 +94,14 @@ groups:
         annotations:
           summary: 'The models of {{ $labels.instance }} cannot judge well, or are late.'
           runbook_url: docs/operate.md#failing-models
+
+      - alert: PqLastingProblem
+        expr: pq_problems{about!~"models|forests|readiness"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has the problem {{ $labels.code }}: see pq status.'
+          runbook_url: docs/operate.md#when-something-is-wrong
 
       - alert: PqReviewsMissed
         # The cause is deadline, overflow (a full queue) or dropped. The second part finds cases before the first scrape.

@@ -200,6 +200,7 @@ export class DecisionsService {
   ): Promise<MessageInitShape<typeof StatusResponseSchema>> {
     const service = this.#service();
     const { problem, commit, certified, ...status } = service.networkStatus();
+    const { missingParts = [], problems = [] } = service.status();
     const whole = votes && readsAll(caller) ? service.status() : undefined;
     return {
       ...status,
@@ -212,7 +213,8 @@ export class DecisionsService {
         judged: BigInt(each.judged),
         stoppedAlone: BigInt(each.stoppedAlone),
       })),
-      missingParts: [...(service.status().missingParts ?? [])],
+      missingParts: [...missingParts],
+      problems: readsAll(caller) ? [...problems] : [],
       vetoKinds: service.vetoKinds.filter((kind) => hasKind(caller, kind)),
       pooledKinds: Object.keys(service.rules).filter(
         (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),

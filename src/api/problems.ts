@@ -2,47 +2,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { codeToHttpStatus, errorToJson } from '@connectrpc/connect/protocol-connect';
 import { clientMessageOf } from '../client/file-names.ts';
+import { descriptionOf } from '../codes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 import { escapeControls } from './escape.ts';
 
-/** Codes of the node that are not the client's mistake. All others are `invalid_argument`, HTTP 400. */
-const CODES: Readonly<Record<string, Code>> = {
-  RATE_LIMITED: Code.ResourceExhausted,
-  NODE_BUSY: Code.ResourceExhausted,
-  MEMPOOL_FULL: Code.ResourceExhausted,
-  MODEL_LATE: Code.ResourceExhausted,
-  READER_SLOW: Code.ResourceExhausted,
-  PROPOSAL_UNKNOWN: Code.NotFound,
-  MODEL_UNKNOWN: Code.NotFound,
-  REVIEW_UNKNOWN: Code.NotFound,
-  RECORD_VETOED: Code.FailedPrecondition,
-  VETO_UNKNOWN: Code.FailedPrecondition,
-  REVIEW_ENDED: Code.FailedPrecondition,
-  REPORT_MEMBERS_MISSING: Code.FailedPrecondition,
-  REPORT_PENDING: Code.Unavailable,
-  RECORD_GONE: Code.NotFound,
-  API_PATH: Code.NotFound,
-  CHECKPOINT_NONE: Code.NotFound,
-  CHECKPOINT_RANGE: Code.NotFound,
-  PROOF_UNCOVERED: Code.NotFound,
-  CURSOR_PRUNED: Code.OutOfRange,
-  KEY_TAKEN: Code.AlreadyExists,
-  NODE_NOT_SIGNING: Code.Unavailable,
-  CLOCK_SKEW: Code.Unavailable,
-  HAND_OVER_OPEN: Code.Unavailable,
-  COMMIT_TIME_AHEAD: Code.FailedPrecondition,
-  NODE_STARTING: Code.Unavailable,
-  NODE_STOPPED: Code.Unavailable,
-  ARCHIVE_DAMAGED: Code.Unavailable,
-  NODE_FAILED: Code.Internal,
-  API_TOKEN: Code.Unauthenticated,
-  CLIENT_DENIED: Code.PermissionDenied,
-  API_HOST: Code.PermissionDenied,
-  API_ORIGIN: Code.PermissionDenied,
-};
-/** HTTP statuses that fit better than those of the Connect codes. */
-const STATUS: Readonly<Record<string, number>> = { API_TYPE: 415, API_BIG: 413, API_METHOD: 405 };
 const GRPC_TYPE = /^application\/grpc(?:\+|$)/i;
 const RETRY_SECONDS = '1';
 
@@ -62,7 +26,7 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
     log({ level: 'error', code: 'API_FAILED', message: `A call of the API failed: ${reason}` });
   }
   const { code: name, data } = problem;
-  const code = name.startsWith('STORE_') ? Code.Unavailable : (CODES[name] ?? Code.InvalidArgument);
+  const code = name.startsWith('STORE_') ? Code.Unavailable : Code[descriptionOf(name)?.grpc ?? 'InvalidArgument'];
   const headers: ErrorHeaders = { 'pq-code': name };
   if (code === Code.ResourceExhausted) headers['retry-after'] = RETRY_SECONDS;
   if (name === 'CURSOR_PRUNED') headers['pq-oldest'] = String(data.oldest);
@@ -83,7 +47,7 @@ export function refuse(request: IncomingMessage, response: ServerResponse, error
     return void response.end();
   }
   const headers = { ...Object.fromEntries(error.metadata), 'content-type': 'application/json' };
-  response.writeHead(STATUS[name] ?? codeToHttpStatus(error.code), headers);
+  response.writeHead(descriptionOf(name)?.http ?? codeToHttpStatus(error.code), headers);
   const end = (): void => void response.end(`${JSON.stringify(errorToJson(error, undefined))}\n`);
   if (request.readableEnded) return end();
   // A connection that closes while the client still sends would take the answer with it.

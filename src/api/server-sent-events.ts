@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { create, fromJson, toJson } from '@bufbuild/protobuf';
+import { isRetried } from '../codes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, type FeedEvent, feedRequestOf } from './event-feed.ts';
@@ -10,8 +11,6 @@ import { RECONNECT_MS } from './limits.ts';
 import { proposalOf } from './messages.ts';
 import type { PageContext } from './pages.ts';
 
-/** Problems that end by themselves. `EventSource` gives up after any status but 200, so they only end the stream. */
-const TEMPORARY = /^(?:NODE_STARTING|NODE_STOPPED|ARCHIVE_DAMAGED)$/;
 /** Names that a reader may take for `after` or `startTime`. If they were ignored, it would lose decisions and never know. */
 const MISTAKEN = ['cursor', 'since', 'from'];
 
@@ -33,7 +32,8 @@ export async function serveEvents({ serviceNow, caller, request, response, stopp
         await once(response, 'drain', { signal: gone.signal }).catch(() => undefined);
     }
   } catch (error) {
-    if (!isPqError(error) || !TEMPORARY.test(error.code)) throw error;
+    // `EventSource` gives up after any status but 200, so a passing problem only ends the stream.
+    if (!isPqError(error) || !isRetried(error.code, 'stream')) throw error;
     write(`: ${error.code}\n\n`);
   }
   response.end();

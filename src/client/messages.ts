@@ -332,11 +332,13 @@ export interface NodeStatus {
   /** Hex. */
   readonly chainId: string;
   readonly version: string;
-  /** Problems that keep models of this node from judging, as text. One line for each model. */
+  /** All its lasting problems, errors first. Absent up to release 0.3.0, and for a client that may not read all records. */
+  readonly problems?: readonly StatusProblem[];
+  /** The errors among {@link problems} as text, without {@link problem}. */
   readonly modelProblems: readonly string[];
   /** The kinds that it judges and too few members can approve, while it is ready for others. Absent if there is none. */
   readonly stoppedKinds?: readonly string[];
-  /** Reasons why its models may score otherwise than where they were trained. Absent if there is none. */
+  /** The warnings among {@link problems} as text. Absent if there is none. */
   readonly modelDoubts?: readonly string[];
   /** The parts of its home that may lack data of the home with the previous keys. Absent if there is none. */
   readonly missingParts?: readonly string[];

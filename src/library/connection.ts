@@ -11,6 +11,7 @@ import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import type { NodeProblem, Topic } from '../client/messages.ts';
+import { isRetried } from '../codes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
@@ -46,9 +47,6 @@ import { VetoKinds } from './veto-kinds.ts';
 const EXPIRY_MS = 25_000;
 /** How long one node is asked to wait for a decision. One that has none by then may be cut off from the others. Milliseconds. */
 const WAIT_MS = 10_000;
-/** Codes after which another node, or the same one later, may take the call. */
-export const PASSING =
-  /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|CLOCK_SKEW|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN|ARCHIVE_DAMAGED)$/;
 /** Codes of an invalid proof. Another node may have a valid one. */
 export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|CLOSING_|SSZ_|LEAF_|MODEL_STATE$|CHECKPOINT_(?:RANGE|CONFLICT)$)/;
 
@@ -373,7 +371,7 @@ export class Connection implements Decisions, Reviewing {
         const code = isPqError(error) ? error.code : '';
         // During an upgrade, some nodes do not know the newer calls yet.
         const isForOthers = UNPROVEN.test(code) || code === 'API_PATH' || code === notKept;
-        if (!PASSING.test(code) && !isForOthers) throw error;
+        if (!isRetried(code, 'call') && !isForOthers) throw error;
         if (tries % this.#nodes.length !== 0) continue;
         const limitMs = isForOthers ? 0 : code === 'PROPOSAL_UNKNOWN' ? untilMs : patientUntilMs;
         if (performance.now() >= limitMs) throw error;

@@ -1,4 +1,6 @@
 /** Waiting for a node that refuses records because of load. */
+
+import { isRetried } from '../codes.ts';
 import { isPqError } from '../errors.ts';
 
 /** A call goes on trying for this time at least, also if it does not wait for a decision. Milliseconds. */
@@ -9,7 +11,7 @@ const PAUSE_MAX_MS = 2_000;
 
 /** True if a node has refused a record because of load. The record was not taken, and may be sent again. */
 export function isOverload(error: unknown): boolean {
-  return isPqError(error) && /^(?:NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL)$/.test(error.code);
+  return isPqError(error) && isRetried(error.code, 'load');
 }
 
 /** Milliseconds before repetition number `repeated`, from 0. `random`, from 0 to 1, keeps refused calls from coming back together. */

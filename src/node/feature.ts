@@ -6,6 +6,7 @@ import type { IdentifiedProposal } from '../protocol/types.ts';
 import type { ClientName } from '../qzmq/shares.ts';
 import type { Screening } from './admission/screening.ts';
 import type { JudgeParts } from './drive/judge.ts';
+import type { Problem } from './problem.ts';
 
 type Executed = Extract<ConsensusEvent, { type: 'executed' }>;
 
@@ -21,8 +22,7 @@ export interface Feature {
   onEvent?(event: ConsensusEvent): void;
   /** Called when the agent's models, rules or windows may have changed. */
   onPolicy?(): void;
-  /** Sentences for the operator. */
-  problems?(): readonly string[];
+  problems?(): readonly Problem[];
   /** The reason why this node refuses ordinary records. */
   obstacle?(): NodeProblem | undefined;
   /** The kinds of which this node approves no record, because a window that it reads is unknown. */

@@ -24,6 +24,7 @@ import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
 import type { HandOver } from './home/hand-over/hand-over.ts';
 import type { Log } from './log.ts';
+import type { Problem } from './problem.ts';
 
 /**
  * The parts of a running node, which owns them and closes them when it stops. The simulator replaces clock, disk, keys, models and
@@ -58,8 +59,8 @@ export interface NodeParts {
   readonly windows?: { readonly sets: () => readonly WindowSet[]; readonly open: () => Promise<WindowDatabase> };
   /** Default: the node neither trains nor fetches forests. */
   readonly forests?: ((host: ForestHost) => Forests) | undefined;
-  /** Further warnings for the status. */
-  readonly doubts?: (() => readonly string[]) | undefined;
+  /** Further problems for the status. */
+  readonly problems?: (() => readonly Problem[]) | undefined;
   /** Without it, the node gives no reasons. */
   readonly policies?: Pick<PolicyParts, 'agent' | 'disk' | 'models'>;
   /** Encoded closing certificates that lead to a later committee than the store knows. */
@@ -69,7 +70,7 @@ export interface NodeParts {
   readonly review?: ReviewOptions | undefined;
   /** Default: the home lacks nothing of a previous one. */
   readonly handOver?:
-    | Pick<HandOver, 'lacks' | 'isOpen' | 'isUnfinished' | 'needsHistory' | 'missing' | 'warnings'>
+    | Pick<HandOver, 'lacks' | 'isOpen' | 'isUnfinished' | 'needsHistory' | 'missing' | 'problems'>
     | undefined;
   /** Replaces this node's votes in reviews. The simulator makes liars with it. */
   readonly reviewVoter?: ((honest: ReviewVoter) => ReviewVoter) | undefined;

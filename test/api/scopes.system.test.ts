@@ -493,6 +493,7 @@ describe('a scope', () => {
     await expect(north.session.stats()).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
     expect((await north.call('Status', { votes: true })).votes).toBeUndefined();
     expect((await north.session.status()).memberVotes).toEqual([]);
+    expect(await north.session.status()).not.toHaveProperty('problems');
   });
 });
 

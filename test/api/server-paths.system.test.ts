@@ -51,7 +51,10 @@ test('reasons, alarms, metrics and the page name the files of a node without the
   }
   const metrics = (await ask(`${url}/metrics`)).text;
   expect(metrics).toContain('model="first.json"');
-  for (const text of [reasons.text, metrics, ...Object.values(streams)]) {
+  expect(metrics).toContain('pq_problems{code="MODEL_PROBLEM",about="models",level="error"} 2');
+  const status = await call({ url }, 'Status', {});
+  expect(status.json.problems).toContainEqual(expect.objectContaining({ code: 'MODEL_PROBLEM', about: 'models' }));
+  for (const text of [reasons.text, status.text, metrics, ...Object.values(streams)]) {
     expect(text).not.toContain(basename(root));
     expect(text).not.toContain('private');
   }

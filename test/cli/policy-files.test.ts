@@ -2,12 +2,12 @@ import { appendFileSync, chmodSync, mkdirSync, rmSync, statSync, utimesSync, wri
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { givenSettings } from '../../src/cli/own/settings.ts';
-import { POLICY_QUIET_LOOKS, PolicyFiles } from '../../src/library/validator/policy-files.ts';
+import { PolicyFiles } from '../../src/library/validator/policy-files.ts';
 import { parseSettings } from '../../src/library/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 function watching() {
-  const [home, codes] = [temporaryDirectory(), []];
+  const home = temporaryDirectory();
   const at = (name) => join(home, name);
   mkdirSync(at('next'));
   for (const name of ['blocked.csv', 'two.csv', 'model.txt', 'slow.txt', 'next/loans.onnx'])
@@ -18,7 +18,7 @@ function watching() {
     `models: ["home:model.txt"]\nshadowModels: ["home:next/loans.onnx"]\nreview: {card: {models: ["home:slow.txt"]}}\nlists: ${lists}\n`,
   );
   const read = () => parseSettings(givenSettings(home, {}, {}));
-  return { at, codes, files: new PolicyFiles([at('config.yaml')], read, ({ code }) => codes.push(code)) };
+  return { at, files: new PolicyFiles([at('config.yaml')], read) };
 }
 
 test.each([
@@ -32,16 +32,17 @@ test.each([
   ['model.txt', undefined],
   ['config.yaml', 'rules: {card: [{otherwise: veto}]}\n'],
   ['config.yaml', 'rules: {\n'],
-])('a change of %s is shown until the reload, and logged once: %j', (name, text) => {
-  const { at, codes, files } = watching();
+])('a change of %s is shown until the reload: %j', (name, text) => {
+  const { at, files } = watching();
   if (text === undefined) rmSync(at(name));
   else appendFileSync(at(name), text);
   files.look();
-  expect([files.doubts, codes]).toEqual([[expect.stringContaining(`files: ${basename(name)}.`)], []]);
-  for (let n = 0; n < 3 * POLICY_QUIET_LOOKS; n++) files.look();
+  expect(files.problems).toMatchObject([
+    { code: 'POLICY_CHANGED', message: expect.stringContaining(`files: ${basename(name)}.`) },
+  ]);
   files.reloaded(files.stamps());
   files.look();
-  expect([files.doubts, codes]).toEqual([[], ['POLICY_CHANGED']]);
+  expect(files.problems).toEqual([]);
 });
 
 test('a file that is replaced with the same size and time is noticed, and a new mode is not', () => {
@@ -50,7 +51,7 @@ test('a file that is replaced with the same size and time is noticed, and a new 
   files.reloaded(files.stamps());
   chmodSync(at('blocked.csv'), 0o600);
   files.look();
-  expect(files.doubts).toEqual([]);
+  expect(files.problems).toEqual([]);
   const { ctimeMs } = statSync(at('blocked.csv'));
   // The file system's clock has coarse steps.
   while (statSync(at('blocked.csv')).ctimeMs === ctimeMs) {
@@ -58,14 +59,14 @@ test('a file that is replaced with the same size and time is noticed, and a new 
     utimesSync(at('blocked.csv'), 1, 1);
   }
   files.look();
-  expect(files.doubts).toHaveLength(1);
+  expect(files.problems).toHaveLength(1);
 });
 
 test('a setting outside the policy asks for no reload', () => {
   const { at, files } = watching();
   appendFileSync(at('config.yaml'), 'clientAuth: auto\n');
   files.look();
-  expect(files.doubts).toEqual([]);
+  expect(files.problems).toEqual([]);
 });
 
 test('a change during a reload is still shown after it', () => {
@@ -74,5 +75,5 @@ test('a change during a reload is still shown after it', () => {
   appendFileSync(at('blocked.csv'), 'b\n');
   files.reloaded(stamps);
   files.look();
-  expect(files.doubts).toHaveLength(1);
+  expect(files.problems).toHaveLength(1);
 });

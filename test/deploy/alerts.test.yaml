@@ -270,6 +270,30 @@ tests:
               summary: The models of a cannot judge well, or are late.
               runbook_url: docs/operate.md#failing-models
 
+  - name: a problem of windows is not blamed on the models
+    interval: 1m
+    input_series:
+      - { series: 'pq_model_problems{instance="a"}', values: 0 1x15 }
+      - { series: 'pq_problems{instance="a",code="WINDOWS_PROBLEM",about="windows",level="error"}', values: _ 1x15 }
+      - { series: 'pq_model_problems{instance="b"}', values: 0 1x15 }
+      - { series: 'pq_problems{instance="b",code="MODEL_PROBLEM",about="models",level="error"}', values: _ 1x15 }
+    alert_rule_test:
+      - { alertname: PqLastingProblem, eval_time: 10m }
+      - alertname: PqLastingProblem
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning, code: WINDOWS_PROBLEM, about: windows, level: error }
+            exp_annotations:
+              summary: 'a has the problem WINDOWS_PROBLEM: see pq status.'
+              runbook_url: docs/operate.md#when-something-is-wrong
+      - alertname: PqModelFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { instance: b, severity: warning }
+            exp_annotations:
+              summary: The models of b cannot judge well, or are late.
+              runbook_url: docs/operate.md#failing-models
+
   - name: half of the opinions are late
     interval: 1m
     input_series:

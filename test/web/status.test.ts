@@ -25,8 +25,8 @@ it.each([
   ['it is behind', { problem: 'NODE_BEHIND' }, 'away: node-1 is catching up.'],
   [
     'a model fails',
-    { modelProblems: ['fraud.onnx: no such field'] },
-    'away: A model of node-1 does not judge. fraud.onnx',
+    { problems: [{ code: 'MODEL_PROBLEM', level: 'error', about: 'models', message: 'fraud.onnx: no such field' }] },
+    'away: node-1 needs attention: models. fraud.onnx',
   ],
   [
     'there is no quorum',

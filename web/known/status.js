@@ -56,7 +56,8 @@ export function statusOf(network, silentMs) {
       spare > 0 ? `${network.amount(spare)} more may fail.` : 'If one more fails, decisions stop until it is back.';
     return warning(`Working without ${listed(away)}.`, text);
   }
-  if (latest.modelProblems !== undefined) return warning(`A model of ${self} does not judge.`, latest.modelProblems[0]);
+  const first = latest.problems?.find(({ about }) => about !== 'readiness');
+  if (first !== undefined) return warning(`${self} needs attention: ${first.about}.`, first.message);
   if (network.now - network.lastBlockMs > IDLE_MS) {
     const text = 'Validators make blocks again when a proposal comes.';
     return { state: 'idle', sign: '–', word: 'Idle and well.', text };

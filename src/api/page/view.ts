@@ -33,6 +33,7 @@ interface Message extends Rows {
   readonly waiting?: number;
   /** Models of this node that do not judge, and why. */
   readonly modelProblems?: readonly string[];
+  readonly problems?: NodeStatus['problems'];
   /** After each change: the states of shared models that learn, vote, or have voted. `/v1/learned` has all of them. */
   readonly learned?: readonly LearnedState[];
   /** True if the proposal should have been rejected, as a member published later. */
@@ -188,7 +189,7 @@ export class View {
   #tell(): void {
     const status = this.#service.status();
     if (status.epoch !== this.#epoch) this.#greet(status);
-    const { problem, modelProblems } = status;
+    const { problem, modelProblems, problems = [] } = status;
     const number = this.#next++;
     const seesAll = this.#visibility === undefined;
     const news = { ...this.#rows.take(), ...(seesAll && number % LEARNED_EVERY === 0 && this.#learned()) };
@@ -199,6 +200,7 @@ export class View {
       ...(problem !== null && { problem }),
       ...(waiting > 0 && { waiting }),
       ...(seesAll && modelProblems.length > 0 && { modelProblems }),
+      ...(seesAll && problems.length > 0 && { problems }),
       ...news,
     };
     const text = `id: ${this.#name}-${number}\ndata: ${JSON.stringify(message)}\n\n`;

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { toHex } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import { type Certified, RefusedError } from '../../client/followed-proposal.ts';
+import { isRetried } from '../../codes.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { identifyProposal } from '../../protocol/blocks/proposal.ts';
@@ -12,10 +13,7 @@ import type { PaymentRecord } from './records.ts';
 export const MAX_UNDER_WAY = 2000;
 /** Pause before a proposal is submitted again to a node that was busy. Milliseconds. */
 const RETRY_MS = 200;
-const RETRY_CODES = new Set([
-  ...['RATE_LIMITED', 'MEMPOOL_FULL', 'NODE_BUSY'],
-  ...['CLIENT_BUSY', 'CLIENT_FULL', 'CLIENT_FOLLOWS_TOO_MANY'],
-]);
+const CLIENT_LOAD = ['CLIENT_BUSY', 'CLIENT_FULL', 'CLIENT_FOLLOWS_TOO_MANY'];
 
 /** The result of one record. Times are milliseconds of the client's monotonic clock. */
 export interface Outcome {
@@ -87,7 +85,7 @@ async function follow(client: Client, record: PaymentRecord, bytes: Uint8Array, 
     } catch (error) {
       if (!isPqError(error)) throw error;
       const { code, message } = error;
-      if (!RETRY_CODES.has(code) || signal.aborted) {
+      if (!(isRetried(code, 'load') || CLIENT_LOAD.includes(code)) || signal.aborted) {
         const isRefusal = error instanceof RefusedError;
         return { record, id, submittedMs, certified: null, error: { code, message, isRefusal } };
       }

@@ -10,6 +10,7 @@ import { reload } from '../../library/validator/reload.ts';
 import type { Settings } from '../../library/validator/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator/start.ts';
 import { type Actor, auditOf } from '../../node/audit-log.ts';
+import { ProblemLog } from '../../node/monitor/problem-log.ts';
 import { printRemarks } from '../model/output.ts';
 import { serveClock } from './clock.ts';
 import { type RequestFiles, type RequestResult, sendRequest, serveRequests } from './requests.ts';
@@ -43,11 +44,10 @@ export function startReloadable(
   const files = new PolicyFiles(
     existsSync(rulesFile) ? [...new Set([file, rulesFile])] : [file],
     readSettings,
-    log,
     reloadAdvice,
   );
   // The listeners are added during the start, so that an early SIGHUP does not end the process.
-  const started = startValidator({ ...config, doubts: () => files.doubts });
+  const started = startValidator({ ...config, problems: () => files.problems });
   let hadFile = existsSync(file);
   const readWhole = (): Settings => {
     if (hadFile && !existsSync(file))
@@ -83,9 +83,7 @@ export function startReloadable(
   const onFailed = (error: unknown): void => log({ level: 'warn', code: 'MODEL_KEPT', message: errorText(error) });
   const onSignal = (): void => void reloadNow({ via: 'signal', by: '' }).catch(onFailed);
   process.on('SIGHUP', onSignal);
-  const looking = setInterval(() => files.look(), POLICY_LOOK_MS).unref();
   const stops = [
-    () => clearInterval(looking),
     serveRequests(filesOf(home), (actor, word) => reloadNow(actor, word === FORCED), onFailed),
     serveClock(home, started, log),
   ];
@@ -93,7 +91,16 @@ export function startReloadable(
     process.removeListener('SIGHUP', onSignal);
     for (const stop of stops) stop();
   };
-  void started.then(({ exited }) => exited).then(stopListening, stopListening);
+  const watch = ({ node, exited }: Validator): Promise<unknown> => {
+    const problems = new ProblemLog(log);
+    const looking = setInterval(() => {
+      files.look();
+      problems.look(node.status().problems ?? []);
+    }, POLICY_LOOK_MS).unref();
+    void node.stopping.then(() => clearInterval(looking));
+    return exited;
+  };
+  void started.then(watch).then(stopListening, stopListening);
   return started;
 }
 

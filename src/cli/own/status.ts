@@ -1,18 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { MemberVotes } from '../../client/learning.ts';
-import type {
-  ForestStatus,
-  KeptHistory,
-  NodeProblem,
-  NodeStatus,
-  NotSigningReason,
-  ShadowStatus,
-} from '../../client/messages.ts';
+import type { ForestStatus, KeptHistory, NodeStatus, NotSigningReason, ShadowStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
+import { CODES } from '../../codes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { POLICY_CHANGED } from '../../library/validator/policy-files.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
+import { lineOf, problemsIn } from '../../node/problem.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
@@ -62,10 +56,15 @@ async function ask(home: string): Promise<NodeStatus> {
 /** Says why the running validator of a home cannot decide, and which members do not sign. Null if all is well. Throws as `ask`. */
 export async function troubleOf(home: string): Promise<string | null> {
   const status = await ask(home);
-  const lines = [...(status.problem === null ? [] : [PROBLEMS[status.problem]]), ...notSigningLines(status)];
+  const lines = [
+    ...(status.problem === null ? [] : [CODES[status.problem].meaning, CODES[status.problem].remedy]),
+    ...notSigningLines(status),
+  ];
   if (status.clock && (status.clock.leapMs !== 0 || status.clock.hasOutlastedWindow || status.problem !== null))
     lines.push(...status.clock.notes);
-  lines.push(...status.modelProblems, ...(status.modelDoubts ?? []).filter((line) => line.startsWith(POLICY_CHANGED)));
+  // The doctor reads the models and the home itself.
+  const unseen = problemsIn(status).filter(({ code, about }) => code !== 'MODEL_DOUBT' && about !== 'home');
+  lines.push(...unseen.map(lineOf));
   return lines.length === 0 ? null : harmless(lines.join('; '));
 }
 
@@ -92,26 +91,6 @@ async function askNode(home: string): Promise<NodeStatus> {
   }
 }
 
-const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
-  NODE_STOPPED: 'it is stopping',
-  NODE_NO_QUORUM: 'too few validators are connected and sign: nothing is decided',
-  NODE_NOT_SIGNING: 'it follows and does not sign',
-  NODE_BEHIND: 'it is catching up',
-  NODE_STARTING: 'it is starting, and compares its disk with the blocks of the others',
-  HISTORY_PRUNED:
-    'it cannot catch up, because its peers have deleted the history, and it gets no snapshot: its log says why',
-  SIGNER_UNREACHABLE: 'its signer does not answer: check pq signer',
-  OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
-  CLOCK_SKEW:
-    'the clock of this machine differs from those of the others: set it only if an independent clock shows that it is wrong',
-  COMMIT_TIME_AHEAD: 'it takes no records, because commit time is ahead of its clock',
-  WINDOWS_UNKNOWN: 'records of some kind need windows that are unknown here or at too many members',
-  NODE_NO_MODELS: 'it has no usable model or rule, or too many members have none',
-  MODEL_UNREACHABLE: 'too many members get no answer from a language model',
-  NODE_FEW_VOTERS: 'too few validators sign for the votes that an approval needs',
-  HISTORY_WANTED: 'it lacks old decisions, and takes no record with a key until a peer has supplied them',
-};
-
 const REASONS: Readonly<Record<NotSigningReason, string>> = {
   NO_RECORD: 'it lacks the record of what it signed last, and needs new keys',
   BEHIND: 'it has not caught up',
@@ -132,14 +111,14 @@ function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegment
 }
 
 function describe(status: NodeStatus): string[] {
-  const { validator, members, peers, problem, commitIndex, certifiedIndex, modelProblems, snapshot } = status;
+  const { validator, members, peers, problem, commitIndex, certifiedIndex, snapshot } = status;
   const own = validator === null ? 'a validator that is not a member' : members[validator]!.name;
   const up = new Set([...peers, ...(validator === null ? [] : [validator])]);
   const { notSigning = [] } = status;
   const signing = notSigning.length === 0 ? '' : `, ${signersOf(status).length} signing`;
   const away = members.filter((_, index) => !up.has(index)).map(({ name }) => name);
   return [
-    `${own}: ${problem === null ? 'ready' : PROBLEMS[problem]}`,
+    `${own}: ${problem === null ? 'ready' : CODES[problem].meaning}`,
     `commit ${commitIndex}, certified up to ${certifiedIndex}, consensus rules ${status.consensus ?? 2}`,
     ...(status.history ? [historyText(status.history)] : []),
     ...(snapshot
@@ -150,12 +129,9 @@ function describe(status: NodeStatus): string[] {
     ...(status.late ?? []).map(
       (late) => `${members[late]!.name} is late: nobody waits for it, and its records and votes still count`,
     ),
-    ...(status.missingParts
-      ? [`this home may lack data of these parts, see pq doctor: ${status.missingParts.join(', ')}`]
-      : []),
     ...(status.clock?.notes ?? []),
-    ...modelProblems,
-    ...(status.modelDoubts ?? []),
+    ...(problem === null ? [] : [`${problem}: ${CODES[problem].remedy}`]),
+    ...problemsIn(status).map(lineOf),
     ...labelLines(status.memberVotes),
     ...(status.forests ?? []).map(forestText),
     ...(status.shadows ?? []).map(shadowText),

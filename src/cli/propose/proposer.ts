@@ -6,8 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { DEFAULT_EXPIRY_MS } from '../../api/limits.ts';
 import type { Outcome } from '../../api/outcome.ts';
 import type { HttpNode } from '../../client/http-node.ts';
+import { isRetried } from '../../codes.ts';
 import { isPqError, PqError } from '../../errors.ts';
-import { PASSING, UNPROVEN } from '../../library/connection.ts';
+import { UNPROVEN } from '../../library/connection.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../library/json-outcome.ts';
 import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../library/outcome-checker.ts';
 import { hasLostKey, hasTimedOut, type Row, type RowAnswer } from './row.ts';
@@ -138,7 +139,10 @@ export class Proposer {
       );
       if (attempt.isOverloaded) await delay(PAUSE_MS);
     } catch (error) {
-      if (!isPqError(error) || ![PASSING, UNPROVEN, OUT_OF_ORDER].some((codes) => codes.test(error.code))) {
+      if (
+        !isPqError(error) ||
+        !(isRetried(error.code, 'call') || UNPROVEN.test(error.code) || OUT_OF_ORDER.test(error.code))
+      ) {
         this.stop(error);
         return false;
       }
@@ -195,7 +199,7 @@ export class Proposer {
       if (earlier?.id !== id) throw otherProposal(id);
       return row.follow(earlier, 'wait');
     }
-    if (PASSING.test(code) || code.startsWith('PROPOSAL_EXPIR')) {
+    if (isRetried(code, 'call') || code.startsWith('PROPOSAL_EXPIR')) {
       row.step = 'send';
       attempt.isOverloaded = true;
       return this.#problem(new PqError(code, message));

@@ -2,15 +2,13 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HttpNode } from '../../client/http-node.ts';
+import { isRetried } from '../../codes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { memberNameOf, ownIdOf } from './own-ids.ts';
 
 /** Milliseconds that a call may take, and between two tries. */
 const CALL_MS = 60_000;
 const PAUSE_MS = 500;
-/** Codes that say nothing about a label, and may pass. */
-const PASSING =
-  /^(?:NODE_(?:STARTING|BUSY|STOPPED|NO_QUORUM)|RATE_LIMITED|MEMPOOL_FULL|API_UNREACHABLE|STORE_BEHIND|SIGNER_BUSY|REPORT_PENDING)$/;
 
 /** `ReportManyResponse.Result` of the API's schema in its JSON form, which leaves out empty values. */
 export interface JsonResult {
@@ -87,7 +85,7 @@ export class LabelSender {
       try {
         answers = await this.#sendOwn(open.map((place) => labels[place]!));
       } catch (error) {
-        if (!isPqError(error) || !PASSING.test(error.code) || performance.now() > endMs) throw error;
+        if (!isPqError(error) || !isRetried(error.code, 'label') || performance.now() > endMs) throw error;
         onWait(error.code, error.message);
         continue;
       }
@@ -95,7 +93,7 @@ export class LabelSender {
         const change = results[place]?.change ?? answers[i]!.change;
         results[place] = { ...answers[i], ...(change && { change }) };
       }
-      const left = open.filter((place) => PASSING.test(results[place]!.code ?? ''));
+      const left = open.filter((place) => isRetried(results[place]!.code ?? '', 'label'));
       if (left.length < open.length) endMs = performance.now() + patienceMs;
       if (performance.now() > endMs) this.#waitsForLabels = false;
       if (left.length === 0 || !this.#waitsForLabels) return results;

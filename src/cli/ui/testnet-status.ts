@@ -3,6 +3,7 @@
 import type { MemberVotes } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
+import { lineOf, problemsIn } from '../../node/problem.ts';
 import type { ProcessState } from '../devnet/testnet-processes.ts';
 import { fittingTable } from './table.ts';
 import { harmless, type Terminal } from './terminal.ts';
@@ -32,7 +33,7 @@ export function printMembers(terminal: Terminal, members: readonly MemberStatus[
   });
   for (const line of fittingTable(HEADER, rows, terminal.width)) terminal.line(line);
   for (const { node, status } of members) {
-    for (const problem of [...(status?.modelProblems ?? []), ...(status?.modelDoubts ?? [])])
+    for (const problem of status ? problemsIn(status).map(lineOf) : [])
       terminal.line(harmless(`node ${node}: ${problem}`));
   }
   printVotes(terminal, members);

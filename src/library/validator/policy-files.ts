@@ -3,17 +3,14 @@ import { statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { likelyCardPathsOf, samplePathOf } from '../../agent/card-paths.ts';
 import { checksumOf } from '../../disk/folders.ts';
-import type { Log } from '../../node/log.ts';
+import type { Problem } from '../../node/problem.ts';
 import { filesNamedIn } from './setting-files.ts';
 import type { Settings } from './settings.ts';
 
 /** Time between two looks at the files, milliseconds. */
 export const POLICY_LOOK_MS = 1000;
-/** The number of looks before the log warns. It waits because a reload usually follows a change. */
-export const POLICY_QUIET_LOOKS = 10;
 /** A larger file counts as changed without a look at its content, because a hash would hold up the node. */
 const MAX_HASHED_BYTES = 32 * 2 ** 20;
-export const POLICY_CHANGED = 'POLICY_CHANGED';
 
 /** For the settings and for each of their files, a text that changes with it. */
 export type PolicyStamps = ReadonlyMap<string, string>;
@@ -21,7 +18,6 @@ export type PolicyStamps = ReadonlyMap<string, string>;
 export class PolicyFiles {
   readonly #sources: readonly string[];
   readonly #readSettings: () => Settings;
-  readonly #log: Log;
   readonly #advice: string;
   /** The settings that a reload takes. They are parsed again only after a change of their sources. */
   #settings: { readonly stamp: string; readonly text: string; readonly files: readonly string[] } | undefined;
@@ -29,25 +25,20 @@ export class PolicyFiles {
   readonly #known = new Map<string, { readonly state: string; readonly stamp: string }>();
   #loaded: PolicyStamps;
   #changed: readonly string[] = [];
-  #looks = 0;
 
   /** Make it before the policy is read. `sources`: the files that the settings come from. */
-  constructor(sources: readonly string[], readSettings: () => Settings, log: Log, advice = 'Run pq model reload.') {
+  constructor(sources: readonly string[], readSettings: () => Settings, advice = 'Run pq model reload.') {
     this.#sources = sources;
     this.#readSettings = readSettings;
-    this.#log = log;
     this.#advice = advice;
     this.#loaded = this.stamps();
   }
 
-  /** Sentences for the status. */
-  get doubts(): string[] {
-    return this.#changed.length === 0 ? [] : [`${POLICY_CHANGED}: ${this.#message}`];
-  }
-
-  get #message(): string {
+  get problems(): Problem[] {
+    if (this.#changed.length === 0) return [];
     const names = this.#changed.map((path) => basename(path)).join(', ');
-    return `This validator has not read the changes of these files: ${names}. ${this.#advice}`;
+    const message = `This validator has not read the changes of these files: ${names}. ${this.#advice}`;
+    return [{ code: 'POLICY_CHANGED', level: 'warn', about: 'policy', message }];
   }
 
   stamps(): PolicyStamps {
@@ -63,16 +54,12 @@ export class PolicyFiles {
   /** `stamps`: those from just before the reload. */
   reloaded(stamps: PolicyStamps): void {
     this.#loaded = stamps;
-    [this.#changed, this.#looks] = [[], 0];
+    this.#changed = [];
   }
 
   look(): void {
     const isChanged = ([path, stamp]: [string, string]): boolean => (this.#loaded.get(path) ?? stamp) !== stamp;
-    const changed = [...this.stamps()].filter(isChanged).map(([path]) => path);
-    if (changed.join() !== this.#changed.join()) this.#looks = 0;
-    this.#changed = changed;
-    if (changed.length > 0 && ++this.#looks === POLICY_QUIET_LOOKS)
-      this.#log({ level: 'warn', code: POLICY_CHANGED, message: this.#message });
+    this.#changed = [...this.stamps()].filter(isChanged).map(([path]) => path);
   }
 
   #stampOf(file: string): string {

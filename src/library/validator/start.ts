@@ -36,8 +36,8 @@ export interface ValidatorConfig extends StoredKeys {
   readonly log: Log;
   /** The token of the API, in place of the setting `apiTokenFile`. */
   readonly apiToken?: string | undefined;
-  /** Further warnings for the status. */
-  readonly doubts?: NodeOptions['doubts'];
+  /** Further problems for the status. */
+  readonly problems?: NodeOptions['problems'];
   /** Faults and limits that a development network tries out. */
   readonly trial?: Pick<NodeOptions, 'clockOffsetMs' | 'learning'>;
 }
@@ -100,7 +100,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
       ...picked(settings, 'advertise', 'peers', 'forests'),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
-      doubts: config.doubts,
+      problems: config.problems,
       ...config.trial,
       learning: { ...config.trial?.learning, ...picked(settings, 'privacy', 'plainGradients') },
     });

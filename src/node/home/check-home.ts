@@ -1,6 +1,7 @@
 /** Looks for damage in every part of a home or a backup. It changes nothing, and the validator may run. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isPqError } from '../../errors.ts';
+import type { Problem } from '../problem.ts';
 import type { Depth } from './damage.ts';
 import { allLossesOf, deletionWarning } from './losses.ts';
 import { HOME_PARTS } from './manifest.ts';
@@ -10,13 +11,8 @@ import type { HomePart } from './part.ts';
 const SECOND_LOOK_MS = 250;
 const MAX_PROBLEMS_OF_PART = 10;
 
-export interface HomeProblem {
+export interface HomeProblem extends Omit<Problem, 'about'> {
   readonly part: string;
-  /** `error`: the part cannot be used until the operator acts. */
-  readonly level: 'warn' | 'error';
-  readonly code: string;
-  /** Names the file, and says what to do. */
-  readonly message: string;
 }
 
 export async function checkHome(

@@ -3,6 +3,7 @@ import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { Store } from '../../store/store.ts';
 import { noteChain } from '../known-network.ts';
 import type { Log } from '../log.ts';
+import type { Problem } from '../problem.ts';
 import type { RunningNode } from '../running-node.ts';
 import { markAgreed, nextKeyOf } from './next-keys.ts';
 
@@ -13,7 +14,7 @@ export class NextKeysWatch {
   readonly #store: Pick<Store, 'sync'>;
   readonly #log: Log;
   #node: WatchedNode | undefined;
-  #problems: readonly string[] = [];
+  #problems: readonly Problem[] = [];
 
   constructor(home: string, store: Pick<Store, 'sync'>, log: Log) {
     this.#home = home;
@@ -21,7 +22,7 @@ export class NextKeysWatch {
     this.#log = log;
   }
 
-  get problems(): readonly string[] {
+  get problems(): readonly Problem[] {
     return this.#problems;
   }
 
@@ -56,7 +57,7 @@ export class NextKeysWatch {
   }
 
   #report(code: string, message: string): void {
-    this.#problems = [`${code}: ${message}`];
+    this.#problems = [{ code, level: 'warn', about: 'keys', message }];
     this.#log({ level: 'warn', code, message });
   }
 }

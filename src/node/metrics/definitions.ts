@@ -202,12 +202,21 @@ export const METRICS = {
     ({ models }) => models.map(({ kind, name, sha256 }) => [kind, fileNameOf(name), sha256, 1]),
     ['kind', 'model', 'sha256'],
   ),
+  problems: gauge(
+    'Lasting problems of the node; pq status describes them.',
+    ({ status: { problems = [] } }) =>
+      [...Map.groupBy(problems, ({ code, about, level }) => `${code} ${about} ${level}`).values()].map((same) => {
+        const { code, about, level } = same[0]!;
+        return [code, about, level, same.length];
+      }),
+    ['code', 'about', 'level'],
+  ),
   model_doubts: gauge(
-    'Open doubts about how to read the files of models; pq status names them.',
+    'Warnings about models, the policy and the home; pq_problems tells them apart.',
     ({ status }) => status.modelDoubts?.length ?? 0,
   ),
   model_problems: gauge(
-    'Models that cannot judge well now; pq status names them.',
+    'Errors of models, forests and windows; pq_problems tells them apart.',
     ({ status }) => status.modelProblems.length,
   ),
   home_parts_missing: gauge(

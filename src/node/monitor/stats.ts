@@ -4,12 +4,14 @@ import type { NodeStats, SignerStats } from '../../client/events.ts';
 import { fileNameOf, withoutFolders } from '../../client/file-names.ts';
 import type { MemberVotes } from '../../client/learning.ts';
 import type { KeptHistory, NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
+import { CODES } from '../../codes.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import type { TransportStats } from '../../qzmq/counters.ts';
 import type { Feature } from '../feature.ts';
 import type { SnapshotSync } from '../history/transfer/snapshot-sync.ts';
+import { type Problem, problemsOf, releasedFieldsOf } from '../problem.ts';
 import { packageVersion } from '../version.ts';
 import { connectedStake } from './quorum-watch.ts';
 import type { Counters } from './reporter.ts';
@@ -43,7 +45,7 @@ export interface StatsSources {
   readonly clock: NodeStatus['clock'] | undefined;
   /** The reason why a record with a key would be refused. It is asked only if the node signs with a quorum. */
   readonly keyProblem: () => NodeProblem | undefined;
-  readonly features: readonly Pick<Feature, 'obstacle'>[];
+  readonly features: readonly Pick<Feature, 'obstacle' | 'problems'>[];
   readonly shortage: () => Shortage | undefined;
   /** CPU time of the process before the node started, which is not the node's. */
   readonly cpuAtStart: NodeJS.CpuUsage;
@@ -86,13 +88,14 @@ function shadowsOf({ shadows = [], models }: StatsSources['agent']): ShadowStatu
 }
 
 /** Clients may read the status, so it names no folders. */
-export function shownDoubtsOf(agent: Pick<StatsSources['agent'], 'doubts' | 'models'> | undefined): string[] {
+export function shownDoubtsOf(agent: Pick<StatsSources['agent'], 'doubts' | 'models'> | undefined): Problem[] {
   const models = agent?.models.map(({ name }) => name) ?? [];
-  return agent?.doubts?.map((text) => withoutFolders(text, { models })) ?? [];
+  const messages = agent?.doubts?.map((text) => withoutFolders(text, { models }).replace('MODEL_DOUBT: ', ''));
+  return problemsOf({ code: 'MODEL_DOUBT', level: 'warn', about: 'models' }, messages);
 }
 
-/** `isRunning`: the node takes inputs. */
-export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus {
+/** `isRunning`: the node takes inputs. `further`: the problems that no source has. */
+export function statusOf(sources: StatsSources, isRunning: boolean, further: readonly Problem[]): NodeStatus {
   const { committee, peers, consensus } = sources;
   const snapshot = sources.snapshotSync.progress;
   const models = sources.agent.models.map(({ name }) => name);
@@ -100,13 +103,23 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
   const ownProblem = isWorking ? problemOf(sources) : 'NODE_STOPPED';
   const shortage = ownProblem === null ? sources.shortage() : undefined;
   const problem = shortage?.code ?? ownProblem;
-  const modelProblems = sources.agent.problems.map((text) => withoutFolders(text, { models }));
+  const ofJudges = [
+    ...problemsOf({ code: 'MODEL_PROBLEM', level: 'error', about: 'models' }, sources.agent.problems),
+    ...sources.features.flatMap((feature) => feature.problems?.() ?? []),
+  ];
+  const problems = [
+    ...(problem ? problemsOf({ code: problem, level: 'error', about: 'readiness' }, [CODES[problem].meaning]) : []),
+    ...ofJudges.map((each) => ({ ...each, message: withoutFolders(each.message, { models }) })),
+    ...problemsOf({ code: 'KIND_STOPPED', level: 'error', about: 'members' }, shortage?.messages),
+    ...further,
+    ...shownDoubtsOf(sources.agent),
+  ].sort((a, b) => Number(a.level === 'warn') - Number(b.level === 'warn'));
   return {
     chainId: toHex(committee.chainId),
     version: packageVersion(),
-    modelProblems: [...modelProblems, ...(shortage?.messages ?? [])],
+    problems,
+    ...releasedFieldsOf(problems),
     ...(shortage?.stoppedKinds?.length ? { stoppedKinds: shortage.stoppedKinds } : {}),
-    ...(sources.agent.doubts && { modelDoubts: shownDoubtsOf(sources.agent) }),
     ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
     ...(sources.forests && { forests: sources.forests }),
     validator: consensus.self,

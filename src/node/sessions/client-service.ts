@@ -256,7 +256,7 @@ export class ClientService implements Follower {
 /** Only a reader of all records learns how the models vote. A problem of a model may quote a record, so a scope hides it. */
 function statusFor(caller: Caller, whole: NodeStatus): NodeStatus {
   if (readsAll(caller)) return whole;
-  const { shadows: _, forests: __, modelDoubts: ___, modelProblems, ...status } = whole;
+  const { shadows: _, forests: __, modelDoubts: ___, problems: ____, modelProblems, ...status } = whole;
   return {
     ...status,
     modelProblems: caller.roles.length > 0 && !isLimited(caller) ? modelProblems : [],

@@ -14,6 +14,7 @@ import type { DecisionRules } from '../../../protocol/types.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Log } from '../../log.ts';
+import type { Problem } from '../../problem.ts';
 import type { TrainingItem } from '../learning/private-labels.ts';
 import { type ReportedRow, Reports } from '../learning/reports.ts';
 import type { Builders } from './builders.ts';
@@ -150,9 +151,11 @@ export class Forests {
     return [...this.#kinds.values()].flatMap((forests) => forests.status());
   }
 
-  /** The problems that keep a forest from judging, as text. The others are only logged. */
-  problems(): string[] {
-    return this.#problems().flatMap(({ code, message }) => (SILENCING.includes(code) ? [message] : []));
+  /** The problems that keep a forest from judging. The others are only logged. */
+  problems(): Problem[] {
+    return this.#problems().flatMap(({ code, message }) =>
+      SILENCING.includes(code) ? { code, level: 'error', about: 'forests', message } : [],
+    );
   }
 
   #problems(): ForestProblem[] {

@@ -3,6 +3,7 @@ import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import { withWindows } from '../../../agent/windows/window-values.ts';
 import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import { problemsOf } from '../../problem.ts';
 import type { Policies } from '../policies/policies.ts';
 import { type AsJudged, Windows } from './windows.ts';
 
@@ -46,7 +47,7 @@ export function windowsFeature({ parts }: FeatureHost, windows: Windows): Featur
     check: () => windows.check(sets()),
     open: () => windows.configure(sets()),
     onPolicy: () => void windows.configure(sets()),
-    problems: () => windows.problems(),
+    problems: () => problemsOf({ code: 'WINDOWS_PROBLEM', level: 'error', about: 'windows' }, windows.problems()),
     obstacle() {
       const { vetoes } = parts.agent.readers.policy.rulebook;
       const isBlocked = kindsLacking((kind, name) => vetoes.get(kind)?.has(name) === true).length > 0;

@@ -12,6 +12,7 @@ import { checksumOf } from '../../../disk/folders.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
 import { isPqError } from '../../../errors.ts';
 import { addAddresses, notedMembers } from '../../known-network.ts';
+import { lineOf, type Problem, problemsOf } from '../../problem.ts';
 import { backupListOf, isBackup, requireWhole } from '../backup-list.ts';
 import { areClientsLinked, tokensOf } from '../carried-clients.ts';
 import { unwatchCopies, watchFiles } from '../deleted-files.ts';
@@ -111,10 +112,15 @@ export class HandOver {
 
   /** Lasting warnings about lost data and settings. */
   get warnings(): string[] {
+    return this.problems.map((problem) => (problem.code === SETTINGS_NOT_MOVED ? lineOf(problem) : problem.message));
+  }
+
+  get problems(): Problem[] {
     const unmoved = this.#unmoved.warning;
+    const losses = lossWarnings(this.losses.all, this.#parts.settings);
     return [
-      ...lossWarnings(this.losses.all, this.#parts.settings),
-      ...(unmoved ? [`${SETTINGS_NOT_MOVED}: ${unmoved}`] : []),
+      ...problemsOf({ code: 'PART_LOST', level: 'warn', about: 'home' }, losses),
+      ...problemsOf({ code: SETTINGS_NOT_MOVED, level: 'warn', about: 'home' }, unmoved ? [unmoved] : []),
     ];
   }
 

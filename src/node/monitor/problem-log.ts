@@ -1,0 +1,32 @@
+/** Logs when a lasting problem of the status begins and ends. */
+import type { Log } from '../log.ts';
+import type { Problem } from '../problem.ts';
+
+/** A problem counts after so many looks. Starts and reloads have shorter ones, which need no action. */
+export const LASTING_LOOKS = 10;
+/** The parts that find other problems warn of them at once, and a second warning would be noise. */
+const UNANNOUNCED = ['POLICY_CHANGED', 'WINDOWS_PROBLEM', 'KIND_STOPPED', 'PART_LOST'];
+
+export class ProblemLog {
+  readonly #log: Log;
+  /** By code, because a message may have figures that change. */
+  #looks = new Map<string, number>();
+
+  constructor(log: Log) {
+    this.#log = log;
+  }
+
+  look(problems: readonly Problem[]): void {
+    const before = this.#looks;
+    this.#looks = new Map(problems.map(({ code }) => [code, (before.get(code) ?? 0) + 1]));
+    for (const { code, message } of problems) {
+      if (this.#looks.get(code) !== LASTING_LOOKS) continue;
+      if (UNANNOUNCED.includes(code)) this.#log({ level: 'warn', code, message });
+      else this.#log({ level: 'info', code: 'PROBLEM_LASTS', message: `The problem ${code} lasts: ${message}` });
+    }
+    for (const [code, looks] of before) {
+      if (looks < LASTING_LOOKS || this.#looks.has(code)) continue;
+      this.#log({ level: 'info', code: 'PROBLEM_ENDED', message: `The problem ${code} has ended.` });
+    }
+  }
+}
