@@ -165,6 +165,12 @@ describe('a table with windows', () => {
     ]);
   });
 
+  test('a large table needs no sorting if each of its groups is in order', async () => {
+    const rows = [`2020-01-02,6,${'x'.repeat(60_000)}`, ...Array(3000).fill('2020-01-01,7,x')];
+    const counted = await Array.fromAsync((await open(`time,a,memo\n${rows.join('\n')}`)).rows());
+    expect(counted.at(-1).data.n).toBe(3000);
+  });
+
   test('it is refused if sorting its rows would need too much memory', async () => {
     const rows = [`2020-01-02,7,${'x'.repeat(60_000)}`, ...Array(3000).fill('2020-01-01,7,x')];
     await expect(open(`time,a,memo\n${rows.join('\n')}`)).rejects.toMatchObject({ code: 'RECORD_ORDER' });

@@ -2,17 +2,19 @@
 
 import { Column } from '../../agent/records/column.ts';
 import type { RecordReader } from '../../agent/records/reader.ts';
-import type { TimedSet } from '../../agent/windows/window-set.ts';
+import { countsLabels, type TimedSet } from '../../agent/windows/window-set.ts';
 import { isPqError } from '../../errors.ts';
 import { kindIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { Timeline } from '../propose/timeline.ts';
 
+const MAX_GROUPS = 4_000_000;
+
 /** The places of the rows in that order. Undefined if the table has it already. Throws `RECORD_ORDER`. */
 export async function sendingOrder(
   table: Table,
-  { kind, time }: TimedSet,
+  { kind, time, windows }: TimedSet,
   reader: RecordReader,
 ): Promise<Uint32Array | undefined> {
   if (await isSorted(table, new Column(time, 'time'), reader)) return undefined;
@@ -27,19 +29,26 @@ export async function sendingOrder(
     return timeline.order(largestBytes);
   } catch (error) {
     if (!isPqError(error, 'RECORD_ORDER')) throw error;
+    // A table that is sorted by card and then by time is in order for windows by card.
+    const common = windows[0]!.by.find((path) =>
+      windows.every((each) => each.by.includes(path) && !each.for && !countsLabels(each)),
+    );
+    if (common && (await isSorted(table, new Column(time, 'time'), reader, new Column(common, 'id')))) return undefined;
     const message = `Rows are more than ${error.data.limit} places out of the order of time: sort the table by ${time}, oldest first.`;
     throw new UsageError('RECORD_ORDER', message, error.data);
   }
 }
 
-/** Unlike a timeline, this check needs no memory for each row. */
-async function isSorted(table: Table, time: Column<'time'>, reader: RecordReader): Promise<boolean> {
-  let newestMs = -Infinity;
+/** Unlike a timeline, this check needs no memory for each row. With `by`, it compares only rows of the same group. */
+async function isSorted(table: Table, time: Column<'time'>, reader: RecordReader, by?: Column<'id'>): Promise<boolean> {
+  const newestMs = new Map<unknown, number>();
   for await (const row of table.rows()) {
-    const timeMs = reader.of(row).value(time);
+    const record = reader.of(row);
+    const timeMs = record.value(time);
     if (typeof timeMs !== 'number') continue;
-    if (timeMs < newestMs) return false;
-    newestMs = timeMs;
+    const group = by && record.value(by);
+    if (timeMs < (newestMs.get(group) ?? timeMs) || newestMs.size >= MAX_GROUPS) return false;
+    newestMs.set(group, timeMs);
   }
   return true;
 }
