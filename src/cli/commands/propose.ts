@@ -122,6 +122,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const run = {
     reasons,
     refused,
+    terms: told.terms,
     terminal,
     signal,
     output,

@@ -5,6 +5,7 @@ import type { Column } from '../../agent/records/column.ts';
 import { kindReaderOf } from '../../agent/records/kind-readers.ts';
 import type { RecordReader } from '../../agent/records/reader.ts';
 import { type RecordSchema, schemaOf } from '../../agent/records/schema.ts';
+import type { Window } from '../../agent/windows/window-set.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { errorLine } from '../exit.ts';
@@ -44,6 +45,8 @@ export interface KindTerms {
   /** The field with a record's time, and how far that may lie behind the clock. */
   readonly time?: string | undefined;
   readonly lateMs?: number | undefined;
+  /** The groups of the windows with `only`, at any node. */
+  readonly only: readonly Pick<Window, 'by' | 'for'>[];
   /** It reads records as the node does, but checks no schema. */
   readonly reader: RecordReader;
   /** The columns that windows count. */
@@ -94,8 +97,14 @@ const isFields = (fields: unknown): fields is Field[] =>
     (field) => typeof field?.path === 'string' && (field.categories === undefined || Array.isArray(field.categories)),
   );
 
+function isGrouping(entry: unknown): entry is KindTerms['only'][number] {
+  const { by, for: lookups } = Object(entry);
+  return [by, lookups].every((paths) => Array.isArray(paths) && paths.every((path) => typeof path === 'string'));
+}
+
 /** An entry of `/v1/kinds` that {@link readingsIn} has checked. */
-interface JsonKind extends Partial<Record<'windows' | 'rules' | 'vetoes' | 'schema' | 'time' | 'lateMs', unknown>> {
+interface JsonKind
+  extends Partial<Record<'windows' | 'rules' | 'vetoes' | 'schema' | 'time' | 'lateMs' | 'only', unknown>> {
   readonly kind: string;
   readonly models?: readonly (readonly Field[])[];
 }
@@ -117,6 +126,7 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
       counted: countedColumnsOf(own.flatMap(sourcesIn)),
       vetoed: vetoFields(fields, new Set(own.flatMap(({ vetoes }) => vetoes))),
       fields,
+      only: own.flatMap(({ only }) => only).filter(isGrouping),
       time: timed && timeIn(timed),
       lateMs: typeof timed?.lateMs === 'number' ? timed.lateMs : undefined,
       schema,

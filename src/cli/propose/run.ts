@@ -7,8 +7,10 @@ import { ProblemSummary } from '../../tables/problem.ts';
 import { errorLine } from '../exit.ts';
 import { Progress } from '../ui/progress.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
+import { Dependencies } from './dependencies.ts';
 import type { Cells, Output } from './output.ts';
 import { Proposer } from './proposer.ts';
+import type { KindTerms } from './readings.ts';
 import type { RowReasons } from './reasons.ts';
 import { lineProblem, type TableRecords } from './records.ts';
 import { Row } from './row.ts';
@@ -34,6 +36,7 @@ export interface RunOptions {
   readonly proofs: string | undefined;
   /** The rows that are not sent, by their places in the table. */
   readonly refused?: ReadonlyMap<number, Refusal>;
+  readonly terms?: ReadonlyMap<string, KindTerms>;
   readonly patienceMs: number;
   readonly reasons?: RowReasons | undefined;
   /** Stops the run. The output still gets a row for each record. */
@@ -106,10 +109,15 @@ export async function proposeAll(records: TableRecords, network: Network, option
   const timer = setInterval(() => progress.show(), STATUS_MS);
   try {
     const due: number[] = [];
+    const dependencies = new Dependencies(options.terms);
     let [read, turn] = [0, 0];
     for await (const { line, record } of records.all()) {
       unsent.set(read++, new Row(line, record, network.idOf, (await earlier?.next())?.value));
       while (records.placeOf(turn) < read) {
+        if (dependencies.mustWait(unsent.get(records.placeOf(turn))!.record)) {
+          send(due.splice(0));
+          while (batches.length > 0) await writeFirst();
+        }
         if (due.push(records.placeOf(turn++)) < BATCH_RECORDS && turn < records.count) continue;
         send(due.splice(0));
         if (batches.length === MAX_BATCHES) await writeFirst();

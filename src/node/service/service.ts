@@ -7,7 +7,7 @@
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { judgesOf, KIND_NAME } from '../../agent/proposals.ts';
 import type { RecordSchema } from '../../agent/records/schema.ts';
-import { lateMsOf, sourcesOf, withSources } from '../../agent/windows/window-set.ts';
+import { lateMsOf, sourcesOf, type Window, withSources } from '../../agent/windows/window-set.ts';
 import { isLimited, type Submitter } from '../../api/access/scope.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus } from '../../api/outcome.ts';
 import { RECEIPT } from '../../app/application.ts';
@@ -267,6 +267,8 @@ export class NodeService {
     /** The field with a record's time, and how far that may lie behind. */
     readonly time?: string | undefined;
     readonly lateMs?: number | undefined;
+    /** The groups of the windows with `only`. Absent if there are none. */
+    readonly only?: readonly Pick<Window, 'by' | 'for'>[];
     /** The fields that rules read, without windows. */
     readonly rules?: readonly Field[];
     /** The outermost names of the fields and windows on which a veto depends. */
@@ -299,6 +301,7 @@ export class NodeService {
       if (set === undefined) return { kind, fields: models.flat(), models, ...declared };
       // Rules and other members' records need these fields too.
       models.push(sourcesOf(set));
+      const only = set.windows.flatMap((each) => (each.only ? { by: each.by, for: each.for ?? each.by } : []));
       return {
         kind,
         fields: models.flat(),
@@ -306,6 +309,7 @@ export class NodeService {
         windows: set.windows.map(({ name }) => name),
         time: set.time,
         lateMs: lateMsOf(set),
+        ...(only.length > 0 && { only }),
         ...declared,
       };
     });
