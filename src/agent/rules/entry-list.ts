@@ -24,7 +24,7 @@ export interface PackedList {
 }
 
 const SEPARATORS = /[\p{P}\s+−]/gu;
-const RESPELT = new Unusable(
+export const RESPELT = new Unusable(
   'is in the list with other capitals, separators or leading zeros: write both in the same way',
 );
 /** A longer list has ids, and no names of fields. */

@@ -19,6 +19,7 @@ import { ARITHMETIC } from './arithmetic.ts';
 import { collectionFunctions } from './collections.ts';
 import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
 import { CONVERSIONS } from './decimal-reading.ts';
+import { RESPELT } from './entry-list.ts';
 import type { Evaluation } from './evaluation.ts';
 import { INTERVAL_FUNCTIONS, isInterval, withIntervals } from './intervals.ts';
 import { ignoringCapitals } from './key-spellings.ts';
@@ -79,6 +80,8 @@ export function environmentOf(run: Evaluation): CelEnv {
       const { list, subject, isField } = lookups[Number(number)]!;
       if (isField && run.isBlank(value)) throw new Error(`${subject} has only blanks`);
       const found = list.has(isCelList(value) ? [] : numberOr(value));
+      if (found === RESPELT && run.looseMatch === 'found') return true;
+      if (found === RESPELT) run.looseMatch = 'seen';
       if (found instanceof Unusable) throw new Error(`${subject} ${found.problem}`);
       if (!found) keySpellings.missed(value, (name) => list.hasName(name));
       return found;

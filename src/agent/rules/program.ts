@@ -85,7 +85,13 @@ export class Program {
     this.#run.meter.left = steps;
     this.#run.loopsOverKeys = [];
     this.#run.keySpellings.clear();
+    this.#run.looseMatch = undefined;
     const result = this.#evaluate(inputs);
+    // Another spelling of a list's entry is enough to stop a record, but never to let one pass.
+    if (strict && typeof result === 'string' && this.#run.looseMatch === 'seen') {
+      this.#run.looseMatch = 'found';
+      return this.#evaluate(inputs) === true || result;
+    }
     if (result !== !strict) return result;
     if (this.#run.keySpellings.problem !== undefined) return this.#run.keySpellings.problem;
     if (!this.#holdsOnValues(inputs, result)) return this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST;
