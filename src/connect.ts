@@ -58,6 +58,8 @@ export type { Hallucination } from './protocol/proofs/model-state.ts';
 export interface ConnectOptions extends OpenOptions {
   /** The API's token, if the node has one. */
   readonly token?: string;
+  /** The token for each URL, because each member makes its own. A URL that is not named here gets `token`. */
+  readonly tokens?: Readonly<Record<string, string>>;
   /** Sends the requests in place of the global `fetch`. For a client certificate in Node.js, use `fetchWithCertificate`. */
   readonly fetch?: Fetch;
   /**
@@ -86,7 +88,12 @@ export interface ConnectOptions extends OpenOptions {
  * const { accepted, decision } = await network.propose({ kind: 'loan', data: { amount: 5000 } });
  */
 export async function connect(urls: string | readonly string[], options: ConnectOptions = {}): Promise<Connection> {
-  const nodes = [urls].flat().map((url) => new HttpNode(url, options.token, options.fetch));
+  const { token, tokens = {} } = options;
+  const all = [urls].flat();
+  const nodes = all.map((url) => new HttpNode(url, tokens[url] ?? token, options.fetch));
+  if (!Object.keys(tokens).every((url) => all.includes(url))) {
+    throw new PqError('API_URL', 'Each name in tokens must be one of the URLs, in the same spelling.');
+  }
   if (nodes.length === 0) throw new PqError('API_URL', 'Name the URL of at least one node.');
   if (options.checkpoint !== undefined && options.genesis === undefined) {
     throw new PqError(

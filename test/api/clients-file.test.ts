@@ -12,6 +12,7 @@ import {
   removeClient,
 } from '../../src/api/access/clients-file.ts';
 import { identityOfToken } from '../../src/client/token.ts';
+import { tokensOf } from '../../src/node/home/carried-clients.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 /** Lets the next calls of a function of `node:fs` fail with this code of the system. */
@@ -85,7 +86,7 @@ describe('the file of clients', () => {
     expect(codes).toEqual(['CLIENTS_FILE', 'CLIENTS_CHANGED']);
   });
 
-  it.each(['', 'null', '{"version":3,"clients":[]}', '{"version":1,"clients":[{"name":"shop"}]}'])(
+  it.each(['', 'null', '{"version":4,"clients":[]}', '{"version":1,"clients":[{"name":"shop"}]}'])(
     'keeps a node from starting if its content is %j',
     (content) => {
       const home = temporaryDirectory();
@@ -149,5 +150,36 @@ describe('the file of clients', () => {
     const clients = readClients(home).map((client) => ({ ...client, ...fields }));
     writeFileSync(clientsFile(home), JSON.stringify({ version, clients }));
     expect(() => readClients(home)).toThrow(withCode('CLIENTS_FILE'));
+  });
+});
+
+describe('old tokens', () => {
+  const OVERLAP = { hasNewToken: true, keepsOldTokens: true };
+
+  it.each([{ keepsOldTokens: false }, { hasNewToken: true }])('are the same client until the change %j', (ending) => {
+    const home = temporaryDirectory();
+    const old = addClient(home, 'shop', ['read'], { scope: 'own' });
+    const access = new Access({ home });
+    onTestFinished(() => access.close());
+    const callerOf = (token: string) => access.atApi('127.0.0.1', [{ token }]);
+    const fresh = changeClient(home, 'shop', OVERLAP);
+    changeClient(home, 'shop', { roles: ['propose'] });
+    expect(callerOf(old)).toMatchObject({ client: 'shop', roles: ['propose'], scope: 'own' });
+    expect(callerOf(old)).toEqual(callerOf(fresh));
+    expect(access.atQzmq({ session: 1, host: '' }, identityOfToken(old).nodeId)).toEqual(callerOf(fresh));
+    expect(tokensOf(home)).toHaveLength(2);
+
+    const newest = changeClient(home, 'shop', ending) ?? fresh;
+    expect(callerOf(old)).toBeUndefined();
+    expect(callerOf(newest)).toMatchObject({ client: 'shop' });
+    expect(JSON.parse(readFileSync(clientsFile(home), 'utf8')).version).toBe(2);
+  });
+
+  it('are read from version 3, and a client has at most three', () => {
+    const home = temporaryDirectory();
+    writeFileSync(clientsFile(home), readFileSync(new URL('fixtures/clients-3/clients.json', import.meta.url)));
+    expect(readClients(home)[0].oldTokens).toHaveLength(1);
+    for (const _ of [2, 3]) changeClient(home, 'shop', OVERLAP);
+    expect(() => changeClient(home, 'shop', OVERLAP)).toThrow(withCode('CLIENTS_FULL'));
   });
 });

@@ -11,7 +11,16 @@ import type { Log } from '../../node/log.ts';
 import type { Endpoint } from '../../qzmq/endpoint.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
 import { MAX_CONNECTIONS } from '../limits.ts';
-import { clientsFile, type Fingerprints, fingerprintsOf, hashOf, newToken, readClients } from './clients-file.ts';
+import {
+  clientsFile,
+  type Fingerprints,
+  fingerprintsOf,
+  hashOf,
+  type NamedClient,
+  newToken,
+  readClients,
+  validTokensOf,
+} from './clients-file.ts';
 import { ROLES, type Role } from './rules.ts';
 import type { Scoped, Submitter } from './scope.ts';
 
@@ -100,7 +109,7 @@ export class Access {
     if (token !== undefined) this.#tokens.push({ ...fingerprintsOf(token), roles: ROLES });
     this.#index([]);
     if (home === undefined) return;
-    this.#index(readClients(home));
+    this.#index(readClients(home).flatMap(holdersOf));
     this.#timer = setInterval(() => this.#look(this.#isUnread), LOOK_MS).unref();
   }
 
@@ -204,7 +213,7 @@ export class Access {
     try {
       const clients = readClients(home);
       this.#isUnread = false;
-      this.#index(clients);
+      this.#index(clients.flatMap(holdersOf));
       log?.({
         level: 'info',
         code: 'CLIENTS_CHANGED',
@@ -219,6 +228,15 @@ export class Access {
     }
     for (const listener of [...this.#listeners]) listener();
   }
+}
+
+function holdersOf(client: NamedClient): Holder[] {
+  return validTokensOf(client).map(({ tokenHash, cookieHash, nodeId }) => ({
+    ...client,
+    tokenHash,
+    cookieHash,
+    nodeId,
+  }));
 }
 
 /** A text that changes whenever the file of clients does. */

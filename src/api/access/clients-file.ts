@@ -1,7 +1,7 @@
 /**
  * The file `clients.json` of a home. It has the named clients, with hashes in place of their tokens. Version 2 adds `scope`, `kinds` and
  * `owner`. Release 0.1.0-c refuses that version, so it never gives everything to a client with a scope. A file that needs none of the three
- * fields is written as version 1.
+ * fields is written as version 1. Version 3 adds `oldTokens`, and is written only while a client has some.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -22,6 +22,7 @@ import { isLimited, SCOPES, type Scope } from './scope.ts';
 
 const MAX_KINDS = 256;
 const MAX_CLIENTS = 10_000;
+const MAX_OLD_TOKENS = 3;
 const TOKEN_BYTES = 32;
 /** The file has no secrets, and the validator may run as another user than `pq clients`. */
 const FILE_MODE = 0o644;
@@ -50,6 +51,8 @@ export interface NamedClient extends Fingerprints {
   readonly kinds: readonly string[] | undefined;
   /** Stands for the client as the owner of records. It is the beginning of the hash of its first token. */
   readonly owner: string;
+  /** Earlier tokens that stay valid while programs change to the new one. */
+  readonly oldTokens?: readonly Fingerprints[] | undefined;
 }
 
 /** The records that a client may see. Default: all, of every kind. */
@@ -61,6 +64,8 @@ export interface ClientScope {
 export interface ClientChange extends ClientScope {
   readonly roles?: readonly Role[] | undefined;
   readonly hasNewToken?: boolean | undefined;
+  /** Whether the earlier tokens stay valid. By default, a new token ends them all. */
+  readonly keepsOldTokens?: boolean | undefined;
 }
 
 export function clientsFile(home: string): string {
@@ -86,6 +91,11 @@ export function fingerprintsOf(token: string): Fingerprints {
   return { tokenHash: hashOf(token), cookieHash: hashOf(cookieOf(token)), nodeId };
 }
 
+/** All valid tokens of a client, the oldest first. */
+export function validTokensOf({ oldTokens = [], tokenHash, cookieHash, nodeId }: NamedClient): Fingerprints[] {
+  return [...oldTokens, { tokenHash, cookieHash, nodeId }];
+}
+
 /** The clients of a home; none if it has no such file. Throws `CLIENTS_FILE`. */
 export function readClients(home: string): NamedClient[] {
   const path = clientsFile(home);
@@ -93,7 +103,7 @@ export function readClients(home: string): NamedClient[] {
     const { version, clients } = parseUserJson(decodeText(readFileSync(path), path)) as Readonly<
       Record<string, unknown>
     >;
-    if (version !== 1 && version !== 2) throw new Error('its version is neither 1 nor 2');
+    if (version !== 1 && version !== 2 && version !== 3) throw new Error('its version is not 1, 2 or 3');
     const read = version === 1 && Array.isArray(clients) ? clients.map(fromVersion1) : clients;
     if (!Array.isArray(read) || !read.every(isClient)) throw new Error('a client is not complete');
     if (new Set(read.map(({ owner }) => owner)).size < read.length) throw new Error('two clients have one owner');
@@ -130,14 +140,24 @@ export function addClient(home: string, name: string, roles: readonly Role[], sc
   return token;
 }
 
-/** Changes the given rights of a client, which keeps its records. Returns its new token, if it gets one. Throws as {@link removeClient}, and `CLIENTS_SCOPE`. */
+/** Changes the given rights of a client, which keeps its records. Returns its new token, if it gets one. Throws as {@link removeClient}, `CLIENTS_SCOPE` and `CLIENTS_FULL`. */
 export function changeClient(home: string, name: string, wanted: ClientChange): string | undefined {
   const token = wanted.hasNewToken === true ? newToken() : undefined;
   change(home, (clients) => {
     const at = placeOf(clients, name);
-    return clients.with(at, { ...changed(clients[at]!, wanted), ...(token && fingerprintsOf(token)) });
+    const oldTokens = oldTokensAfter(clients[at]!, wanted);
+    return clients.with(at, { ...changed(clients[at]!, wanted), ...(token && fingerprintsOf(token)), oldTokens });
   });
   return token;
+}
+
+function oldTokensAfter(client: NamedClient, wanted: ClientChange): NamedClient['oldTokens'] {
+  const { hasNewToken = false, keepsOldTokens = !hasNewToken } = wanted;
+  if (!keepsOldTokens) return undefined;
+  if (!hasNewToken) return client.oldTokens;
+  const tokens = validTokensOf(client);
+  if (tokens.length <= MAX_OLD_TOKENS) return tokens;
+  throw new PqError('CLIENTS_FULL', `A client has at most ${MAX_OLD_TOKENS} old tokens: end them with --end-old.`);
 }
 
 /** Throws `CLIENTS_UNKNOWN`, `CLIENTS_LOCKED`, `CLIENTS_FILE`. */
@@ -178,7 +198,7 @@ function textOf(clients: readonly NamedClient[]): string {
   const isVersion1 = clients.every((client) => !isLimited(client) && client.owner === unlimited(client).owner);
   const content = isVersion1
     ? { version: 1, clients: clients.map(({ scope, kinds, owner, ...client }) => client) }
-    : { version: 2, clients };
+    : { version: clients.some(({ oldTokens }) => oldTokens !== undefined) ? 3 : 2, clients };
   return `${JSON.stringify(content, null, 2)}\n`;
 }
 
@@ -214,11 +234,16 @@ function openNew(path: string): number {
 }
 
 function isClient(value: Partial<NamedClient> | null): value is NamedClient {
-  const { name, roles, tokenHash, cookieHash, nodeId, scope, kinds, owner } = value ?? {};
+  const { name, roles, oldTokens = [], scope, kinds, owner } = value ?? {};
   const hasRoles = Array.isArray(roles) && roles.every((role) => ROLES.includes(role));
-  const hasHashes = [tokenHash, cookieHash, nodeId].every((hash) => typeof hash === 'string' && HASH.test(hash));
+  const hasHashes = Array.isArray(oldTokens) && [value, ...oldTokens].every(areFingerprints);
   const hasScope = SCOPES.includes(scope!) && areKinds(kinds) && typeof owner === 'string' && OWNER.test(owner);
   return typeof name === 'string' && NAME.test(name) && hasRoles && hasHashes && hasScope;
+}
+
+function areFingerprints(value: Partial<Fingerprints> | null): boolean {
+  const { tokenHash, cookieHash, nodeId } = value ?? {};
+  return [tokenHash, cookieHash, nodeId].every((hash) => typeof hash === 'string' && HASH.test(hash));
 }
 
 function areKinds(kinds: unknown): boolean {

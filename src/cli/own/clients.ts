@@ -25,11 +25,16 @@ interface ClientsOptions extends ClientScope {
   readonly role: readonly Role[];
   readonly json?: boolean;
   readonly newToken?: boolean;
+  readonly keepOld?: boolean;
+  readonly endOld?: boolean;
 }
 
 /** Any member may have windows, now or later, so every scope gets this warning. */
 const WINDOWS_WARNING =
   'Warning: a scope cannot hide windows. If models or rules read one, this client can work out its value from the verdicts and the confidence of its own records. To prevent this, give it a kind that nobody else uses.';
+
+const EARLIER_RELEASE =
+  'The validator of this home runs an earlier release, which would refuse all clients after this: restart it first.';
 
 export function addClientsCommand(program: Command): void {
   const clients = program.command('clients').description('the programs and people that may call a validator');
@@ -63,7 +68,9 @@ export function addClientsCommand(program: Command): void {
     .description('change the rights or the token of a client. It keeps its records')
     .argument('<name>', 'name of the client')
     .option('--role <roles>', `one or more of ${ROLES.join(',')}`, rolesOf)
-    .option('--new-token', 'print a new token, and refuse the old one')
+    .option('--new-token', 'print a new token, and refuse the old ones')
+    .option('--keep-old', 'with --new-token: the old tokens stay valid until --end-old')
+    .option('--end-old', 'refuse all tokens but the newest')
     .action(change);
   defineAssign(ofHome('assign'));
   ofHome('list').description('print the clients and their rights').option('--json', 'print JSON').action(list);
@@ -93,23 +100,34 @@ async function add(name: string, { home, role, scope, kinds }: ClientsOptions): 
   if ((scope ?? 'all') !== 'all') terminal.line(WINDOWS_WARNING);
 }
 
-async function change(name: string, { home, role: roles, scope, kinds, newToken }: ClientsOptions): Promise<void> {
-  if ((roles ?? scope ?? kinds ?? newToken) === undefined)
-    throw new UsageError('USAGE_CLIENT', 'Say what to change: give --role, --scope, --kinds or --new-token.');
+async function change(name: string, options: ClientsOptions): Promise<void> {
+  const { home, role: roles, scope, kinds, newToken, keepOld, endOld } = options;
+  if (keepOld && (!newToken || endOld))
+    throw new UsageError('USAGE_CLIENT', 'Give --keep-old with --new-token, and --end-old in a later command.');
+  if ((roles ?? scope ?? kinds ?? newToken ?? endOld) === undefined)
+    throw new UsageError(
+      'USAGE_CLIENT',
+      'Say what to change: give --role, --scope, --kinds, --new-token or --end-old.',
+    );
+  const running = runningSettings(home);
+  if (keepOld && running !== undefined && running.hasOldTokens !== true)
+    throw new UsageError('USAGE_CLIENT', EARLIER_RELEASE);
   const before = readClients(home).find((each) => each.name === name);
   requireUsable(
     home,
     { roles: roles ?? before?.roles ?? [], scope: scope ?? before?.scope, kinds: kinds ?? before?.kinds },
     true,
   );
-  const token = changeClient(home, name, { roles, scope, kinds, hasNewToken: newToken });
+  const keepsOldTokens = endOld ? false : keepOld;
+  const token = changeClient(home, name, { roles, scope, kinds, hasNewToken: newToken, keepsOldTokens });
   if (token !== undefined) process.stdout.write(`${token}\n`);
-  await auditClient(home, 'changed', name, newToken);
+  await auditClient(home, 'changed', name, { newToken, keepOld, endOld });
   const isNarrowed = before?.scope === 'all' && (scope ?? 'all') !== 'all';
   const warning =
     ' It no longer sees records that it sent before release 0.2.0, because their owner is unknown. If some are still open, give it --scope all until they end.';
   const terminal = new Terminal(process.stderr, process.env);
   terminal.line(`Changed ${name}.${isNarrowed ? warning : ''}`);
+  if (keepOld) terminal.line(oldTokensNote(name));
   if ((scope ?? 'all') !== 'all') terminal.line(WINDOWS_WARNING);
 }
 
@@ -129,16 +147,14 @@ function requireUsable(
   if (kinds !== 'all' && kinds.some((kind) => kind.startsWith('pq.')))
     refuse('Kinds that begin with pq. belong to the validators: leave them out.');
   if ((isLimited || isChange) && runningSettings(home) !== undefined && runningSettings(home)?.hasScopes !== true)
-    refuse(
-      'The validator of this home runs an earlier release, which would refuse all clients after this: restart it first.',
-    );
+    refuse(EARLIER_RELEASE);
 }
 
 /** The entry has the rights after the change. */
-function auditClient(home: string, action: string, name: string, newToken?: boolean): Promise<void> {
+function auditClient(home: string, action: string, name: string, tokenChange?: object): Promise<void> {
   const client = readClients(home).find((each) => each.name === name);
   const rights = client && { roles: client.roles, scope: client.scope, kinds: client.kinds ?? '*' };
-  return auditCommand(home, { subject: 'clients', action, details: { name, ...rights, newToken } });
+  return auditCommand(home, { subject: 'clients', action, details: { name, ...rights, ...tokenChange } });
 }
 
 /**
@@ -167,12 +183,23 @@ function requireCredentials(config: string, terminal: Terminal): (() => void) | 
 }
 
 function list({ home, json }: ClientsOptions): void {
-  const clients = readClients(home).map(({ name, roles, scope, kinds }) => ({ name, roles, scope, kinds }));
+  const clients = readClients(home).map(({ name, roles, scope, kinds, oldTokens }) => ({
+    name,
+    roles,
+    scope,
+    kinds,
+    oldTokens: oldTokens?.length,
+  }));
   const terminal = new Terminal(process.stdout, process.env);
   if (json === true) return terminal.line(JSON.stringify(clients, null, 2));
   if (clients.length === 0) return terminal.line('There are no named clients: pq clients add makes one.');
   const rows = clients.map(({ name, roles, scope, kinds }) => [name, roles.join(','), scope, kinds?.join(',') ?? '*']);
   for (const line of fittingTable(['client', 'roles', 'scope', 'kinds'], rows, terminal.width)) terminal.line(line);
+  for (const { name, oldTokens } of clients) if (oldTokens) terminal.line(oldTokensNote(name));
+}
+
+function oldTokensNote(name: string): string {
+  return `An old token of ${name} is still valid. When its programs have the new one, run pq clients change with --end-old.`;
 }
 
 function rolesOf(text: string, before: readonly Role[] = []): Role[] {

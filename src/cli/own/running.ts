@@ -12,7 +12,10 @@ import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint
 import { DirectoryLock } from '../../store/directory-lock.ts';
 import { UsageError } from '../exit.ts';
 
-type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'> & { readonly hasScopes?: true };
+type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'> & {
+  readonly hasScopes?: true;
+  readonly hasOldTokens?: true;
+};
 
 /** File with the address at which the validator answers programs of this machine. It exists while the validator runs. */
 export function addressFile(home: string): string {
@@ -77,7 +80,7 @@ export function announce(home: string, node: Node, { api, apiTokenFile, apiCert,
     apiCert: apiCert && resolve(apiCert),
     models: models.map((file) => resolve(file)),
   };
-  replaceFile(apiFile(home), JSON.stringify({ api, ...paths, hasScopes: true }));
+  replaceFile(apiFile(home), JSON.stringify({ api, ...paths, hasScopes: true, hasOldTokens: true }));
   const { host, port } = requireEndpoint(node.clientAddress);
   replaceFile(addressFile(home), formatEndpoint({ host: isWildcard(host) ? 'localhost' : host, port }));
   void node.exited.then(() => {

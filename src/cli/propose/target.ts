@@ -23,7 +23,8 @@ const DEFAULT_API = 'http://127.0.0.1:8101';
 
 export interface TargetOptions {
   readonly api: readonly string[];
-  readonly apiTokenFile?: string;
+  /** One file for all nodes, or one for each. */
+  readonly apiTokenFile?: string | readonly string[];
   readonly clientCert?: string;
   readonly clientKey?: string;
   readonly home?: string;
@@ -62,9 +63,12 @@ export function addTargetOptions(command: Command, role: string, nodes: 'one' | 
     nodes === 'one'
       ? new Option('--api <url>', 'API of your node').argParser((url) => [url])
       : new Option('--api <url>', 'API of a node; may be given several times').argParser(collect(String));
-  command
-    .addOption(api.default([], 'pq testnet in this folder'))
-    .option('--api-token-file <file>', `the token of a client with the role ${role}`);
+  const token = new Option('--api-token-file <file>', `the token of a client with the role ${role}`);
+  if (nodes === 'several') {
+    token.description += '; once, or once for each --api';
+    token.argParser((file, earlier: readonly string[] = []) => [...earlier, file]);
+  }
+  command.addOption(api.default([], 'pq testnet in this folder')).addOption(token);
   return addClientCertificate(command).option(
     '--home <folder>',
     'home of a validator that runs on this machine, in place of --api',
@@ -88,13 +92,20 @@ export async function findTarget(options: TargetOptions): Promise<Target> {
         : `The validator of ${options.home} has no API: start it with --api 8080, or give --api URL.`;
     throw new UsageError('USAGE_API', message);
   }
-  const tokenFile = options.apiTokenFile ?? found.tokenFile;
-  const token = tokenFile === undefined ? undefined : await readToken(tokenFile);
+  const tokens = await tokensFor(apis.length, [options.apiTokenFile ?? found.tokenFile ?? []].flat());
   const urlOf = (api: string): string =>
     api.includes('://') ? api : `http://${/^\d+$/.test(api) ? '127.0.0.1:' : ''}${api}`;
   const send = fetchFor(options);
-  const nodes = apis.map((api) => new HttpNode(urlOf(api), token, send));
+  const nodes = apis.map((api, i) => new HttpNode(urlOf(api), tokens[i], send));
   return { nodes, genesis: options.genesis ?? found.genesis, models: found.models ?? [] };
+}
+
+/** The token for each node. For a single node, the last file counts. */
+async function tokensFor(nodes: number, files: readonly string[]): Promise<(string | undefined)[]> {
+  if (files.length === 0) return [];
+  if (files.length === 1 || nodes === 1) return new Array(nodes).fill(await readToken(files.at(-1)!));
+  if (files.length === nodes) return Promise.all(files.map((file) => readToken(file)));
+  throw new UsageError('USAGE_API', 'Give --api-token-file once, or once for each --api in the same order.');
 }
 
 function fetchFor({ clientCert, clientKey = clientCert }: TargetOptions): Fetch | undefined {

@@ -1,6 +1,6 @@
 /** Carries the named clients. A token that was removed at the previous home must not work again. */
 import { lstatSync } from 'node:fs';
-import { clientsFile, readClients } from '../../api/access/clients-file.ts';
+import { clientsFile, readClients, validTokensOf } from '../../api/access/clients-file.ts';
 import { checksumOf, copyFile } from '../../disk/folders.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
@@ -43,7 +43,9 @@ function fillClients(from: string, home: string): void {
 
 /** The hashes of the tokens. Throws `CLIENTS_FILE`. */
 export function tokensOf(home: string): string[] {
-  return readClients(home).map(({ tokenHash }) => tokenHash);
+  return readClients(home)
+    .flatMap(validTokensOf)
+    .map(({ tokenHash }) => tokenHash);
 }
 
 /** True if the clients are kept outside the home, such as in a Kubernetes Secret. They need no hand-over then. */
