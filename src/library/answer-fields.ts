@@ -32,6 +32,8 @@ const CHECKED_NAMES = new Map(
     .map((name) => [folded(name), name]),
 );
 
+const EXACT_NAMES = new Set(CHECKED_NAMES.values());
+
 export function mismatch(field: string, proved: unknown): PqError {
   const message = `The field "${field}" of the answer is not what the proof shows, which is ${field === 'key' ? 'another one' : (proved ?? 'none')}: do not use this answer.`;
   return new PqError('PROOF_MISMATCH', message, { field, proved });
@@ -39,7 +41,7 @@ export function mismatch(field: string, proved: unknown): PqError {
 
 /** The name under which a field is checked. The schema has `expire_time`, and parsers such as Go's read `Accepted` as `accepted`. */
 export function checkedName(name: string): string {
-  return CHECKED_NAMES.get(folded(name)) ?? name;
+  return EXACT_NAMES.has(name) ? name : (CHECKED_NAMES.get(folded(name)) ?? name);
 }
 
 function folded(name: string): string {

@@ -35,12 +35,13 @@ import {
 import { eventsIn } from './event-stream.ts';
 import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
 import { HttpSource, requestOf } from './http-source.ts';
-import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
+import { durationOf, fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
 import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from './json-review.ts';
 import { lapsedOf, lapsedSourceOf } from './lapsed.ts';
 import { listedOutcome } from './listed-outcome.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
 import { isOverload, pause, TRY_MS } from './overload.ts';
+import { RecordSender } from './record-sender.ts';
 import { VetoKinds } from './veto-kinds.ts';
 
 /** Nodes take an expiry of up to 30 s ahead of their clock. The rest is for clocks that differ. Milliseconds. */
@@ -79,6 +80,7 @@ type Ask = (node: HttpNode, waitMs: number) => Promise<Outcome>;
 /** A client of one network, which reaches its nodes over HTTP. `connect` makes it. */
 export class Connection implements Decisions, Reviewing {
   readonly #nodes: readonly HttpNode[];
+  readonly #senders: ReadonlyMap<HttpNode, RecordSender>;
   readonly #kernels: Kernels;
   readonly #checker: OutcomeChecker | null;
   /** The name of the first shared model in the genesis document. */
@@ -104,6 +106,8 @@ export class Connection implements Decisions, Reviewing {
     this.#hasFailover = hasFailover ?? true;
     this.#mustWarn = hasFailover === undefined;
     this.#nodes = nodes;
+    const now = (): number => performance.now();
+    this.#senders = new Map(nodes.map((node) => [node, new RecordSender(node, verifier !== null, now)]));
     this.#kernels = kernels;
     this.#rules = genesis?.application.decide ?? {};
     this.#firstModel = (genesis?.application.state as LearningState | undefined)?.learning?.models?.[0]?.name;
@@ -280,7 +284,7 @@ export class Connection implements Decisions, Reviewing {
   async #submit(record: JsonRecord, options: ProposeOptions): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS, reconsider, signal } = options;
     requireExpiry(options.expiryMs);
-    let { expiryMs = Date.now() + EXPIRY_MS } = options;
+    let { expiryMs = defaultExpiryMs() } = options;
     const wasLate = Date.now() > expiryMs;
     const salt = options.salt ?? crypto.getRandomValues(new Uint8Array(SALT_BYTES));
     // Also throws for a record that no node takes.
@@ -296,19 +300,12 @@ export class Connection implements Decisions, Reviewing {
         if (node !== first) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
         if (calls > 0 && calls === refusals && options.expiryMs === undefined) {
-          expiryMs = Date.now() + EXPIRY_MS;
+          expiryMs = defaultExpiryMs();
           id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
         }
         calls += 1;
-        const expireTime = new Date(expiryMs).toISOString();
-        const request = {
-          record,
-          salt: toBase64(salt),
-          expireTime,
-          wait: durationOf(waitMs),
-          ...(reconsider && { reconsider }),
-        };
-        const answer = await node.call<JsonProposal>('Propose', request, waitMs, signal).catch((error: unknown) => {
+        const sent = this.#senders.get(node)!.send({ record, salt, expiryMs, waitMs, reconsider, signal });
+        const { answer, proof } = await sent.catch((error: unknown) => {
           if (isOverload(error)) refusals += 1;
           if (node === first) this.#vetoes.refused(record.kind, error);
           throw error;
@@ -320,7 +317,7 @@ export class Connection implements Decisions, Reviewing {
         if (answer.id !== id) await this.#checker.requireEarlier(node, answer, record, signal);
         const own = answer.id === id ? { salt, expiryMs } : madeOf(outcomeOf(answer));
         const known = own.salt && { record, salt: own.salt, expiryMs: own.expiryMs! };
-        return { ...(await this.#checker.check(node, answer, answer.id, { signal, known })), ...made };
+        return { ...(await this.#checker.check(node, answer, answer.id, { signal, known, proof })), ...made };
       });
     } catch (error) {
       // Refused as late, because earlier tries took too long. One of them may have reached a node.
@@ -386,8 +383,9 @@ function madeOf({ salt, expiryMs }: Outcome): Pick<Outcome, 'salt' | 'expiryMs'>
   return salt === undefined || expiryMs === undefined ? {} : { salt, expiryMs };
 }
 
-function durationOf(ms: number): string {
-  return `${(ms / 1000).toFixed(3)}s`;
+/** It is rounded down to a second, because only records with the same expiry can share a call. */
+function defaultExpiryMs(): number {
+  return 1000 * Math.floor((Date.now() + EXPIRY_MS) / 1000);
 }
 
 /** The node that took the record may be gone with the answer. */

@@ -132,6 +132,10 @@ function voteOf({
   return { validator, model, verdict, confidence };
 }
 
+export function durationOf(ms: number): string {
+  return `${(ms / 1000).toFixed(3)}s`;
+}
+
 export function toBase64(bytes: Uint8Array): string {
   return btoa(String.fromCharCode(...bytes));
 }

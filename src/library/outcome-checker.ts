@@ -6,7 +6,7 @@ import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { type AnswerVerifier, provedOutcome, type Submission, type VerifiedAnswer } from './answer-verifier.ts';
 import { type EpochsFrom, FollowingVerifier } from './following-verifier.ts';
-import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
+import { fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
 
 /** How long a node may take to decide on an earlier proposal of the same record. Milliseconds. */
 const EARLIER_WAIT_MS = 10_000;
@@ -24,6 +24,8 @@ export interface CheckOptions {
   readonly signal?: AbortSignal | undefined;
   /** The record that the caller has submitted, with the salt and the expiry of its id. */
   readonly known?: Submission | undefined;
+  /** A proof that came beside the answer. The outcome does not have it. */
+  readonly proof?: Uint8Array | undefined;
   /** True if the call asked for `votes`. An answer without a record then has none to give. */
   readonly hasAskedVotes?: boolean | undefined;
 }
@@ -89,7 +91,7 @@ export class OutcomeChecker {
   async #prove(
     node: AskedNode,
     answer: JsonProposal,
-    { signal, known, hasAskedVotes }: CheckOptions,
+    { signal, known, hasAskedVotes, proof: beside }: CheckOptions,
   ): Promise<{ readonly said: JsonProposal; readonly shown: VerifiedAnswer }> {
     const { id } = answer;
     let said = answer;
@@ -100,14 +102,14 @@ export class OutcomeChecker {
       // A case may have ended between the two answers.
       said = { ...said, ...whole, proof, act, winner, copyOf, review, evidence } as JsonProposal;
     };
-    const made = known && { salt: toBase64(known.salt), expireTime: new Date(known.expiryMs).toISOString() };
+    const made = known && { salt: known.salt, expireTime: new Date(known.expiryMs).toISOString() };
     const verify = (): Promise<VerifiedAnswer> =>
       this.following.check(
-        (verifier) => verifier.verifyAnswer({ ...made, ...said }, { id, record: known?.record }),
+        (verifier) => verifier.verifyAnswer({ proof: beside, ...made, ...said }, { id, record: known?.record }),
         epochsOf(node),
       );
     let more: object = {};
-    if (!answer.proof) await get(more);
+    if (!answer.proof && !beside?.length) await get(more);
     let shown = await verify().catch(async (error: unknown) => {
       if (!isPqError(error, 'PROOF_UNCOVERED')) throw error;
       more = { checkpoint: error.data.range };

@@ -14,18 +14,11 @@ import {
   writeDecisionLeaf,
 } from '../blocks/commit.ts';
 import { DIGEST_BYTES } from '../blocks/header.ts';
-import type { Committee } from '../committee/committee.ts';
 import { MAX_PATH_SIBLINGS } from '../constants.ts';
 import { OFFSET_BYTES, refuseAbove, SszReader, SszWriter } from '../ssz.ts';
 import type { Certificate } from '../types.ts';
 import { decodeEntry, ENTRY_AT } from './archive-entry.ts';
-import {
-  type Certified,
-  encodeCertificate,
-  readCertificate,
-  type VerifySignature,
-  verifyCertificate,
-} from './certificate.ts';
+import { encodeCertificate, readCertificate } from './certificate.ts';
 import { rootOfPath } from './merkle-path.ts';
 import { decodeArchiveProof, isArchiveProof } from './seal.ts';
 
@@ -43,23 +36,21 @@ export interface ProposalProof {
   readonly path: MerklePath;
 }
 
-/** Checks a proof with its signatures. Throws the codes of {@link rootOfPath}, `PROOF_ROOT`, and those of {@link verifyCertificate}. */
-export async function verifyProof(
-  kernels: Kernels,
-  committee: Committee,
-  proof: ProposalProof,
-  verifySignature: VerifySignature,
-): Promise<Certified> {
-  const { certificate, decided, path } = proof;
+/** Checks a proof except for its certificate. Throws the codes of {@link rootOfPath}, and `PROOF_ROOT`. */
+export function checkPath(kernels: Kernels, { certificate, decided, path }: ProposalProof): void {
   const root = rootOfPath(kernels, decisionLeaf(decided, decided.receipt), path);
   const commit = certificate.commits[0];
-  // A certificate without commits is refused below.
+  // A certificate without commits fails its own check.
   if (commit !== undefined && !equalBytes(root, commit.decisionsRoot)) {
     throw new PqError('PROOF_ROOT', 'The commit does not have this decision: the proof is not valid.', {
       commit: commit.index,
     });
   }
-  return verifyCertificate(kernels, committee, certificate, verifySignature);
+}
+
+/** The encoded certificate within an encoded proof, as a view. `proof` is the decoded form of `bytes`. */
+export function certificateIn(bytes: Uint8Array, proof: ProposalProof): Uint8Array {
+  return bytes.subarray(PROOF_FIXED_BYTES, bytes.length - DIGEST_BYTES * proof.path.siblings.length);
 }
 
 /** The commit and the commit time of the decision that an encoded proof is about, with a certificate or a seal. Checks only the encoding. */

@@ -2,7 +2,7 @@
  * Checks the proofs of a network with its genesis document. This needs no node, no connection and no Node.js, so it runs in a browser too.
  * This file may import `src/protocol` and `src/kernels`. A test checks that nothing under it needs Node.js.
  */
-import { toHex } from '../../bytes.ts';
+import { equalBytes, toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { commitDigest, type ExecutedDecision } from '../blocks/commit.ts';
@@ -17,7 +17,7 @@ import { decodeEpochChain, verifyEpochLink } from './epoch-chain.ts';
 import { decodeEvidence, verifyEvidence } from './evidence.ts';
 import { checkModelProof, decodeModelProof } from './model-proof.ts';
 import { type Hallucination, hallucinationOf, type ModelState, stateHash } from './model-state.ts';
-import { decodeProof, verifyProof } from './proof.ts';
+import { certificateIn, checkPath, decodeProof } from './proof.ts';
 import {
   type ArchiveProof,
   checkArchivePaths,
@@ -26,6 +26,15 @@ import {
   type SealHead,
   verifySeal,
 } from './seal.ts';
+
+/** The decisions of a commit share its certificate, so a verifier remembers the checks of so many. */
+const REMEMBERED_CERTIFICATES = 16;
+
+interface CertificateCheck {
+  readonly committee: Committee;
+  readonly bytes: Uint8Array;
+  readonly result: Promise<Certified>;
+}
 
 /** One member whose signature a certificate carries. */
 export interface Signer {
@@ -126,6 +135,8 @@ export class Verifier {
   readonly #chainName: string;
   readonly #check: VerifySignature;
   readonly #checkpoint: TrustedCheckpoint | undefined;
+  /** The newest first. */
+  readonly #checked: CertificateCheck[] = [];
 
   /**
    * `genesis` and `checkpoint`: the parsed documents. Take them from a source that you trust, because every check relies on them. Throws
@@ -204,8 +215,20 @@ export class Verifier {
     const proof = decodeProof(bytes);
     const decision = decisionOf(proof.decided, id);
     const committee = this.#committeeFor(proof.certificate);
-    const certified = await verifyProof(this.#kernels, committee, proof, this.#check);
+    checkPath(this.#kernels, proof);
+    const certified = await this.#verifyOnce(committee, certificateIn(bytes, proof));
     return { decision, position: proof.path.position, ...this.#report(committee, proof.certificate, certified) };
+  }
+
+  /** The result depends only on these two arguments. The end of the epoch may become known later, so {@link #report} tests it each time. */
+  #verifyOnce(committee: Committee, encoded: Uint8Array): Promise<Certified> {
+    const known = this.#checked.find((each) => each.committee === committee && equalBytes(each.bytes, encoded));
+    if (known !== undefined) return known.result;
+    // The caller may use its array for something else afterwards.
+    const bytes = new Uint8Array(encoded);
+    const result = verifyCertificate(this.#kernels, committee, decodeCertificate(bytes), this.#check);
+    if (this.#checked.unshift({ committee, bytes, result }) > REMEMBERED_CERTIFICATES) this.#checked.pop();
+    return result;
   }
 
   async #verifyArchived(bytes: Uint8Array, id: string | undefined): Promise<VerifiedDecision> {

@@ -21,10 +21,11 @@ import {
   encodeEpochLink,
   verifyEpochLink,
 } from '../../../src/protocol/proofs/epoch-chain.ts';
+import { encodeProof } from '../../../src/protocol/proofs/proof.ts';
 import { Verifier } from '../../../src/protocol/proofs/verifier.ts';
 import type { Certificate, Commit } from '../../../src/protocol/types.ts';
 import { makeBlock, makeCommit } from '../../support/chain.ts';
-import { identities, signedGenesis } from '../../support/signed.ts';
+import { identities, signedGenesis, signedProof } from '../../support/signed.ts';
 
 const kernels = loadKernels();
 const genesis = committeeOf(kernels, signedGenesis);
@@ -141,6 +142,14 @@ describe('the verifier', () => {
       await expect(checked).rejects.toMatchObject({ code: 'CERTIFICATE_OUTSIDE_EPOCH' });
     }
     await verifier.verifyCertificate(encodeCertificate(first.link.certificate));
+  });
+
+  it('refuses a proof that it has accepted, once it knows that the epoch had ended before', async () => {
+    const verifier = new Verifier(kernels, signedGenesis);
+    const proof = encodeProof(await signedProof(0, 1));
+    await verifier.verifyProof(proof);
+    await verifier.follow(chain);
+    await expect(verifier.verifyProof(proof)).rejects.toMatchObject({ code: 'CERTIFICATE_OUTSIDE_EPOCH' });
   });
 
   it('follows only the chain that its checkpoint names', async () => {

@@ -1,19 +1,12 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
-import { verify } from '../../../src/crypto/verify.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { decisionLeaf, decodeDecisionLeaf, type ExecutedDecision } from '../../../src/protocol/blocks/commit.ts';
-import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { MAX_PATH_SIBLINGS } from '../../../src/protocol/constants.ts';
-import { decodeCertificate, type VerifySignature } from '../../../src/protocol/proofs/certificate.ts';
-import {
-  decodeProof,
-  encodeProof,
-  PROOF_FIXED_BYTES,
-  type ProposalProof,
-  verifyProof,
-} from '../../../src/protocol/proofs/proof.ts';
+import { decodeCertificate } from '../../../src/protocol/proofs/certificate.ts';
+import { decodeProof, encodeProof, PROOF_FIXED_BYTES, type ProposalProof } from '../../../src/protocol/proofs/proof.ts';
+import { Verifier } from '../../../src/protocol/proofs/verifier.ts';
 import { DECISION, REASON } from '../../../src/protocol/types.ts';
 import { bytes32, certificateArb } from '../../support/arbitraries.ts';
 import { makeGenesis } from '../../support/chain.ts';
@@ -23,21 +16,24 @@ import { publicKeys, signedGenesis, signedProof } from '../../support/signed.ts'
 import { ProofSsz, proofValue } from '../../support/ssz-types.ts';
 
 const kernels = loadKernels();
-const committee = committeeOf(kernels, signedGenesis);
+const verifier = new Verifier(kernels, signedGenesis);
 let proof: ProposalProof;
 
 beforeAll(async () => {
   proof = await signedProof(4, 11);
 });
 
-const refused = (change: Partial<ProposalProof>, check: VerifySignature = verify): Promise<string> =>
-  codeOfAsync(() => verifyProof(kernels, committee, { ...proof, ...change }, check));
+/** The verifier has just checked the true proof, and remembers its certificate. */
+async function refused(change: Partial<ProposalProof>): Promise<string> {
+  await verifier.verifyProof(encodeProof(proof));
+  return codeOfAsync(() => verifier.verifyProof(encodeProof({ ...proof, ...change })));
+}
 
 describe('a proof', () => {
   it('shows one decision of a final commit to who has the committee, also after a journey', async () => {
     const received = decodeProof(encodeProof(proof));
     expect(received).toEqual(proof);
-    expect(await verifyProof(kernels, committee, received, verify)).toMatchObject({ index: 7, stake: 3 });
+    expect(await verifier.verifyProof(encodeProof(received))).toMatchObject({ commit: { index: 7 }, stake: 3 });
   });
 
   it('may be of the only decision, and of the last of an odd number', async () => {
@@ -47,7 +43,7 @@ describe('a proof', () => {
       [2, 3],
     ] as const) {
       const other = await signedProof(position, count);
-      expect(await verifyProof(kernels, committee, other, verify)).toMatchObject({ index: 7 });
+      expect(await verifier.verifyProof(encodeProof(other))).toMatchObject({ position });
     }
   });
 
@@ -82,12 +78,18 @@ describe('a proof is refused', () => {
     const two = { ...certificate, entries: certificate.entries.slice(1) };
     expect(await refused({ certificate: two })).toBe('CERTIFICATE_STAKE');
     expect(await refused({ certificate: { ...certificate, commits: [] } })).toBe('CERTIFICATE_EMPTY');
-    expect(await refused({}, () => false)).toBe('CERTIFICATE_SIGNATURE');
+  });
+
+  it('when a signature has changed in the array of a proof that was valid', async () => {
+    const bytes = Buffer.from(encodeProof(await signedProof(0, 5)));
+    await verifier.verifyProof(bytes);
+    decodeProof(bytes).certificate.entries[2]!.signature[0] ^= 1;
+    expect(await codeOfAsync(() => verifier.verifyProof(bytes))).toBe('CERTIFICATE_SIGNATURE');
   });
 
   it('by whoever trusts another genesis document', async () => {
-    const other = committeeOf(kernels, makeGenesis({ publicKeys, seed: 2 }));
-    expect(await codeOfAsync(() => verifyProof(kernels, other, proof, verify))).toBe('CERTIFICATE_CHAIN');
+    const other = new Verifier(kernels, makeGenesis({ publicKeys, seed: 2 }));
+    expect(await codeOfAsync(() => other.verifyProof(encodeProof(proof)))).toBe('CERTIFICATE_CHAIN');
   });
 });
 

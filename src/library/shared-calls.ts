@@ -1,0 +1,70 @@
+/** Lets the callers of one turn of the event loop share a call. No timer holds anything back. It runs in a browser too. */
+
+/** Browsers have no `setImmediate`. There, the calls of one synchronous loop are shared. */
+const afterTurn = (globalThis as { setImmediate?: (work: () => void) => void }).setImmediate ?? queueMicrotask;
+
+/** Returns one result for each item, in order. `signal` aborts when all callers have given up. */
+type Send<Item, Result> = (items: readonly Item[], signal: AbortSignal) => Promise<readonly Result[]>;
+
+interface Caller<Item, Result> extends PromiseWithResolvers<Result> {
+  readonly item: Item;
+}
+
+interface Group<Item, Result> {
+  /** The callers that still wait. */
+  readonly callers: Set<Caller<Item, Result>>;
+  readonly abandoned: AbortController;
+}
+
+export class SharedCalls<Item, Result> {
+  readonly #maxItems: number;
+  readonly #send: Send<Item, Result>;
+  /** The groups that are not sent yet, by name. */
+  readonly #open = new Map<string, Group<Item, Result>>();
+
+  constructor(maxItems: number, send: Send<Item, Result>) {
+    this.#maxItems = maxItems;
+    this.#send = send;
+  }
+
+  /** Only items with the same `name` share a call. Throws the error of the call, or the reason of `signal`. */
+  async join(name: string, item: Item, signal: AbortSignal | undefined): Promise<Result> {
+    signal?.throwIfAborted();
+    const { callers, abandoned } = this.#groupFor(name);
+    const caller = { item, ...Promise.withResolvers<Result>() };
+    callers.add(caller);
+    const leave = (): void => {
+      callers.delete(caller);
+      caller.reject(signal?.reason);
+      if (callers.size === 0) abandoned.abort();
+    };
+    signal?.addEventListener('abort', leave);
+    try {
+      return await caller.promise;
+    } finally {
+      signal?.removeEventListener('abort', leave);
+    }
+  }
+
+  #groupFor(name: string): Group<Item, Result> {
+    const open = this.#open.get(name);
+    if (open !== undefined && open.callers.size < this.#maxItems && !open.abandoned.signal.aborted) return open;
+    const group: Group<Item, Result> = { callers: new Set(), abandoned: new AbortController() };
+    this.#open.set(name, group);
+    afterTurn(() => {
+      this.#open.delete(name);
+      if (group.callers.size > 0) void this.#call([...group.callers], group.abandoned.signal);
+    });
+    return group;
+  }
+
+  async #call(callers: readonly Caller<Item, Result>[], signal: AbortSignal): Promise<void> {
+    try {
+      const items = callers.map(({ item }) => item);
+      const results = await this.#send(items, signal);
+      for (const [i, { resolve }] of callers.entries()) resolve(results[i]!);
+    } catch (error) {
+      for (const { reject } of callers) reject(error);
+    }
+  }
+}
