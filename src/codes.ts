@@ -83,7 +83,10 @@ export const CODES = {
   }),
   ...described('FailedPrecondition', {
     RECORD_VETOED: ['a rule of this member forbids the record', 'do not send it through another member'],
-    VETO_UNKNOWN: ['a veto cannot be computed for the record', 'correct the record, or see pq status'],
+    VETO_UNKNOWN: [
+      'a veto cannot be computed for the record',
+      'correct the record. With HTTP 503, the node lacks a window: see pq status, and call the same node again',
+    ],
     REVIEW_ENDED: ['the case has ended, and no finding changes that', 'read the result with pq review show'],
     REPORT_MEMBERS_MISSING: ['it cannot publish labels before all members have connected', 'report again then'],
     COMMIT_TIME_AHEAD: [

@@ -47,13 +47,14 @@ export function batchText({ results = [] }: MessageInitShape<typeof ProposeManyR
     }
     return last.text;
   };
-  const list = results.map(({ id, code, message, winner, salt, expireTime }) => ({
+  const list = results.map(({ id, code, message, winner, salt, expireTime, status }) => ({
     id: id || undefined,
     code: code || undefined,
     message: message || undefined,
     winner: winner || undefined,
     salt: salt?.length ? btoa(String.fromCharCode.apply(null, salt as unknown as number[])) : undefined,
     expireTime: expireTime && textOf(expireTime as Timestamp),
+    status: status || undefined,
   }));
   return JSON.stringify({ results: list });
 }

@@ -65,6 +65,7 @@ import { isReject, labelResultOf, namedLabelOf } from './label-messages.ts';
 import { MAX_BATCH } from './limits.ts';
 import { proposalOf, queryOf } from './messages.ts';
 import type { Outcome } from './outcome.ts';
+import { statusOf } from './problems.ts';
 import type { ReviewAnswer, ReviewCase } from './review.ts';
 import { caseMessageOf } from './review-messages.ts';
 import { setMessagesOf, windowMessagesOf } from './window-messages.ts';
@@ -452,7 +453,12 @@ function resultOf(
     const made = salt !== undefined && expiryMs !== undefined && { salt, expireTime: timestampFromMs(expiryMs) };
     return { id: outcome?.id ?? result.id, proposal: outcome && proposalFor(caller, outcome), ...made };
   }
-  return { code: result.code, message: escapeControls(result.message), winner: result.winner ?? '' };
+  return {
+    code: result.code,
+    message: escapeControls(result.message),
+    winner: result.winner ?? '',
+    status: statusOf(result),
+  };
 }
 
 function policyMessageOf({ policy, fromMs, untilMs }: Period): MessageInitShape<typeof ExplainResponse_PolicySchema> {

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { codeToHttpStatus, errorToJson } from '@connectrpc/connect/protocol-connect';
 import { clientMessageOf } from '../client/file-names.ts';
+import type { Refusal } from '../client/messages.ts';
 import { descriptionOf } from '../codes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
@@ -26,12 +27,27 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
     log({ level: 'error', code: 'API_FAILED', message: `A call of the API failed: ${reason}` });
   }
   const { code: name, data } = problem;
-  const code = name.startsWith('STORE_') ? Code.Unavailable : Code[descriptionOf(name)?.grpc ?? 'InvalidArgument'];
+  const code = grpcCodeOf(name, data.isTemporary === true);
   const headers: ErrorHeaders = { 'pq-code': name };
   if (code === Code.ResourceExhausted) headers['retry-after'] = RETRY_SECONDS;
   if (name === 'CURSOR_PRUNED') headers['pq-oldest'] = String(data.oldest);
   if (typeof data.winner === 'string') headers['pq-winner'] = data.winner;
   return new ConnectError(`${name}: ${escapeControls(clientMessageOf(problem))}`, code, headers);
+}
+
+/** The HTTP status with which `Propose` would refuse a record. */
+export function statusOf({ code, isTemporary }: Refusal): number {
+  return httpStatusOf(code, grpcCodeOf(code, isTemporary === true));
+}
+
+function grpcCodeOf(name: string, isTemporary: boolean): Code {
+  if (isTemporary || name.startsWith('STORE_')) return Code.Unavailable;
+  return Code[descriptionOf(name)?.grpc ?? 'InvalidArgument'];
+}
+
+/** HTTP has more statuses for a wrong request than gRPC. */
+function httpStatusOf(name: string, code: Code): number {
+  return (code === Code.InvalidArgument && descriptionOf(name)?.http) || codeToHttpStatus(code);
 }
 
 /** Answers with the JSON of an error, as Connect does. A gRPC client gets the error in trailers, because it reads nothing else. */
@@ -47,7 +63,7 @@ export function refuse(request: IncomingMessage, response: ServerResponse, error
     return void response.end();
   }
   const headers = { ...Object.fromEntries(error.metadata), 'content-type': 'application/json' };
-  response.writeHead(descriptionOf(name)?.http ?? codeToHttpStatus(error.code), headers);
+  response.writeHead(httpStatusOf(name, error.code), headers);
   const end = (): void => void response.end(`${JSON.stringify(errorToJson(error, undefined))}\n`);
   if (request.readableEnded) return end();
   // A connection that closes while the client still sends would take the answer with it.

@@ -150,6 +150,8 @@ export type ClientMessage =
 export interface Refusal {
   readonly code: string;
   readonly message: string;
+  /** The node is at fault, although the code usually blames the record. QZMQ does not carry this field. */
+  readonly isTemporary?: true;
 }
 /** The answer to a submit. The proposals without a refusal are in the log. */
 export interface Submitted {

@@ -75,7 +75,15 @@ test.each([
 test('the results of a batch are written as the library writes them', () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 3 });
   const expireTime = fc.constantFrom(0, 1_800_000_000_000, 1_800_000_000_120, 1_800_000_001_120).map(timestampFromMs);
-  const fields = { id: text, code: text, message: text, winner: text, salt: fc.uint8Array(), expireTime };
+  const fields = {
+    id: text,
+    code: text,
+    message: text,
+    winner: text,
+    salt: fc.uint8Array(),
+    expireTime,
+    status: fc.nat(599),
+  };
   fc.assert(
     fc.property(fc.array(fc.record(fields, { requiredKeys: [] }), { minLength: 1 }), (results) => {
       const message = create(ProposeManyResponseSchema, { results });

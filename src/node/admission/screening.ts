@@ -57,6 +57,11 @@ function vetoRefusal({ rule: { name, reason = '' }, problem }: NonNullable<Retur
   };
 }
 
+/** The code stays `VETO_UNKNOWN`, because released clients learn from it that this kind must not go to another member. */
+function temporary({ message }: Refusal): Refusal {
+  return { code: 'VETO_UNKNOWN', message: `${message} See pq status, and try again here.`, isTemporary: true };
+}
+
 export class Screening {
   readonly #parts: ScreeningParts;
   /** The newest work of each client's session. A client's records are screened in the order in which they came. */
@@ -117,9 +122,10 @@ export class Screening {
     const isLacking = this.lacksWindowsOf(decision.kind);
     const now = rulebook.vetoOn(withWindows(record, set, windows.updated(decision, record, atVote)));
     if (now?.problem !== undefined && isLacking && windows.isCatchingUp)
-      return { ...CATCHING_UP, code: 'VETO_UNKNOWN' };
+      return { ...CATCHING_UP, code: 'VETO_UNKNOWN', isTemporary: true };
+    if (now?.problem === undefined) return now && vetoRefusal(now);
     // People may judge a record that a veto cannot read. A window that this node lacks may hide a veto that fires.
-    return now && (now.problem === undefined || isLacking) ? vetoRefusal(now) : undefined;
+    return isLacking ? temporary(vetoRefusal(now)) : undefined;
   }
 
   get hasVetoes(): boolean {
@@ -162,7 +168,15 @@ export class Screening {
     const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
     const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));
     if (veto?.problem !== undefined && windows.isCatchingUp && seen?.values.includes('unknown')) return CATCHING_UP;
+    if (veto?.problem !== undefined && seen !== undefined && this.#readsUnknown(seen))
+      return temporary(vetoRefusal(veto));
     return veto && vetoRefusal(veto);
+  }
+
+  /** True if a veto reads a window for which this node lacks records. */
+  #readsUnknown({ set, values }: SeenWindows): boolean {
+    const read = this.#parts.readers().policy.rulebook.vetoes.get(set.kind);
+    return set.windows.some(({ name }, i) => values[i] === 'unknown' && read?.has(name));
   }
 
   async #screenEach(payload: Payload, places: readonly number[], refusals: Map<number, Refusal>): Promise<void> {

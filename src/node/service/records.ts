@@ -105,9 +105,7 @@ interface Made {
  * `winner`: the proposal that has the key, after `KEY_TAKEN`. `earlier`: the salt and the expiry that make the id, unless the caller has
  * chosen both. They differ from the caller's if the record became an earlier proposal under its key.
  */
-export type RecordResult =
-  | Taken
-  | { readonly taken: false; readonly code: string; readonly message: string; readonly winner?: string };
+export type RecordResult = Taken | (Refusal & { readonly taken: false; readonly winner?: string });
 type Taken = { readonly taken: true; readonly id: string; readonly earlier?: Made };
 
 /** `caller` says whose share of the node a call uses; the default is the node's own process. */
@@ -287,8 +285,8 @@ export class RecordService {
     const { salt, expiryMs, reconsider } = options;
     const [result] = await this.submitMany([record], { expiryMs, reconsider, ...(salt && { salts: [salt] }) }, caller);
     if (result!.taken) return result!;
-    const { code, message, winner } = result!;
-    throw new PqError(code, message, winner === undefined ? {} : { winner });
+    const { taken: _, code, message, ...data } = result!;
+    throw new PqError(code, message, data);
   }
 
   /** The proposal that a record becomes. One with an `id` is decided already. */
@@ -429,7 +427,8 @@ export class RecordService {
 }
 
 function requireNo(refusal: Refusal | undefined): void {
-  if (refusal !== undefined) throw new PqError(refusal.code, refusal.message);
+  if (refusal !== undefined)
+    throw new PqError(refusal.code, refusal.message, refusal.isTemporary && { isTemporary: true });
 }
 
 function isOver(found: Found): boolean {
@@ -438,5 +437,11 @@ function isOver(found: Found): boolean {
 
 function refused(error: PqError): RecordResult {
   const [{ code, data }, message] = [error, clientMessageOf(error)];
-  return { taken: false, code, message, ...(typeof data.winner === 'string' && { winner: data.winner }) };
+  return {
+    taken: false,
+    code,
+    message,
+    ...(typeof data.winner === 'string' && { winner: data.winner }),
+    ...(data.isTemporary === true && { isTemporary: true }),
+  };
 }

@@ -236,7 +236,8 @@ export class Reviews {
   /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. Throws `RECORD_VETOED`, `VETO_UNKNOWN`. */
   async answer(open: Case, answer: Answer, by: string, note: string | undefined): Promise<void> {
     const refusal = answer === 'approve' ? this.#parts.vetoes?.on(open, true) : undefined;
-    if (refusal !== undefined) throw new PqError(refusal.code, refusal.message);
+    if (refusal !== undefined)
+      throw new PqError(refusal.code, refusal.message, refusal.isTemporary && { isTemporary: true });
     const { finding: last } = open;
     if (last?.source !== 'PERSON' || last.answer !== answer || last.by !== by || last.note !== note) {
       this.#setFinding(open, { answer, source: 'PERSON', by, atMs: this.#clock.systemMs(), ...(note && { note }) });

@@ -1,0 +1,76 @@
+/** The clients and nodes of release 0.3.0 work with those of today. */
+import { createRequire } from 'node:module';
+import { expect, onTestFinished, test } from 'vitest';
+import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { Agent, connect } from '../../src/index.ts';
+import { startTestNetwork } from '../../src/testing.ts';
+import { call, SOON } from '../api/calls.ts';
+import { jsonFile, minutesAgo } from '../records/policy-node.ts';
+import { releasedProgram } from '../support/released-program.ts';
+
+const YES = { act: 'YES', verified: true };
+const card = (key: string, minutes = 0) => ({ kind: 'card', key, data: { card: 'A', time: minutesAgo(minutes) } });
+const released = (name: string, skip) => createRequire(releasedProgram('cb91f39a', skip))(`../${name}.js`);
+
+test('a connection falls back to single calls at a node of 0.3.0, and remembers that', async ({ skip }) => {
+  const network = await released('testing', skip).startTestNetwork({
+    validators: 1,
+    api: true,
+    judge: () => 'approve',
+  });
+  onTestFinished(() => network.stop());
+  for (const keys of [['a'], ['b', 'c']]) {
+    const statuses: number[] = [];
+    const counting = async (url, init) => {
+      const response = await fetch(url, init);
+      statuses.push(response.status);
+      return response;
+    };
+    const connection = await connect(network.urls, { genesis: network.genesis, fetch: counting });
+    const proposeAll = (turn: number) => Promise.all(keys.map((key) => connection.propose(card(key + turn))));
+    expect(await proposeAll(1)).toMatchObject(keys.map(() => YES));
+    expect(statuses.splice(0)).toContain(400);
+    expect(await proposeAll(2)).toMatchObject(keys.map(() => YES));
+    expect(statuses).not.toContain(400);
+  }
+}, 240_000);
+
+test('a lacking window is 503 and a late record 400, and no client fails over past the veto', async ({ skip }) => {
+  const connects = [released('connect', skip).connect, connect];
+  const setOver = (over: string) => {
+    return { kind: 'card', time: 'time', late: '1h', windows: { uses: { by: 'card', over, value: 'count' } } };
+  };
+  const agents = [new Agent(), new Agent()];
+  for (const agent of agents) agent.addModule('all', () => ({ verdict: 'approve', weight: 1 }), ['card']);
+  const windows = [jsonFile(setOver('1d'))];
+  const network = await startTestNetwork({ validators: 2, api: true, agent: (i) => agents[i], windows });
+  onTestFinished(() => network.stop());
+  const first = { url: network.urls[0] };
+  const asked = new Set<string>();
+  const noting = (url, init) => {
+    asked.add(new URL(url).origin);
+    return fetch(url, init);
+  };
+  // The clients connect before the veto exists, so only its refusals can tell them of it.
+  const options = { genesis: network.genesis, failover: true, fetch: noting };
+  const clients = await Promise.all(connects.map((each) => each(network.urls, options)));
+  for (const [i, client] of clients.entries()) expect(await client.propose(card(`good ${i}`))).toMatchObject(YES);
+  agents[0].useRules(await Rulebook.of([{ kind: 'card', name: 'few', when: 'uses > 50', verdict: 'veto' }], new Map()));
+  const late = await call(first, 'ProposeMany', { records: [card('late', 600)] });
+  expect(late.json.results).toMatchObject([{ code: 'VETO_UNKNOWN', status: 400 }]);
+
+  const history = { kind: 'card', rows: [{ record: card('old', 120) }] };
+  await call(first, 'ImportWindows', history);
+  // A new window lacks the imported row.
+  agents[0].setWindows([parseWindowSet(setOver('2d'))]);
+  const records = [card('x'), card('y')];
+  asked.clear();
+  for (const client of clients) {
+    const refusals = await Promise.all(records.map((record) => client.propose(record).catch((error) => error)));
+    for (const refusal of refusals) expect(refusal).toMatchObject({ code: 'VETO_UNKNOWN', data: { status: 503 } });
+  }
+  expect([...asked]).toEqual([first.url]);
+  await call(first, 'ImportWindows', history);
+  await expect.poll(() => clients[0].propose(records[0]), SOON).toMatchObject(YES);
+}, 240_000);

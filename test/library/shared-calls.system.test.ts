@@ -1,0 +1,149 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Agent, type ConnectOptions, connect } from '../../src/index.ts';
+import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+
+let network: TestNetwork;
+let slow = Promise.withResolvers<void>();
+const order = (key: string, amount = 1, kind = 'order') => ({ kind, key, data: { amount } });
+const YES = { act: 'YES', verified: true };
+
+beforeAll(async () => {
+  const agent = () => {
+    const made = new Agent();
+    const judge = async ({ data }) => {
+      if (data.amount === 7) await slow.promise;
+      return { verdict: data.amount === 100 ? 'reject' : 'approve', weight: 1 } as const;
+    };
+    made.addModule('all', judge, ['order', 'loan']);
+    return made;
+  };
+  const rules = { order: [{ when: 'amount > 1000', verdict: 'veto' }] } as const;
+  network = await startTestNetwork({ validators: 1, api: true, openMs: 10_000, agent, rules });
+}, 60_000);
+afterAll(() => network.stop());
+
+type Relay = (method: string, send: () => Promise<Response>, host: string) => Promise<Response>;
+
+/** A connection whose calls are listed and pass `relay`. Both of its URLs lead to the one node. */
+async function watched(relay: Relay = (_, send) => send(), options: ConnectOptions = {}) {
+  const calls = [];
+  const connection = await connect(['http://first.test', 'http://second.test'], {
+    genesis: network.genesis,
+    failover: true,
+    fetch: (url, init) => {
+      const { host, pathname } = new URL(url);
+      const method = pathname.split('/').at(-1)!;
+      if (method !== 'Status') calls.push({ method, host, ...init.headers, ...JSON.parse(init.body!) });
+      return relay(method, () => fetch(network.urls[0] + pathname, init), host);
+    },
+    ...options,
+  });
+  return { connection, calls };
+}
+
+test('records of one kind share a call, and get the outcomes and errors of single calls', async () => {
+  const { connection, calls } = await watched();
+  const records = [order('a'), order('b', 100), order('c', 5000), order('a', 2), order('a', 1, 'loan')];
+  const expiryMs = Date.now() + 25_000;
+  const endOf = (record) =>
+    connection.propose(record, { expiryMs }).catch(({ code, message, data }) => ({ code, message, data }));
+  const alone = [];
+  for (const record of records) alone.push(await endOf(record));
+  expect(alone).toMatchObject([YES, { act: 'NO' }, { code: 'RECORD_VETOED' }, { code: 'KEY_TAKEN' }, YES]);
+  expect(alone[0]).not.toHaveProperty('proof');
+  expect(calls.splice(0).map(({ method }) => method)).toEqual(records.map(() => 'Propose'));
+  expect(await Promise.all(records.map(endOf))).toEqual(alone);
+  expect(calls.map(({ method }) => method)).toEqual(['ProposeMany', 'Propose']);
+});
+
+test('a call has at most 100 records', async () => {
+  const { connection, calls } = await watched();
+  const expiryMs = Date.now() + 25_000;
+  const ids = await Promise.all(Array.from({ length: 102 }, (_, i) => connection.submit(order(`n${i}`), { expiryMs })));
+  expect(calls.map(({ records }) => records.length)).toEqual([100, 2]);
+  expect(await connection.get(ids[101], { timeout: 20_000 })).toMatchObject({ ...YES, key: 'n101' });
+});
+
+test('slow, aborted and impatient callers do not affect each other', async () => {
+  const early = new AbortController();
+  const late = new AbortController();
+  const { connection, calls } = await watched((method, send) => {
+    if (method === 'ProposeMany') late.abort('late');
+    return send();
+  });
+  await connection.propose(order('fast'));
+  slow = Promise.withResolvers();
+  const expiryMs = Date.now() + 25_000;
+  const propose = (record, options = {}) => connection.propose(record, { expiryMs, ...options }).catch((why) => why);
+  const waiting = propose(order('slow', 7));
+  const others = [
+    propose(order('fast')),
+    propose(order('early'), { signal: early.signal }),
+    propose(order('late'), { signal: late.signal }),
+    propose(order('impatient', 7), { timeout: 50 }),
+  ];
+  queueMicrotask(() => early.abort('early'));
+  expect(await Promise.all(others)).toMatchObject([YES, 'early', 'late', { state: 'PENDING' }]);
+  slow.resolve();
+  expect(await waiting).toMatchObject({ ...YES, key: 'slow', expiryMs });
+  expect(JSON.stringify(calls)).not.toContain('early');
+});
+
+test('a refused question about a taken record makes no second proposal', async () => {
+  slow = Promise.withResolvers();
+  const { connection, calls } = await watched(async (method, send) => {
+    if (method !== 'Get') return send();
+    slow.resolve();
+    return Response.json({ message: 'NODE_BUSY: Too many calls wait.' }, { status: 429 });
+  });
+  const sent = [1, 2, 3].map(() => connection.propose({ kind: 'order', data: { amount: 7 } }));
+  expect(await Promise.all(sent)).toMatchObject([YES, YES, YES]);
+  const proposals = calls.flatMap(({ salts, salt = [], expireTime }) =>
+    [salts ?? salt].flat().map((each) => each + expireTime),
+  );
+  expect(new Set(proposals).size).toBe(3);
+});
+
+const APPROVED = { act: 'YES', accepted: true, decision: 'APPROVED' };
+
+test.each([
+  ['results in another order', ({ results }) => results.reverse()],
+  ['a missing result', ({ results }) => results.pop()],
+  ['an empty result', ({ results }) => results.fill(null)],
+  ['a false approval', ({ results }) => Object.assign(results[1].proposal, APPROVED)],
+  [
+    "another record's path",
+    ({ results: [yes, no] }) => Object.assign(no, yes, { proposal: { ...yes.proposal, id: no.id } }),
+  ],
+  ['a short path', ({ results }) => Object.assign(results[0], { path: 'AAAA' })],
+  ['an unknown certificate', ({ results }) => Object.assign(results[0], { certificate: 'length' })],
+  ['unreadable certificates', ({ certificates }) => certificates.fill('?')],
+])('each caller gets its true answer although a node sends %s', async (_, forge) => {
+  const { connection } = await watched(async (method, send, host) => {
+    if (method !== 'ProposeMany' || host !== 'first.test') return send();
+    const answer = await (await send()).json();
+    forge(answer);
+    return Response.json(answer);
+  });
+  const records = [order('good', 1, 'loan'), order('bad', 100, 'loan')];
+  const outcomes = await Promise.all(records.map((record) => connection.propose(record)));
+  expect(outcomes).toMatchObject([YES, { act: 'NO', verified: true }]);
+});
+
+test('records go alone through a gateway that allows only Propose', async () => {
+  const { connection } = await watched(async (method, send) =>
+    method === 'ProposeMany' ? new Response('Forbidden', { status: 403 }) : send(),
+  );
+  expect(await Promise.all(['g', 'h'].map((key) => connection.propose(order(key))))).toMatchObject([YES, YES]);
+});
+
+test('each URL gets only its own token', async () => {
+  const tokens = { 'http://second.test': 'two' };
+  const { connection, calls } = await watched(undefined, { token: 'one', tokens });
+  await expect(connection.get('ab'.repeat(32))).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
+  expect(calls).toMatchObject([
+    { host: 'first.test', authorization: 'Bearer one' },
+    { host: 'second.test', authorization: 'Bearer two' },
+  ]);
+  await expect(connect(network.urls, { tokens })).rejects.toMatchObject({ code: 'API_URL' });
+});
