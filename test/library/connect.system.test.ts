@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from '../../src/connect.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetGenesis } from '../../src/node/devnet.ts';
@@ -42,7 +42,10 @@ async function standIn(answer: (asked: Asked) => Answer | null | Promise<never>,
 
 test('a call whose node is gone is repeated at the next one, with the same record, salt and expiry', async () => {
   const dying = await standIn(() => null);
-  const healthy = await standIn(() => [200, APPROVED]);
+  const healthy = await standIn(({ body: { records } }) => [
+    200,
+    records ? { results: records.map(() => ({ proposal: APPROVED })) } : APPROVED,
+  ]);
   const network = await connect([dying.url, healthy.url]);
   expect(await network.propose(order)).toEqual({
     id: ID,
@@ -63,13 +66,19 @@ test('a call whose node is gone is repeated at the next one, with the same recor
   expect(dying.asked).toHaveLength(1);
   const many = await connect([dying.url, healthy.url]);
   await Promise.all([1, 2, 3].map(() => many.propose(order)));
-  expect([dying.asked.length, healthy.asked.length]).toEqual([4, 5]);
+  const saltsOf = (asked: Asked[]) => asked.flatMap(({ body }) => body.salts ?? body.salt).sort();
+  expect(saltsOf(dying.asked.slice(1))).toHaveLength(3);
+  expect(saltsOf(healthy.asked.slice(2))).toEqual(saltsOf(dying.asked.slice(1)));
 });
 
 test('a record that a busy node refuses is sent again with a later expiry, unless a node may have taken it', async () => {
   const busy = [429, { message: 'NODE_BUSY: later' }] as const;
   const answers: (Answer | null)[] = [busy, null, busy, [200, APPROVED]];
-  const node = await standIn(() => answers.shift() ?? null);
+  onTestFinished(() => void vi.useRealTimers());
+  const node = await standIn(() => {
+    vi.setSystemTime(Date.now() + 1000);
+    return answers.shift() ?? null;
+  });
   expect((await (await connect([node.url])).propose(order)).accepted).toBe(true);
   const [first, ...later] = node.asked.map(({ body }) => Date.parse(body.expireTime as string));
   expect(later).toEqual([later[0], later[0], later[0]]);
