@@ -80,6 +80,10 @@ export class RecordsNetwork {
     }));
   }
 
+  get genesis(): unknown {
+    return JSON.parse(readFileSync(join(this.#folder, 'genesis.json'), 'utf8'));
+  }
+
   /** The round of the first validator. */
   async round(): Promise<number> {
     const text = await (await fetch(`http://127.0.0.1:${this.ports[0]}/metrics`)).text();
