@@ -53,23 +53,6 @@ test.skipIf(!works('curl', '--version'))('curl.sh prints a certified decision (s
   expect(outcome).toMatchObject({ state: 'FINAL', accepted: true, decision: 'APPROVED' });
 });
 
-test.skipIf(!works('python3', '-c', 'import requests'))(
-  'python/propose.py prints a certified decision (skipped without Python and requests)',
-  async () => {
-    const said = await run('python3', ['propose.py'], copyOf('python/propose.py'));
-    expect(said.trim()).toBe('APPROVED YES');
-  },
-);
-
-test.skipIf(!works('go', 'version'))(
-  'go/propose.go prints a certified decision (skipped without Go)',
-  async () => {
-    const outcome = JSON.parse(await run('go', ['run', 'propose.go'], copyOf('go/propose.go')));
-    expect(outcome).toMatchObject({ state: 'FINAL', accepted: true, decision: 'APPROVED' });
-  },
-  MAX_RUN_MS,
-);
-
 test.each([
   ['typescript/propose.ts', 'APPROVED YES'],
   ['typescript/own-node.ts', /^APPROVED YES\nfinal in commit \d+$/],

@@ -1,0 +1,186 @@
+"""Answers of the API, and what their proofs show. See docs/protocol.md, section 13."""
+
+import json
+import re
+import struct
+from base64 import b64decode
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+import rfc8785
+
+from ._errors import reading
+from ._proofs import Chain, Decision, require, sha3
+from ._records import Json, plain_record
+
+DECISIONS = {1: "APPROVED", 2: "REJECTED", 3: "CONFLICT", 4: "EXPIRED"}
+REASONS = ["QUORUM", "MALFORMED", "CLAIMED", "TIMEOUT", "SPLIT", "EPOCH", "POOLED"]
+RULING_KIND = "pq.ruling"
+QUORUM_RECORD = 64
+POOLED_RECORD = 65
+HEAD = struct.Struct("<BHQIII")
+
+
+@dataclass(frozen=True)
+class Answer:
+    """The outcome of a proposal. Test `act`, which is YES, NO or NOT_YET.
+
+    `verified` says that proofs show `act`. `raw` is the node's whole answer, also with fields that no proof covers.
+    """
+
+    id: str
+    act: str
+    verified: bool
+    decision: str | None
+    reason: str | None
+    kind: str | None
+    key: str | None
+    cursor: str | None
+    record: Json | None
+    raw: Json = field(repr=False)
+
+
+def unverified(raw: Json) -> Answer:
+    shown = {name: raw.get(name) for name in ("decision", "reason", "kind", "key", "cursor", "record")}
+    return Answer(raw["id"], raw["act"], verified=False, raw=raw, **shown)
+
+
+def match(holds: object, name: str) -> None:
+    require(holds, "PROOF_MISMATCH", f'The proof does not show the field "{name}"')
+
+
+def milliseconds(time: str) -> int:
+    return round(datetime.fromisoformat(time).timestamp() * 1000)
+
+
+def is_accepted(decision: Decision) -> bool:
+    return DECISIONS[decision.decision] == "APPROVED" and not decision.receipt
+
+
+def cursor_of(decision: Decision) -> str:
+    return f"{decision.commit:012}-{decision.position:08}"
+
+
+def key_hash(kind: str, key: str | None) -> bytes:
+    match("\0" not in kind, "kind")
+    if key is None:
+        return b""
+    if kind == RULING_KIND and re.fullmatch("[0-9a-f]{64}|begin/.*", key):
+        return sha3(b"pq/ruling/key/1", key.encode())
+    return sha3(b"pq/record/key/1", kind.encode(), b"\0", key.encode())
+
+
+def sender_of(decision: Decision, head: str | None) -> Any:
+    """The proved hash of a record's key. It is empty without a key, and None if nothing shows it."""
+    if head is None:
+        return decision.sender
+    data = b64decode(head)
+    match(sha3(b"\0", data) == decision.id, "evidence")
+    _, kind, _, start, end, _ = HEAD.unpack_from(data)
+    return data[start:end] if kind in (QUORUM_RECORD, POOLED_RECORD) else None
+
+
+class Verifier:
+    """Checks answers offline. `genesis` is the genesis document or its file, from a source that you trust."""
+
+    def __init__(self, genesis: Json | str | Path) -> None:
+        with reading("GENESIS_FIELD", "Give the network's genesis.json."):
+            document = genesis if isinstance(genesis, dict) else json.loads(Path(genesis).read_bytes())
+            self._chain = Chain(document)
+            self._rules = document["application"].get("decide", {})
+        self.chain_id = self._chain.id.hex()
+
+    @property
+    def epoch(self) -> int:
+        """The newest epoch whose committee is known."""
+        return len(self._chain.committees) - 1
+
+    @reading("PROOF_MALFORMED", "The chain of epochs cannot be read: get it again.")
+    def follow(self, epochs: bytes) -> None:
+        """Learns later committees from the bytes that `pq committee chain` writes."""
+        self._chain.follow(epochs)
+
+    @reading("PROOF_MALFORMED", "The answer cannot be read: do not act on it.")
+    def verify(self, answer: Json, *, id: str | None = None, record: Json | None = None) -> Answer:
+        """Checks an answer with its proof, or raises PqError. It must be about `id` and `record`, if you give them."""
+        require(answer.get("proof"), "PROOF_NONE", "There is no proof")
+        decision = self._chain.decision(b64decode(answer["proof"]))
+        require(id is None or id.lower() == decision.id.hex(), "PROOF_ID", "The proof is about another proposal")
+        facts = {
+            "id": decision.id.hex(),
+            "state": "FINAL",
+            "accepted": is_accepted(decision),
+            "decision": DECISIONS[decision.decision],
+            "reason": REASONS[decision.reason],
+            "confidence": decision.confidence / 10_000,
+            "commit": str(decision.commit),
+        }
+        # In a stream, the answer of a ruling has the place of that ruling.
+        if facts["decision"] != "EXPIRED" or "review" not in answer:
+            facts["cursor"] = cursor_of(decision)
+
+        sender = sender_of(decision, answer.get("evidence", {}).get("head"))
+        record = answer.get("record") if record is None else plain_record(record)
+        if record is not None:
+            match(self.record_id(record, answer) == decision.id, "record")
+            sender = key_hash(record["kind"], record.get("key"))
+            facts |= {"record": record, "kind": record["kind"], "key": record.get("key")}
+        elif "key" in answer:
+            require(sender is not None, "PROOF_INCOMPLETE", "No proof shows the key")
+            match(sender == key_hash(answer["kind"], answer["key"]), "key")
+        for name, value in facts.items():
+            match(answer.get(name, value) == value, name)
+
+        proved, ruling = self._act(answer, decision, sender)
+        act = answer.get("act", proved or "NOT_YET")
+        match(act == "YES" if proved == "YES" else act in ("NO", "NOT_YET"), "act")
+        shown = answer | facts | {"act": act}
+        if ruling:
+            shown["cursor"] = cursor_of(ruling)
+        if record is None and "key" not in answer:
+            shown["kind"] = None
+        return replace(unverified(shown), verified=act == proved, raw=answer)
+
+    def _act(self, answer: Json, decision: Decision, sender: bytes | None) -> tuple[str | None, Decision | None]:
+        """The act that the proofs show, and the ruling that gave a YES."""
+        if REASONS[decision.reason] != "SPLIT":
+            return "YES" if is_accepted(decision) else "NO", None
+        review = answer.get("review", {})
+        evidence = answer.get("evidence", {})
+        if "evidence" in review:
+            verdict = review.get("answer") or evidence["answer"]
+            ruling = self._ruling(decision, verdict, review["evidence"])
+            if verdict == "REJECT":
+                return "NO", None
+            if verdict == "APPROVE" and sender == b"":
+                return "YES", ruling
+        if "rejection" in evidence:
+            self._ruling(decision, "REJECT", evidence["rejection"])
+            return "NO", None
+        if "winnerProof" in evidence:
+            winner = self._chain.decision(b64decode(evidence["winnerProof"]))
+            match(is_accepted(winner) and winner.id.hex() == answer.get("winner", winner.id.hex()), "winner")
+            if sender and sender == sender_of(winner, evidence.get("winnerHead")):
+                return "NO", None
+        return None, None
+
+    def _ruling(self, undecided: Decision, verdict: str, evidence: Json) -> Decision:
+        data = {"of": undecided.id.hex(), "answer": verdict.lower(), "attempt": evidence.get("attempt", 0)}
+        record = {"kind": RULING_KIND, "key": data["of"], "data": data}
+        ruling = self._chain.decision(b64decode(evidence["proof"]))
+        match(is_accepted(ruling) and ruling.id == self.record_id(record, evidence), "review")
+        return ruling
+
+    def record_id(self, record: Json, values: Json) -> bytes:
+        """The id of a record with the `salt` and the `expireTime` of `values`."""
+        require("salt" in values and "expireTime" in values, "PROOF_INCOMPLETE", "The salt or the expiry is missing")
+        salt = b64decode(values["salt"])
+        match(len(salt) == 16, "salt")
+        body = salt + rfc8785.dumps(record)
+        sender = key_hash(record["kind"], record.get("key"))
+        kind = POOLED_RECORD if self._rules.get(record["kind"]) == "pooled" else QUORUM_RECORD
+        body_at = HEAD.size + len(sender)
+        head = HEAD.pack(1, kind, milliseconds(values["expireTime"]), HEAD.size, body_at, body_at + len(body))
+        return sha3(b"\0", head, sender, sha3(body))

@@ -1,0 +1,296 @@
+"""The client of a member's own node. It repeats calls as docs/api.md says."""
+
+import json
+import logging
+import os
+import time
+from base64 import b64decode, b64encode
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, suppress
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from ssl import SSLContext
+from typing import Any, Self
+
+import httpx
+
+from ._answers import Answer, Verifier, unverified
+from ._errors import PqError, reading
+from ._proofs import PROOF_FIXED_BYTES, require
+from ._records import Json, plain_record
+
+BATCH_RECORDS = 250
+PAUSE_SECONDS = 0.5
+MAX_WAIT_SECONDS = 60
+# The time that a node gets for its answer, beyond `wait`.
+REPLY_SECONDS = 10
+# A stream has a heartbeat after 15 silent seconds.
+SILENCE_SECONDS = 40
+EXPIRY = timedelta(seconds=25)
+# Up to release 0.3.0, a result of a batch has no status. Codes that begin like this stand for 429 and 5xx.
+PASSING_CODES = ("RATE_LIMITED", "MEMPOOL_FULL", "CLOCK_SKEW", "ARCHIVE_DAMAGED", "NODE_", "STORE_")
+NO_NODE = "The answer cannot be read: check the node's address."
+
+
+class PassingError(PqError):
+    """A fault after which the same call can succeed."""
+
+
+def refusal(code: str, message: str, status: int | None) -> PqError:
+    passes = code.startswith(PASSING_CODES) if status is None else status == 429 or status >= 500
+    return (PassingError if passes else PqError)(code, message.removeprefix(f"{code}: "))
+
+
+def check_status(response: httpx.Response) -> None:
+    if response.is_success:
+        return
+    code = response.headers.get("pq-code")
+    message = json.loads(response.read())["message"] if code else f"HTTP {response.status_code}: check the address."
+    raise refusal(code or "API_ANSWER", message, response.status_code)
+
+
+def needs_repeat(result: Answer | PqError, has_key: bool) -> bool:
+    if isinstance(result, PqError):
+        return isinstance(result, PassingError)
+    return has_key and result.act == "NO" and (result.reason in ("TIMEOUT", "EPOCH") or "copyOf" in result.raw)
+
+
+def pause(deadline: float, seconds: float = PAUSE_SECONDS) -> bool:
+    """Sleeps before a further try. False if no time is left for one."""
+    if time.monotonic() + seconds >= deadline:
+        return False
+    time.sleep(seconds)
+    return True
+
+
+class Connection:
+    """The calls to one node. `connect` makes it, and threads may share it."""
+
+    def __init__(self, http: httpx.Client, verifier: Verifier | None, timeout: float) -> None:
+        self._http = http
+        self._verifier = verifier
+        self._timeout = timeout
+        self._asks_for_proofs = verifier is not None
+        chain_id = self._call("Status", {}).get("chainId")
+        if verifier:
+            if chain_id != verifier.chain_id:
+                raise PqError("CLIENT_OTHER_CHAIN", "The node is of another network: check the URL and genesis.")
+            self._learn_epochs(verifier)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        self._http.close()
+
+    def propose(self, record: Json, *, reconsider: bool = False) -> Answer:
+        """Has a record decided, or raises PqError. `act` is NOT_YET during a review, and after the timeout."""
+        [result] = self.propose_many([record], reconsider=reconsider)
+        if isinstance(result, PqError):
+            raise result
+        return result
+
+    def propose_many(self, records: Iterable[Json], *, reconsider: bool = False) -> list[Answer | PqError]:
+        """One result for each record, in order. An error is returned and not raised, so it hides no other answer."""
+        results: dict[int, Answer | PqError] = {}
+        valid: dict[int, Json] = {}
+        for place, record in enumerate(records):
+            try:
+                valid[place] = plain_record(record)
+            except PqError as error:
+                results[place] = error
+        try:
+            for has_key in (True, False):
+                group = [(place, record) for place, record in valid.items() if ("key" in record) == has_key]
+                for start in range(0, len(group), BATCH_RECORDS):
+                    results.update(self._decide(dict(group[start : start + BATCH_RECORDS]), has_key, reconsider))
+        except PqError as error:
+            results = dict.fromkeys(valid, error) | results
+        return [results[place] for place in sorted(results)]
+
+    def get(self, id: str | None = None, *, kind: str | None = None, key: str | None = None, wait: float = 0) -> Answer:
+        """The outcome of a proposal by its id, or by kind and key. Waits `wait` seconds for a final decision."""
+        name = {"id": id} if id else {"kind": kind, "key": key}
+        with reading("API_ANSWER", NO_NODE):
+            return self._checked(self._get(name, time.monotonic() + wait) | ({} if id else name), id=id)
+
+    def follow(self, *, after: str | None = None, kind: str | None = None) -> Iterator[Answer]:
+        """The final decisions after a cursor, in order and for ever. "0" is the beginning, and the default is now."""
+        query = {"topics": "decision", "kind": kind, "votes": True, "attempts": "false", "rulings": True}
+        while True:
+            try:
+                with reading("API_ANSWER", NO_NODE):
+                    for event, data in self._events(query | {"after": after, "proof": bool(self._verifier)}):
+                        if event == "heartbeat":
+                            after = max(after or "", data.get("cursor", ""))
+                            if note := data.get("warning") or data.get("problem"):
+                                logging.getLogger(__package__).warning("The node of the stream says: %s", note)
+                        elif event == "decision":
+                            answer = self._followed(data, kind)
+                            require((answer.cursor or "") > (after or ""), "API_ANSWER", "The stream goes backwards")
+                            after = answer.cursor
+                            yield answer
+            except (httpx.RequestError, PassingError) as error:
+                logging.getLogger(__package__).warning("The stream of decisions waits for its node: %s", error)
+            time.sleep(PAUSE_SECONDS)
+
+    def report(self, id: str, label: str, *, publish: bool = False) -> Json:
+        """Labels a decided proposal with "approve" or "reject". `publish` shares the label with all members."""
+        return self._call("Report", {"id": id, "label": label.upper(), "publish": publish})
+
+    def _decide(self, batch: dict[int, Json], has_key: bool, reconsider: bool) -> Iterator[tuple[int, Any]]:
+        """Yields the place and the last result of each record."""
+        deadline = time.monotonic() + self._timeout
+        # Without a key, only the same salt and expiry make a repeated call the same proposal.
+        salts = {} if has_key else {place: b64encode(os.urandom(16)).decode() for place in batch}
+        expiry = (datetime.now(UTC) + EXPIRY).isoformat(timespec="milliseconds")
+        while batch:
+            request: Json = {"records": list(batch.values()), "reconsider": reconsider}
+            if not has_key:
+                request |= {"salts": [salts[place] for place in batch], "expireTime": expiry}
+            reply = self._send(request, deadline)
+            for row, (place, record) in enumerate(list(batch.items())):
+                own = {} if has_key else {"salt": salts[place], "expireTime": expiry}
+                try:
+                    result: Answer | PqError = self._result(reply, row, record, own, deadline)
+                except PqError as error:
+                    result = error
+                if not needs_repeat(result, has_key) or time.monotonic() + PAUSE_SECONDS >= deadline:
+                    del batch[place]
+                    yield place, result
+            if batch:
+                pause(deadline)
+
+    def _send(self, request: Json, deadline: float) -> Json:
+        if not self._asks_for_proofs:
+            return self._call("ProposeMany", request, deadline, deadline)
+        try:
+            return self._call("ProposeMany", request | {"proof": True}, deadline, deadline)
+        except PqError as error:
+            if error.code != "API_JSON":
+                raise
+        # Nodes up to release 0.3.0 refuse the field `proof`, and take no record then.
+        reply = self._call("ProposeMany", request, deadline, deadline)
+        self._asks_for_proofs = False
+        return reply
+
+    @reading("API_ANSWER", NO_NODE)
+    def _result(self, reply: Json, row: int, record: Json, own: Json, deadline: float) -> Answer:
+        result = reply["results"][row]
+        if "code" in result:
+            raise refusal(result["code"], result["message"], result.get("status"))
+        raw = result["proposal"]
+        if "path" in result:
+            path = b64decode(result["path"])
+            certificate = b64decode(reply["certificates"][result["certificate"]])
+            raw["proof"] = b64encode(path[:PROOF_FIXED_BYTES] + certificate + path[PROOF_FIXED_BYTES:]).decode()
+        elif self._verifier and raw["state"] == "FINAL":
+            raw = self._get({"id": raw["id"]}, deadline, deadline)
+        while raw["state"] != "FINAL" and time.monotonic() < deadline:
+            with suppress(PassingError):
+                raw = self._get({"id": raw["id"]}, deadline, deadline)
+            if raw["state"] != "FINAL" and not pause(deadline):
+                break
+        # The caller's values come last, so the node cannot answer with the proof of another record.
+        given = {name: result[name] for name in ("salt", "expireTime") if name in result}
+        return self._checked(given | raw | own | {"record": record})
+
+    def _get(self, name: Json, wait_until: float, deadline: float | None = None) -> Json:
+        return self._call("Get", name | {"proof": bool(self._verifier), "rulings": True}, deadline, wait_until)
+
+    def _followed(self, raw: Json, kind: str | None) -> Answer:
+        try:
+            return self._checked(raw | {"kind": kind} if kind else raw)
+        except PqError as error:
+            if error.code not in ("PROOF_MISMATCH", "PROOF_INCOMPLETE") or raw["act"] == "YES":
+                raise
+        # A lying member can propose a body that does not fit its head. Its rejection must not end the stream.
+        return self._checked({name: raw[name] for name in raw.keys() - {"record", "kind", "key"}})
+
+    def _checked(self, raw: Json, id: str | None = None) -> Answer:
+        if not self._verifier:
+            return unverified(raw)
+        if "proof" not in raw and raw["act"] in ("NO", "NOT_YET"):
+            # Pending and lapsed records have no proof. But the caller may ask again by this id, so it must be right.
+            own = self._verifier.record_id(raw["record"], raw).hex() if "record" in raw else id or raw["id"]
+            require(own.lower() == raw["id"], "PROOF_ID", "The answer is about another proposal")
+            return unverified(raw)
+        try:
+            return self._verifier.verify(raw, id=id)
+        except PqError as error:
+            if error.code != "CERTIFICATE_EPOCH":
+                raise
+        self._learn_epochs(self._verifier)
+        return self._verifier.verify(raw, id=id)
+
+    @reading("API_ANSWER", NO_NODE)
+    def _learn_epochs(self, verifier: Verifier) -> None:
+        known = -1
+        while known < verifier.epoch:
+            known = verifier.epoch
+            verifier.follow(b64decode(self._call("Epochs", {"epoch": known})["chain"]))
+
+    def _events(self, query: Json) -> Iterator[tuple[str, Json]]:
+        given = {name: value for name, value in query.items() if value}
+        with self._http.stream("GET", "/events", params=given, timeout=SILENCE_SECONDS) as response:
+            check_status(response)
+            event = ""
+            rest = b""
+            # `iter_lines` would also split at line separators of Unicode, which a record may have.
+            for chunk in response.iter_bytes():
+                *lines, rest = (rest + chunk).split(b"\n")
+                for line in lines:
+                    name, _, value = line.decode().partition(": ")
+                    if name == "event":
+                        event = value
+                    elif name == "data":
+                        yield event, json.loads(value)
+
+    @reading("API_ANSWER", NO_NODE)
+    def _call(self, method: str, request: Json, deadline: float | None = None, wait_until: float = 0) -> Json:
+        deadline = deadline or max(wait_until, time.monotonic() + self._timeout)
+        while True:
+            wait = min(max(wait_until - time.monotonic(), 0.001), MAX_WAIT_SECONDS)
+            body = request | {"wait": f"{wait:.3f}s"} if wait_until else request
+            try:
+                response = self._http.post(f"/pq.v1.Decisions/{method}", json=body, timeout=wait + REPLY_SECONDS)
+                check_status(response)
+                return dict(response.json())
+            except httpx.RequestError as error:
+                if not pause(deadline):
+                    message = f"No answer from {self._http.base_url} ({error}). The call may have arrived."
+                    raise PassingError("API_UNREACHABLE", message) from error
+            except PassingError:
+                seconds = response.headers.get("retry-after", "")
+                if not pause(deadline, int(seconds) if seconds.isdecimal() else PAUSE_SECONDS):
+                    raise
+
+
+def connect(
+    url: str,
+    *,
+    token: str | None = None,
+    genesis: Json | str | Path | Verifier | None = None,
+    timeout: float = 30,
+    tls: SSLContext | None = None,
+) -> Connection:
+    """Connects to your member's own node. With `genesis`, a YES is returned only if it is proved.
+
+    `timeout` is the number of seconds for which a call waits and is repeated. `tls` can hold your own certificates.
+    """
+    verifier = genesis if genesis is None or isinstance(genesis, Verifier) else Verifier(genesis)
+    headers = {"authorization": f"Bearer {token.strip()}"} if token else {}
+    address = httpx.URL()
+    with suppress(httpx.InvalidURL, TypeError):
+        address = httpx.URL(url)
+    if address.scheme not in ("http", "https"):
+        raise PqError("API_URL", f"Give the URL of one node, like http://127.0.0.1:8101, not {url}.")
+    limits = httpx.Limits(max_connections=None)
+    with ExitStack() as cleanup:
+        http = cleanup.enter_context(httpx.Client(base_url=url, headers=headers, verify=tls or True, limits=limits))
+        connection = Connection(http, verifier, timeout)
+        cleanup.pop_all()
+    return connection

@@ -1,0 +1,58 @@
+"""Turns records with values of pandas and numpy into JSON, without loading those packages."""
+
+import json
+from datetime import date
+from typing import Any
+
+from ._errors import PqError, reading
+
+Json = dict[str, Any]
+
+MAX_NUMBER = 2**53 - 1
+MAX_DEPTH = 16
+# The node checks the exact limit. This one keeps a large record from failing the other records of its call.
+MAX_SENT_BYTES = 16_000
+GAP = object()
+
+
+@reading("RECORD_VALUE", 'A record is like {"kind": "loan", "key": "L-1", "data": {"amount": 5000}}.')
+def plain_record(record: Json) -> Json:
+    """A copy with only values of JSON, and without the fields that are NaN, NA or NaT."""
+    if record.keys() - {"kind", "key", "data"}:
+        raise PqError("RECORD_FIELD", "A record has only kind, key and data: put everything else into data.")
+    if "key" in record and not (isinstance(record["key"], str) and record["key"]):
+        raise PqError("RECORD_KEY", f"The key of a record must be text that is not empty, not {record['key']!r}.")
+    copy: Json = plain(record, 0)
+    if not isinstance(copy["kind"], str) or not isinstance(copy["data"], dict):
+        raise TypeError("kind must be text, and data must have named fields")
+    if len(json.dumps(copy, ensure_ascii=False, separators=(",", ":")).encode()) > MAX_SENT_BYTES:
+        raise PqError("RECORD_BIG", "The record is too large: keep the rest elsewhere and put its hash here.")
+    return copy
+
+
+def plain(value: Any, depth: int) -> Any:
+    if value is None or isinstance(value, str):
+        return value
+    if isinstance(value, int | float):
+        if abs(value) > MAX_NUMBER:
+            raise ValueError(f"send {value} as text")
+        return value if value == value else GAP
+    if depth > MAX_DEPTH + 1:
+        raise ValueError("the data is nested too deeply")
+    if hasattr(value, "items"):
+        fields = {str(name): plain(each, depth + 1) for name, each in value.items()}
+        if len(fields) < len(value):
+            raise ValueError("two fields have the same name")
+        return {name: each for name, each in fields.items() if each is not GAP}
+    if isinstance(value, list | tuple) or getattr(value, "ndim", 0) > 0:
+        items = [plain(each, depth + 1) for each in value]
+        return [None if each is GAP else each for each in items]
+    if str(value) in ("<NA>", "NaT"):
+        return GAP
+    if isinstance(value, date):
+        return value.isoformat()
+    if type(value).__name__ == "datetime64":
+        return str(value)
+    if hasattr(value, "dtype") and value.dtype.kind in "biuf":
+        return plain(value.item(), depth + 1)
+    raise TypeError(f"send a {type(value).__name__} as a number or as text")
