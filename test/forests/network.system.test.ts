@@ -97,6 +97,7 @@ test.for(['4606d6c0', '6a719d6f'])(
   async (commit, { skip }) => {
     const released = releasedProgram(commit, skip);
     const members = await startMembers(MODELS, {
+      genesis: ['--consensus', '2'],
       programOf: (name) => (name === 'dave' ? released : mainFile()),
       configOf: (name, folder) =>
         name === 'dave' ? undefined : configWith('{every: 1s, alone: reject}')(name, folder),
