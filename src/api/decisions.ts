@@ -131,8 +131,8 @@ export class DecisionsService {
     const options = { salts: request.salts, reconsider: request.reconsider, expiryMs: expiryOf(request.expireTime) };
     const service = this.#service();
     const results = await service.records.submitMany(request.records.map(recordOf), options, caller);
-    const outcomes =
-      request.wait && (await service.records.outcomesOf(results, this.#waitOf(request.wait, signal), caller));
+    const waiting = { ...this.#waitOf(request.wait, signal), lingerMs: request.linger && msOf(request.linger) };
+    const outcomes = request.wait && (await service.records.outcomesOf(results, waiting, caller));
     const messages = results.map((result, i) => resultOf(result, outcomes?.[i], caller));
     if (!request.proof || outcomes === undefined) return { results: messages };
     const { paths, certificates } = sharedProofsOf(service.proofs, outcomes);
@@ -391,7 +391,7 @@ export class DecisionsService {
 
   #waitOf(wait: Duration | undefined, gone: AbortSignal): WaitOptions {
     if (wait === undefined) return {};
-    const timeout = Number(wait.seconds) * 1000 + wait.nanos / 1e6;
+    const timeout = msOf(wait);
     return { timeout, signal: AbortSignal.any([gone, this.#stopping]) };
   }
 }
@@ -428,6 +428,10 @@ function memberVotesOf({ validator, brier, ...counts }: MemberVotes): MessageIni
 /** The service refuses a record whose data is missing. */
 function recordOf({ kind, key, data }: RecordMessage): JsonRecord {
   return { kind, ...(key !== '' && { key }), data: data as JsonRecord['data'] };
+}
+
+function msOf({ seconds, nanos }: Duration): number {
+  return Number(seconds) * 1000 + nanos / 1e6;
 }
 
 function expiryOf(time: Timestamp | undefined): number | undefined {

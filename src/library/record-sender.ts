@@ -10,8 +10,8 @@ import { SharedCalls } from './shared-calls.ts';
 
 /** So many of the largest records stay below 1 MiB, which is the default limit of nginx. */
 const MAX_SHARED_RECORDS = 100;
-/** A slow record holds up the others of its call for at most this time. Milliseconds. */
-const SHARED_WAIT_MS = 1000;
+/** A slow record holds up the others of its call for about this time. Milliseconds. */
+const LINGER_MS = 1000;
 /** Records share a call only if their waits differ by less than this. Milliseconds. */
 const WAIT_STEP_MS = 100;
 /** A node that has refused the newer calls is asked again after this time, because it may have been upgraded. Milliseconds. */
@@ -113,8 +113,9 @@ export class RecordSender {
       records: all.map(({ record }) => record),
       salts: all.map(({ salt }) => toBase64(salt)),
       expireTime: new Date(all[0]!.expiryMs).toISOString(),
-      wait: durationOf(Math.min(waitMs, SHARED_WAIT_MS)),
-      // Earlier releases refuse even `false`. That is wanted, because their refusals lack `status`.
+      wait: durationOf(waitMs),
+      // With a short `wait` in its place, a busy network would get a further call for each record.
+      linger: durationOf(LINGER_MS),
       proof: this.#wantsProofs,
     };
     try {

@@ -89,6 +89,16 @@ test('slow, aborted and impatient callers do not affect each other', async () =>
   expect(JSON.stringify(calls)).not.toContain('early');
 });
 
+test('records that are all slow stay in their one call', async () => {
+  const { connection, calls } = await watched();
+  slow = Promise.withResolvers();
+  setTimeout(slow.resolve, 1500);
+  const expiryMs = Date.now() + 25_000;
+  const sent = ['s', 't'].map((key) => connection.propose(order(key, 7), { expiryMs }));
+  expect(await Promise.all(sent)).toMatchObject([YES, YES]);
+  expect(calls).toHaveLength(1);
+});
+
 test('a refused question about a taken record makes no second proposal', async () => {
   slow = Promise.withResolvers();
   const { connection, calls } = await watched(async (method, send) => {
@@ -96,12 +106,14 @@ test('a refused question about a taken record makes no second proposal', async (
     slow.resolve();
     return Response.json({ message: 'NODE_BUSY: Too many calls wait.' }, { status: 429 });
   });
-  const sent = [1, 2, 3].map(() => connection.propose({ kind: 'order', data: { amount: 7 } }));
-  expect(await Promise.all(sent)).toMatchObject([YES, YES, YES]);
+  const ends = [5000, 7, 7, 5000].map((amount) =>
+    connection.propose({ kind: 'order', data: { amount } }).catch(({ code }) => code),
+  );
+  expect(await Promise.all(ends)).toMatchObject(['RECORD_VETOED', YES, YES, 'RECORD_VETOED']);
   const proposals = calls.flatMap(({ salts, salt = [], expireTime }) =>
     [salts ?? salt].flat().map((each) => each + expireTime),
   );
-  expect(new Set(proposals).size).toBe(3);
+  expect(new Set(proposals).size).toBe(4);
 });
 
 const APPROVED = { act: 'YES', accepted: true, decision: 'APPROVED' };

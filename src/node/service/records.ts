@@ -191,16 +191,24 @@ export class RecordService {
     return outcome!;
   }
 
-  /** Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. */
+  /**
+   * Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. `lingerMs` limits the
+   * wait from the first decision or refusal on.
+   */
   async outcomesOf(
     results: readonly RecordResult[],
-    options: WaitOptions,
+    options: WaitOptions & { readonly lingerMs?: number | undefined },
     caller: RecordCaller = LOCAL_CLIENT,
   ): Promise<(Outcome | undefined)[]> {
     const visibility = this.#parts.visibilityOf(caller);
     const leftMs = this.#countdown(options.timeout);
     const ids = results.map((result) => (result.taken ? parseId(result.id) : undefined));
-    for (const id of ids) if (id !== undefined) await this.#parts.waiting.wait(id, leftMs(), options.signal);
+    const { waiting, admission } = this.#parts;
+    const hasResult = (): boolean => ids.some((id) => id === undefined || !admission.isPending(id));
+    const limit =
+      options.lingerMs === undefined ? undefined : waiting.limit(hasResult, options.lingerMs, options.signal);
+    for (const id of ids) if (id !== undefined) await waiting.wait(id, leftMs(), (limit ?? options).signal);
+    limit?.abort();
     return results.map((result, i) =>
       result.taken ? this.#outcomeOfTaken(ids[i]!, result.earlier, visibility) : undefined,
     );

@@ -71,6 +71,22 @@ export class WaitingCalls {
     }
   }
 
+  /** A controller that aborts with `signal`, or `afterMs` after `hasBegun` has returned true. Abort it when it is no longer needed. */
+  limit(hasBegun: () => boolean, afterMs: number, signal?: AbortSignal): AbortController {
+    const limit = new AbortController();
+    const abort = (): void => limit.abort();
+    let cancel: () => void;
+    const look = (): void => {
+      const leftMs = Math.min(Math.max(0, afterMs), MAX_WAIT_MS);
+      cancel = hasBegun() ? this.#clock.after(leftMs, abort) : this.#clock.after(POLL_MS, look);
+    };
+    look();
+    limit.signal.addEventListener('abort', () => cancel());
+    signal?.addEventListener('abort', abort, { signal: limit.signal });
+    if (signal?.aborted) abort();
+    return limit;
+  }
+
   /** Ends every wait, now and later. */
   stop(): void {
     this.#stopped = true;
