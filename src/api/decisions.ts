@@ -74,7 +74,7 @@ const VERDICTS = { approve: Vote_Verdict.APPROVE, reject: Vote_Verdict.REJECT, a
 
 /** The context of a call, whichever protocol it uses. */
 export interface CallContext {
-  /** Aborts when the client is gone. */
+  /** Aborts when the client is gone, or the API closes. */
   readonly signal: AbortSignal;
   readonly caller: Caller;
 }
@@ -82,21 +82,14 @@ export interface CallContext {
 /** The methods of the schema, in terms of the service. They throw `PqError`. */
 export class DecisionsService {
   readonly #service: () => NodeService;
-  readonly #stopping: AbortSignal;
   readonly #access: Pick<Access, 'named'>;
   readonly #reportAnyMember: boolean;
 
-  /** `service` throws while there is none. `stopping` ends event streams and waits. */
-  constructor(
-    service: () => NodeService,
-    stopping: AbortSignal,
-    access: Pick<Access, 'named'>,
-    reportAnyMember: boolean,
-  ) {
+  /** `service` throws while there is none. */
+  constructor(service: () => NodeService, access: Pick<Access, 'named'>, reportAnyMember: boolean) {
     this.#access = access;
     this.#reportAnyMember = reportAnyMember;
     this.#service = service;
-    this.#stopping = stopping;
   }
 
   async propose(
@@ -108,7 +101,7 @@ export class DecisionsService {
       salt,
       reconsider: request.reconsider,
       expiryMs: expiryOf(request.expireTime),
-      ...this.#waitOf(request.wait, signal),
+      ...waitOf(request.wait, signal),
     };
     if (request.record === undefined) {
       throw new PqError(
@@ -131,7 +124,7 @@ export class DecisionsService {
     const options = { salts: request.salts, reconsider: request.reconsider, expiryMs: expiryOf(request.expireTime) };
     const service = this.#service();
     const results = await service.records.submitMany(request.records.map(recordOf), options, caller);
-    const waiting = { ...this.#waitOf(request.wait, signal), lingerMs: request.linger && msOf(request.linger) };
+    const waiting = { ...waitOf(request.wait, signal), lingerMs: request.linger && msOf(request.linger) };
     const outcomes = request.wait && (await service.records.outcomesOf(results, waiting, caller));
     const messages = results.map((result, i) => resultOf(result, outcomes?.[i], caller));
     if (!request.proof || outcomes === undefined) return { results: messages };
@@ -151,7 +144,7 @@ export class DecisionsService {
       proof: proof || sealed,
       checkpoint: request.checkpoint || undefined,
       visibility: this.#visibilityOf(caller),
-      ...this.#waitOf(wait, signal),
+      ...waitOf(wait, signal),
     };
     const outcome = await this.#service().records.get(isByKey ? { kind, key } : id, options);
     return proposalOf(namedFor(caller, outcome), request.rulings);
@@ -172,7 +165,7 @@ export class DecisionsService {
     { after, wait }: ListLapsedRequest,
     { signal, caller }: CallContext,
   ): Promise<MessageInitShape<typeof ListLapsedResponseSchema>> {
-    const options = { visibility: this.#visibilityOf(caller), ...this.#waitOf(wait, signal) };
+    const options = { visibility: this.#visibilityOf(caller), ...waitOf(wait, signal) };
     const { outcomes, ...page } = await this.#service().lapsed.list(after, options);
     return { proposals: outcomes.map((outcome) => proposalOf(outcome)), ...page };
   }
@@ -185,9 +178,8 @@ export class DecisionsService {
     request: WatchRequest,
     { signal, caller }: CallContext,
   ): AsyncGenerator<MessageInitShape<typeof EventSchema>> {
-    const until = AbortSignal.any([signal, this.#stopping]);
     const { topics, decisions } = feedRequestOf(request);
-    for await (const event of eventFeed(this.#service(), topics, until, decisions, this.#visibilityOf(caller))) {
+    for await (const event of eventFeed(this.#service(), topics, signal, decisions, this.#visibilityOf(caller))) {
       const { type, ...data } = event;
       yield event.type === 'decision'
         ? { type, proposal: proposalOf(event.outcome, request.rulings) }
@@ -388,12 +380,10 @@ export class DecisionsService {
   #visibilityOf(caller: Caller): Visibility | undefined {
     return this.#service().visibilityOf(caller);
   }
+}
 
-  #waitOf(wait: Duration | undefined, gone: AbortSignal): WaitOptions {
-    if (wait === undefined) return {};
-    const timeout = msOf(wait);
-    return { timeout, signal: AbortSignal.any([gone, this.#stopping]) };
-  }
+function waitOf(wait: Duration | undefined, signal: AbortSignal): WaitOptions {
+  return wait === undefined ? {} : { timeout: msOf(wait), signal };
 }
 
 /** Only the role `read` learns the names of other clients. */

@@ -2,8 +2,8 @@
 import { type DescMessage, fromJson, type JsonValue, type Message } from '@bufbuild/protobuf';
 import { PqError } from '../errors.ts';
 import { parseUserJson, RefusedJson } from '../json.ts';
-import { readBatch } from './batch-json.ts';
-import { ProposeManyRequestSchema } from './gen/pq/v1/pq_pb.ts';
+import { readBatch, readSingle } from './batch-json.ts';
+import { ProposeManyRequestSchema, ProposeRequestSchema } from './gen/pq/v1/pq_pb.ts';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
@@ -34,6 +34,7 @@ export function requireUtf8Query(url: string): void {
 export function readJson(input: DescMessage, text: string): Message {
   try {
     const json = parseUserJson(text) as JsonValue;
+    if (input === ProposeRequestSchema) return readSingle(json) ?? fromJson(input, json);
     return (input === ProposeManyRequestSchema ? readBatch(json) : undefined) ?? fromJson(input, json);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

@@ -22,7 +22,7 @@ import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeService } from '../node/service/service.ts';
 import { Access, type Caller } from './access/access.ts';
-import { batchText } from './batch-json.ts';
+import { answerJson } from './answer-json.ts';
 import { type CallContext, DecisionsService } from './decisions.ts';
 import { Door, type DoorOptions } from './door.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
@@ -67,6 +67,7 @@ type Count = (caller: Caller | undefined, method: string, error?: ConnectError) 
 type Answer = MessageInitShape<DescMessage>;
 
 const METHODS = new Map(Decisions.methods.map((method) => [`/${Decisions.typeName}/${method.name}`, method]));
+const FREQUENT_CALLS = ['propose', 'proposeMany', 'get'];
 const CALLER = createContextKey<Caller | undefined>(undefined);
 /** The caller of each request that the door has admitted. */
 const callers = new WeakMap<object, Caller>();
@@ -105,12 +106,23 @@ export async function openApi({
     if (service === undefined) throw new PqError('NODE_STARTING', 'This node is starting: ask again soon.');
     return service;
   };
-  const decisions = new DecisionsService(serviceNow, stopping.signal, access, reportAnyMember);
+  const decisions = new DecisionsService(serviceNow, access, reportAnyMember);
   const count: Count = (caller, method, error) =>
     service?.metrics.called(caller, method, error?.metadata.get('pq-code') ?? undefined);
-  const connect = connectHandler(decisions, log, count);
+  const connect = connectHandler(decisions, log, count, stopping.signal);
   const health = healthHandler(() => service?.status().ready === true, stopping.signal);
   const received = new ReceivedBytes();
+  // `AbortSignal.any` would be simpler, but its weak references are dear for the garbage collector.
+  const running = new Set<AbortController>();
+  const signalOf = (response: ServerResponse): AbortSignal => {
+    const call = new AbortController();
+    running.add(call);
+    response.once('close', () => {
+      running.delete(call);
+      if (!response.writableEnded) call.abort();
+    });
+    return call.signal;
+  };
 
   const serve = async (request: IncomingMessage, response: ServerResponse, fail: (error: unknown) => void) => {
     const [path = '/'] = (request.url ?? '/').split('?');
@@ -149,7 +161,7 @@ export async function openApi({
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
     if (method === null) return connect(request, response);
-    await serveJson(method, decisions, caller, request, response);
+    await serveJson(method, decisions, { signal: signalOf(response), caller }, request, response);
     if (response.statusCode === 200) count(caller, method.name);
   };
   const handle: Handler = (request, response) => {
@@ -174,6 +186,7 @@ export async function openApi({
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
     stopping.abort();
+    for (const call of running) call.abort();
     closed ??= listener.close();
     return closed;
   };
@@ -212,22 +225,18 @@ function jsonMethodOf({ method, headers, url = '' }: IncomingMessage): DescMetho
 async function serveJson(
   { input, output, localName }: DescMethod,
   decisions: DecisionsService,
-  caller: Caller,
+  context: CallContext,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const gone = new AbortController();
-  response.once('close', () => {
-    if (!response.writableEnded) gone.abort();
-  });
   const body = await bodyOf(request, response);
   // Refused while it was received.
   if (response.headersSent) return;
   const call = callOf<Promise<Answer>>(decisions, localName);
   const message = readJson(input, jsonText(body));
-  const result = await call(message, { signal: gone.signal, caller });
-  const written = localName === 'proposeMany' ? batchText(result as Parameters<typeof batchText>[0]) : undefined;
-  const answer = `${written ?? JSON.stringify(toJson(output, create(output, result)))}\n`;
+  const result = await call(message, context);
+  const json = FREQUENT_CALLS.includes(localName) ? answerJson(output, result) : toJson(output, create(output, result));
+  const answer = `${JSON.stringify(json)}\n`;
   response.writeHead(200, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(answer) });
   response.end(answer);
 }
@@ -244,7 +253,7 @@ function bodyOf(request: IncomingMessage, response: ServerResponse): Promise<Buf
 }
 
 /** gRPC, gRPC-Web, and the Connect calls that {@link serveJson} does not serve. */
-function connectHandler(decisions: DecisionsService, log: Log, count: Count): Handler {
+function connectHandler(decisions: DecisionsService, log: Log, count: Count, stopping: AbortSignal): Handler {
   const failed = (error: unknown): never => {
     throw toConnectError(error, log);
   };
@@ -265,7 +274,8 @@ function connectHandler(decisions: DecisionsService, log: Log, count: Count): Ha
             const request = isBinary
               ? readBinary(method.input, message as Empty)
               : readJson(method.input, (message as StringValue).value);
-            return callOf<Result>(decisions, method.localName)(request, { signal, caller: values.get(CALLER)! });
+            const context = { signal: AbortSignal.any([signal, stopping]), caller: values.get(CALLER)! };
+            return callOf<Result>(decisions, method.localName)(request, context);
           };
           const unary = async (message: Message, context: HandlerContext) => {
             let error: ConnectError | undefined;

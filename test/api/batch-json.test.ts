@@ -1,9 +1,14 @@
-import { create, fromJsonString, toJson } from '@bufbuild/protobuf';
+import { create, fromJsonString, ScalarType, toJson } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { batchText, readBatch } from '../../src/api/batch-json.ts';
-import { ProposeManyRequestSchema, ProposeManyResponseSchema } from '../../src/api/gen/pq/v1/pq_pb.ts';
+import { answerJson } from '../../src/api/answer-json.ts';
+import { readBatch } from '../../src/api/batch-json.ts';
+import {
+  ProposeManyRequestSchema,
+  ProposeManyResponseSchema,
+  ProposeRequestSchema,
+} from '../../src/api/gen/pq/v1/pq_pb.ts';
 import { readJson } from '../../src/api/request-json.ts';
 
 const RUNS = { seed: 32, numRuns: 1500 };
@@ -72,22 +77,43 @@ test.each([
   expect(() => readJson(ProposeManyRequestSchema, text)).toThrow(expect.objectContaining({ code: 'API_JSON' }));
 });
 
-test('the results of a batch are written as the library writes them', () => {
-  const text = fc.string({ unit: 'grapheme', maxLength: 3 });
-  const expireTime = fc.constantFrom(0, 1_800_000_000_000, 1_800_000_000_120, 1_800_000_001_120).map(timestampFromMs);
-  const fields = {
-    id: text,
-    code: text,
-    message: text,
-    winner: text,
-    salt: fc.uint8Array(),
-    expireTime,
-    status: fc.nat(599),
-  };
+test('a single record that is read directly is the message that the library reads', () => {
   fc.assert(
-    fc.property(fc.array(fc.record(fields, { requiredKeys: [] }), { minLength: 1 }), (results) => {
-      const message = create(ProposeManyResponseSchema, { results });
-      expect(batchText({ results })).toBe(JSON.stringify(toJson(ProposeManyResponseSchema, message)));
+    fc.property(record, (json) => {
+      const text = `{"record":${json},"wait":"2s"}`;
+      const message = orRefused(() => readJson(ProposeRequestSchema, text));
+      expect(message).toEqual(orRefused(() => fromJsonString(ProposeRequestSchema, text)));
+    }),
+    { ...RUNS, numRuns: 300 },
+  );
+});
+
+const SCALARS = {
+  [ScalarType.STRING]: fc.constantFrom('', 'é"'),
+  [ScalarType.BYTES]: fc.uint8Array({ maxLength: 4 }),
+  [ScalarType.BOOL]: fc.boolean(),
+  [ScalarType.DOUBLE]: fc.constantFrom(0, 0.986),
+  [ScalarType.INT32]: fc.nat(2),
+  [ScalarType.UINT32]: fc.nat(2),
+  [ScalarType.UINT64]: fc.constantFrom(0n, 7n),
+};
+
+/** It follows the schema, so it covers later fields too. */
+function messagesOf({ name, fields }) {
+  if (name === 'Timestamp') return fc.constantFrom(0, 1_800_000_000_000, 1_800_000_000_120).map(timestampFromMs);
+  if (name === 'Struct') return fc.constantFrom({}, { length: 0, list: [null, { a: 1.5 }] });
+  const entries = fields.map((field) => {
+    const one = field.message ? messagesOf(field.message) : field.enum ? fc.nat(2) : SCALARS[field.scalar];
+    return [field.localName, field.fieldKind === 'list' ? fc.array(one, { maxLength: 2 }) : one];
+  });
+  return fc.record(Object.fromEntries(entries), { requiredKeys: [] });
+}
+
+test('answers are written as the library writes them', () => {
+  const schema = ProposeManyResponseSchema;
+  fc.assert(
+    fc.property(messagesOf(schema), (answer) => {
+      expect(JSON.stringify(answerJson(schema, answer))).toBe(JSON.stringify(toJson(schema, create(schema, answer))));
     }),
     { ...RUNS, numRuns: 200 },
   );

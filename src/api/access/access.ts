@@ -88,6 +88,7 @@ export class Access {
   #holders = new Map<string, Holder>();
   /** The hashes of the tokens that are refused for now. */
   #suspended = new Set<string>();
+  readonly #file: string;
   #version = '';
   /** True after a failed read of the file. The cause may pass without a change of the file, such as a lack of descriptors. */
   #isUnread = false;
@@ -103,8 +104,9 @@ export class Access {
       throw new PqError('API_TOKEN_WEAK', message);
     }
     this.#options = options;
+    this.#file = clientsFile(home ?? '');
     // The version comes first, so that a file that appears during the start counts as a change.
-    if (home !== undefined) this.#version = versionOf(home);
+    if (home !== undefined) this.#version = versionOf(this.#file);
     this.#isClosed = closesQzmq(options);
     if (token !== undefined) this.#tokens.push({ ...fingerprintsOf(token), roles: ROLES });
     this.#index([]);
@@ -205,7 +207,7 @@ export class Access {
   #look(isRetry = false): void {
     const { home, log } = this.#options;
     if (home === undefined) return;
-    const version = versionOf(home);
+    const version = versionOf(this.#file);
     const isChanged = version !== this.#version;
     if (!isChanged && !isRetry) return;
     this.#version = version;
@@ -240,9 +242,9 @@ function holdersOf(client: NamedClient): Holder[] {
 }
 
 /** A text that changes whenever the file of clients does. */
-function versionOf(home: string): string {
+function versionOf(file: string): string {
   try {
-    const stat = statSync(clientsFile(home), { throwIfNoEntry: false });
+    const stat = statSync(file, { throwIfNoEntry: false });
     return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.ctimeMs}`;
   } catch (error) {
     return String((error as NodeJS.ErrnoException).code);
