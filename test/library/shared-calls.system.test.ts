@@ -10,6 +10,7 @@ const YES = { act: 'YES', verified: true };
 beforeAll(async () => {
   const agent = () => {
     const made = new Agent();
+    made.configure({ timeoutPhase: 5000 });
     const judge = async ({ data }) => {
       if (data.amount === 7) await slow.promise;
       return { verdict: data.amount === 100 ? 'reject' : 'approve', weight: 1 } as const;
