@@ -4,7 +4,7 @@
 # It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
 set -euo pipefail
 
-PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio lightgbm buildah kubernetes prometheus systemd postgresql)
+PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio lightgbm buildah kubernetes prometheus systemd postgresql java)
 KRYOPTIC_VERSION=1.5.4
 APT_WAIT_SECONDS=600
 
@@ -97,6 +97,12 @@ install_postgresql() {
   debian postgresql-15
   mkdir -p "$folder/bin"
   ln -sf /usr/lib/postgresql/15/bin/{initdb,postgres} "$folder/bin/"
+}
+
+# For the broker of examples/kafka, which needs Java 17 or newer.
+install_java() {
+  [[ $(java --version 2>&1) =~ (openjdk|java)\ (1[7-9]|[2-9][0-9]) ]] || debian openjdk-17-jre-headless
+  command -v mvn > /dev/null || debian maven
 }
 
 install_grpcurl() {

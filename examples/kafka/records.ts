@@ -1,0 +1,85 @@
+/** Proposes each message at least once. The message's key is the record's key, so a repeat is harmless. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  type BaseOptions,
+  Consumer,
+  FetchIsolationLevels,
+  type Message,
+  ProduceAcks,
+  Producer,
+} from '@platformatic/kafka';
+import { type Connection, isPqError, type JsonRecord, type Outcome, PqError } from 'photon-quasar/connect';
+import { batchesOf } from './batches.ts';
+
+const PAUSE_MS = 1000;
+const MAX_PAUSE_MS = 60_000;
+/** These codes concern one record. Any other lasting error, such as a wrong token, must not empty the topic. */
+const REFUSALS = /^(?:RECORD_\w+|KEY_TAKEN|KIND_UNJUDGED|VETO_UNKNOWN)$/;
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+export async function proposeRecords(network: Connection, kafka: BaseOptions, kind: string): Promise<void> {
+  const producer = new Producer({ ...kafka, acks: ProduceAcks.ALL });
+  // With a fixed instance id, a restart need not wait until the group misses the earlier process.
+  const consumer = new Consumer({ ...kafka, groupId: kafka.clientId, groupInstanceId: kafka.clientId });
+  const stream = await consumer.consume({
+    topics: [`${kind}.records`],
+    mode: 'committed',
+    fallbackMode: 'earliest',
+    isolationLevel: FetchIsolationLevels.READ_COMMITTED,
+    autocommit: false,
+  });
+
+  async function handle(message: Message): Promise<void> {
+    try {
+      await proposeUntilDone(network, recordOf(message, kind));
+    } catch (error) {
+      if (!isPqError(error) || !REFUSALS.test(error.code)) throw error;
+      const { key, partition, offset } = message;
+      const refusal = JSON.stringify({ code: error.code, message: error.message, partition, offset: String(offset) });
+      await producer.send({ messages: [{ topic: `${kind}.refused`, key, value: Buffer.from(refusal) }] });
+    }
+  }
+
+  for await (const batch of batchesOf<Message>(stream)) {
+    await Promise.all(batch.map(handle));
+    const lastOfPartitions = new Map(batch.map((message) => [message.partition, message]));
+    for (const message of lastOfPartitions.values()) await message.commit();
+  }
+}
+
+/** This NO is not the end: the record was not judged, and is sent again. */
+export function isUnjudged({ reason }: Outcome): boolean {
+  return reason === 'TIMEOUT' || reason === 'EPOCH';
+}
+
+function recordOf({ key, value }: Message, kind: string): JsonRecord {
+  if (!key?.length) throw new PqError('RECORD_KEY', 'Give each message a key, or it could be approved twice.');
+  try {
+    return { kind, key: utf8.decode(key), data: JSON.parse(utf8.decode(value)) };
+  } catch {
+    throw new PqError('RECORD_JSON', 'Send the key as UTF-8, and the value as a JSON object in UTF-8.');
+  }
+}
+
+/** An open review counts as done, because its answer comes with the stream of decisions. */
+async function proposeUntilDone(network: Connection, record: JsonRecord): Promise<void> {
+  for (;;) {
+    let retryMs: number | undefined;
+    let cause: string;
+    try {
+      const outcome = await network.propose(record);
+      retryMs = outcome.review?.retryMs;
+      if (outcome.state === 'FINAL' && !isUnjudged(outcome) && retryMs === undefined) return;
+      cause = outcome.problem ?? outcome.review?.state ?? outcome.reason ?? outcome.state;
+    } catch (error) {
+      if (!isPqError(error) || !isPassing(error)) throw error;
+      cause = error.code;
+    }
+    console.error(`${JSON.stringify(record.key)} will be sent again after ${cause}.`);
+    await sleep(Math.min(Math.max((retryMs ?? 0) - Date.now(), PAUSE_MS), MAX_PAUSE_MS));
+  }
+}
+
+function isPassing({ code, data }: PqError): boolean {
+  return code === 'API_UNREACHABLE' || data.status === 429 || Number(data.status) >= 500;
+}
