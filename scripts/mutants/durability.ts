@@ -3,6 +3,13 @@ import type { Mutant } from '../mutants.ts';
 
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
+    name: 'new keys: the old ones go before the end of their epoch is durable',
+    file: 'node/home/next-keys-watch.ts',
+    from: 'await this.#store.sync();',
+    to: '',
+    tests: ['crash/next-keys.system'],
+  },
+  {
     name: 'restore: a backup and a new home get the last-signed record',
     file: 'node/home/manifest.ts',
     from: "{ never: 'a copy could sign twice' }",

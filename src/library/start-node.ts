@@ -60,7 +60,7 @@ export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
    * voting window then fits the agent's `timeoutPhase`.
    */
   readonly genesis?: unknown;
-  /** Opens the keystore in `home`. */
+  /** Opens the keystore in `home`. If the members have agreed to the keys of `pq keys rotate`, the start puts these in place. */
   readonly password?: string;
   /** The validator's master seed, 32 bytes, in place of a keystore. */
   readonly seed?: Uint8Array;

@@ -3,6 +3,8 @@
  * previous home must run until the new one, or another member, has fetched the blocks.
  */
 import { PqError } from '../../../errors.ts';
+import type { StatsSources } from '../../monitor/stats.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import { readStoreOf } from '../stored-values.ts';
 
 export const IN_PLACE_ADVICE =
@@ -21,6 +23,17 @@ export const QUORUM_MOVE_ADVICE = [
   'The other members may be gone, or may have deleted their old blocks. Then start this home with other ports, and the old one with --peers NEW_ADDRESS. Go back to the usual ports afterwards.',
   'After pq backup --last, the old home starts only if you delete its data/retired. Nothing more is handed over from it then. So keep all clients away from it, change nothing in it, and stop it for good afterwards.',
 ].join(' ');
+
+/** Says why a home with new keys gets no history, if its previous one may be the only source. */
+export function moveStop(
+  handOver: NodeParts['handOver'],
+  { consensus, peers }: StatsSources,
+  isAlone: boolean,
+): string | undefined {
+  if (consensus.self !== null) return undefined;
+  if (handOver?.isUnfinished && isAlone) return loneMoveStop(peers.length > 0, consensus.stranded);
+  return handOver?.needsHistory ? QUORUM_MOVE_ADVICE : undefined;
+}
 
 /** Says why the new home of a validator that is alone gets no history. Undefined while it gets some. */
 export function loneMoveStop(isConnected: boolean, isStranded: boolean): string | undefined {
