@@ -53,8 +53,10 @@ function folded(name: string): string {
 
 /** The fields that say something, by {@link checkedName}. Throws `PROOF_MISMATCH` if one is there in two spellings. */
 export function fieldsOf(answer: object): Fields {
+  const copy: Fields = { ...answer };
+  if (Object.keys(copy).every((name) => checkedName(name) === name && !isEmpty(copy[name]))) return copy;
   const fields = new Map<string, unknown>();
-  for (const [name, value] of Object.entries(withoutEmpty(answer))) {
+  for (const [name, value] of Object.entries(withoutEmpty(copy))) {
     const field = checkedName(name);
     if (fields.has(field)) {
       const message = `The answer has the field "${field}" in two spellings: do not use this answer.`;
@@ -67,8 +69,11 @@ export function fieldsOf(answer: object): Fields {
 
 /** Some gRPC tools print fields that are not set: as null, as an empty text or as an empty list. Such a field says nothing. */
 export function withoutEmpty(fields: unknown): Fields {
-  const isEmpty = (value: unknown): boolean => (value ?? '') === '' || (Array.isArray(value) && value.length === 0);
   return Object.fromEntries(Object.entries(fields ?? {}).filter(([, value]) => !isEmpty(value)));
+}
+
+function isEmpty(value: unknown): boolean {
+  return (value ?? '') === '' || (Array.isArray(value) && value.length === 0);
 }
 
 /** Undefined for anything but bytes and base64. */

@@ -75,7 +75,8 @@ interface ProvedRuling {
 /** The things that a record's id covers. `keyHash`: hex, and empty without a key. Undefined where the answer does not show them. */
 interface Opened {
   readonly keyHash: string | undefined;
-  readonly bodyHash: string | undefined;
+  /** Only an answer with a winner needs it. */
+  readonly bodyHash?: () => string;
 }
 
 /** The id of a record's proposal in a chain with these rules. Throws `RECORD_…` for a record that no node takes. */
@@ -205,8 +206,8 @@ export class AnswerVerifier extends Verifier {
     if (keyHash === undefined || own.keyHash === undefined) return {};
     if (keyHash === '' || keyHash !== own.keyHash) throw mismatch('winner', undefined);
     const salt = bytesOf(evidence.winnerSalt);
-    const asCopy = record && salt ? this.#bodyHashOf(record, salt) : own.bodyHash;
-    return bodyHash !== undefined && bodyHash === asCopy ? { winner, copyOf: winner } : { winner };
+    const asCopy = record && salt ? this.#bodyHashOf(record, salt) : own.bodyHash?.();
+    return bodyHash !== undefined && bodyHash() === asCopy ? { winner, copyOf: winner } : { winner };
   }
 
   /** Opens an id with its record, its head or its archive proof. Throws `PROOF_MISMATCH` for the head of another proposal. */
@@ -214,13 +215,13 @@ export class AnswerVerifier extends Verifier {
     if (whole !== undefined) {
       const { kind, key } = whole.record;
       const keyHash = key === undefined ? '' : toHex(recordKey(this.#kernels, kind, key));
-      return { keyHash, bodyHash: this.#bodyHashOf(whole.record, whole.salt) };
+      return { keyHash, bodyHash: () => this.#bodyHashOf(whole.record, whole.salt) };
     }
     const bytes = bytesOf(head);
-    if (bytes === undefined) return { keyHash: archived && (archived.keyHash ?? ''), bodyHash: undefined };
+    if (bytes === undefined) return { keyHash: archived && (archived.keyHash ?? '') };
     const { id, bodyHash, proposal } = identifyOldProposals(this.#kernels, [bytes])[0]!;
     if (toHex(id) !== decision.id || !isRecordKind(proposal.kind)) throw mismatch('evidence', undefined);
-    return { keyHash: toHex(proposal.sender), bodyHash: toHex(bodyHash) };
+    return { keyHash: toHex(proposal.sender), bodyHash: () => toHex(bodyHash) };
   }
 
   #bodyHashOf(record: JsonRecord, salt: Uint8Array): string {

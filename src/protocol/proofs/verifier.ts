@@ -222,7 +222,7 @@ export class Verifier {
 
   /** The result depends only on these two arguments. The end of the epoch may become known later, so {@link #report} tests it each time. */
   #verifyOnce(committee: Committee, encoded: Uint8Array): Promise<Certified> {
-    const known = this.#checked.find((each) => each.committee === committee && equalBytes(each.bytes, encoded));
+    const known = this.#checked.find((each) => each.committee === committee && equalWords(each.bytes, encoded));
     if (known !== undefined) return known.result;
     // The caller may use its array for something else afterwards.
     const bytes = new Uint8Array(encoded);
@@ -345,6 +345,16 @@ export class Verifier {
       ...signersOf(committee, certified.signers, certified.stake),
     };
   }
+}
+
+/** As {@link equalBytes}, and several times as fast for the many kilobytes of a certificate. */
+function equalWords(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  const end = a.length - (a.length % 4);
+  const left = new DataView(a.buffer, a.byteOffset, end);
+  const right = new DataView(b.buffer, b.byteOffset, end);
+  for (let at = 0; at < end; at += 4) if (left.getInt32(at, true) !== right.getInt32(at, true)) return false;
+  return equalBytes(a.subarray(end), b.subarray(end));
 }
 
 function signersOf(
