@@ -186,12 +186,12 @@ def test_a_field_that_never_changes_explains_a_nameless_column(table, save, vali
     np.testing.assert_allclose(scores, [model.predict_proba(X)[0, 1], np.nan], atol=1e-5)
 
 
-def test_rows_that_leave_the_preparation_open_get_a_warning(table, save):
+def test_rows_that_leave_the_preparation_open_are_reported(table, save):
     raw, y = table
     X = raw[["age"]].assign(seen=raw.pdays > 0)
     with pytest.warns(UserWarning, match="seen from outcome, but pdays"):
         save(trees(X, y), raw.assign(outcome=raw.marital.where(X.seen, "none")), X)
-    with pytest.warns(UserWarning, match="from age, but years"):
+    with pytest.raises(PqError, match="age and years are equal"):
         save(trees(X.to_numpy(float), y), raw.assign(years=raw.age), X.to_numpy(float))
     with pytest.warns(UserWarning, match="few rows"):
         save(trees(X, y), raw[:50], X[:50])

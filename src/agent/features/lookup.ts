@@ -5,7 +5,7 @@ import { Unusable } from '../records/values.ts';
 import type { Feature } from './feature.ts';
 
 const UNKNOWN = new Unusable('has a value that the model was not trained on');
-const NO_BIN = new Unusable('lies in no bin of the card: extend the "keys" and "ends" of its table to the true edges');
+const NO_BIN = new Unusable('lies in no bin of the card: save the model again, with rows at the edges of its bins');
 const OTHER_SPELLING = new Unusable('differs from a category of the model only in capitals or outer blanks');
 
 /** JSON has no NaN, so null stands for a missing value. */

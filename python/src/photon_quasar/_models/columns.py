@@ -54,7 +54,7 @@ def _with_twins_noted(
         own = feature.field
         for field in [] if column.is_named_after(own) else unused:
             if np.array_equal(field.keys, own.keys) and same(field.places, own.places):
-                return _with_rival(feature, column, field.name)
+                return replace(feature, twin=field.name)
         return feature
 
     return [each and noted(each, column) for each, column in zip(features, columns, strict=True)]

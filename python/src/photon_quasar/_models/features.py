@@ -76,6 +76,8 @@ class Feature:
     # The category of a `dummy`.
     key: str | None = None
     doubt: str | None = None
+    # Another field that has the same values in all rows, and may be the right one.
+    twin: str | None = None
 
     def apply(self, name: str, *constants: float) -> "Feature":
         text = f"{name}({', '.join([self.text, *map(number_text, constants)])})"

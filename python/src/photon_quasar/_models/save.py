@@ -79,6 +79,9 @@ def save_model(
     read = list({feature.field.name: feature.field for feature in found.read}.values())
     if not read:
         raise PqError("MODEL_UNSUPPORTED", "The model gives all records the same score: train it on more rows.")
+    if unclear := next((feature for feature in found.read if feature.twin), None):
+        message = f"{unclear.field.name} and {unclear.twin} are equal in all rows, so the model may read either."
+        raise PqError("MODEL_COLUMN", f"{message} Name the columns after their fields, or drop one from records.")
     sample = sample_of(read, p if rejected == found.scored_class else 1 - p, is_trees)
     write_files(path, found.export.content, card, sample)
     for warning in dict.fromkeys(_warnings(found)):
