@@ -127,7 +127,7 @@ export const CODES = {
       'records of some kind need windows that are unknown here or at too many members',
       'follow the advice of pq status at these members',
     ],
-    NODE_NO_MODELS: ['it has no usable model or rule, or too many members have none', 'add one, and reload'],
+    NODE_NO_MODELS: ['it has no usable model or rule, or too many members have none', 'add or mend one, and reload'],
     MODEL_UNREACHABLE: ['too many members get no answer from a language model', 'check the server of that model'],
     MODEL_PROBLEM: ['a model cannot judge well', 'see "Failing models" in docs/operate.md'],
     MODEL_DOUBT: ['a model may score otherwise than where it was trained', 'settle the doubt in its card'],

@@ -5,7 +5,7 @@ import type { Problem } from '../problem.ts';
 /** A problem counts after so many looks. Starts and reloads have shorter ones, which need no action. */
 export const LASTING_LOOKS = 10;
 /** The parts that find other problems warn of them at once, and a second warning would be noise. */
-const UNANNOUNCED = ['POLICY_CHANGED', 'WINDOWS_PROBLEM', 'KIND_STOPPED', 'PART_LOST'];
+const UNANNOUNCED = ['POLICY_CHANGED', 'WINDOWS_PROBLEM', 'PART_LOST'];
 
 export class ProblemLog {
   readonly #log: Log;
