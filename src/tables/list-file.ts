@@ -26,6 +26,8 @@ const USUAL_HEADER = new RegExp(`^(?:[a-z]+[ _-]|user|device|${HEADER_WORD})?${H
 const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
 /** The empty cell of OFAC's sanctions lists. */
 const OFAC_NULL = '-0-';
+/** A file with so many whole rows was written by a program. */
+const MIN_PUBLISHED_ROWS = 100;
 /** The columns of a file without a header. Its rows may end with a delimiter. */
 const [ENTRIES, REST] = ['entries', 'rest'];
 
@@ -79,7 +81,12 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
     packer.add(chosen, 'The first row');
   }
   const lost = { count: 0, firstLine: 0 };
+  const lastColumn = table.columns.at(-1)!.name;
+  let wholeRows = 0;
+  let isLastWhole = true;
   for await (const row of table.rows()) {
+    isLastWhole = lastColumn in row.data;
+    wholeRows += Number(isLastWhole);
     const problem = row.problems.find(({ field }) => field === null || field === chosen);
     if (problem !== undefined) throw errorOf(problem);
     if (isHeadless && REST in row.data)
@@ -89,6 +96,8 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
     if (typeof entry === 'string' && LOST.test(entry) && lost.count++ === 0) lost.firstLine = row.line;
     packer.add(entry, `Line ${row.line}`);
   }
+  if (placedFrom !== undefined && !isLastWhole && wholeRows === table.count - 1 && wholeRows >= MIN_PUBLISHED_ROWS)
+    throw new UsageError('CONFIG_LIST', 'Only its last row lacks cells, so the file seems cut off: fetch it again.');
   const notes = [...table.notes];
   if (lost.count > 0)
     notes.push(

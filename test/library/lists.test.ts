@@ -70,6 +70,7 @@ test('a list names its empty cells and the errors of a spreadsheet', async () =>
 
 test.each([
   ['XX11BANK12345678', 'xx11 bank 1234 5678'],
+  ['LUKASZ MULLER, NICOLAS', 'Łukasz Müller, Nicolás'],
   ['88123', '0088123'],
   ['+49 (30) 123-4', '0049301234'],
   ['Big.Thief@example.com', 'big.thief@example.com'],
@@ -89,4 +90,11 @@ test.each([
   ['accountnumber', 1],
 ])('a list of two lines that begins with %s has the size %i', async (first, size) => {
   expect(new EntryList((await read(`${first}\nAnn`)).packed).size).toBe(size);
+});
+
+test('a published list that ends within a row is refused', async () => {
+  const whole = '7,"NAME",-0- ,-0- \r\n'.repeat(200);
+  const read = (text) => readListFile({ file: fileOf(text), column: 2, names: [] });
+  await expect(read(whole)).resolves.toMatchObject({ notes: [] });
+  await expect(read(`${whole}8,"OTHER",-0`)).rejects.toMatchObject({ code: 'CONFIG_LIST' });
 });

@@ -24,8 +24,11 @@ export interface PackedList {
 }
 
 const SEPARATORS = /[\p{P}\s+−]/gu;
+const ACCENTS = /[\u0300-\u036f]/g;
+/** Unicode does not split these into a letter and an accent. */
+const PLAIN_LETTERS: Readonly<Record<string, string>> = { Ł: 'L', Ø: 'O', Đ: 'D', Ð: 'D', Æ: 'AE', Œ: 'OE' };
 export const RESPELT = new Unusable(
-  'is in the list with other capitals, separators or leading zeros: write both in the same way',
+  'is in the list with other capitals, accents, separators or leading zeros: write both in the same way',
 );
 /** A longer list has ids, and no names of fields. */
 const MAX_NAMES = 10_000;
@@ -34,9 +37,14 @@ const MAX_NAMES = 10_000;
 const idOf = (value: unknown): string | Unusable | undefined =>
   converted(converted(value, 'text'), 'id') as string | Unusable | undefined;
 
-/** An id in capitals, without separators and leading zeros. An IP address keeps its separators: 1.23.4.5 is not 12.3.4.5. */
+/** An id in capitals, without accents, separators and leading zeros. An IP address keeps its separators: 1.23.4.5 is not 12.3.4.5. */
 function looseForm(id: string): string {
-  const capitals = id.toLowerCase().toUpperCase();
+  const capitals = id
+    .toLowerCase()
+    .toUpperCase()
+    .normalize('NFD')
+    .replace(ACCENTS, '')
+    .replace(/\P{ASCII}/gu, (letter) => PLAIN_LETTERS[letter] ?? letter);
   return isIP(id) ? capitals : capitals.replace(SEPARATORS, '').replace(/^0+(?=.)/, '') || capitals;
 }
 
