@@ -35,7 +35,8 @@ rules:
     # These windows count earlier payments by their outcome, so a second try gains nothing.
     - name: daily-limit
       when: spent_1d + amount > 3000
-      verdict: reject
+      # Only a veto is checked again when people approve an open case.
+      verdict: veto
       reason: The payment exceeds the daily limit.
     - name: new-payee
       when: to_payee_28d == 0 && amount > 1000

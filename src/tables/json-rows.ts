@@ -53,7 +53,8 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
     const expected = named ?? options.expects?.(name);
     const isNumeric = (expected ?? profile.type) === 'number';
     if (ids.has(name) && expected !== 'number') notes.push(...ids.get(name)!.notes({ isNumeric, isLiteral: true }));
-    else if (expected === undefined) notes.push(...typeNotes(name, profile));
+    else if (expected === undefined && !options.schemaFor?.(undefined)?.fields.has(name))
+      notes.push(...typeNotes(name, profile));
     return { name, type: named ?? profile.type, column: 0 };
   });
   const numeric = new Set(columns.flatMap(({ name, type }) => (type === 'number' ? [name] : [])));

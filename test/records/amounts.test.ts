@@ -1,11 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { Column } from '../../src/agent/records/column.ts';
 import { KindReaders } from '../../src/agent/records/kind-readers.ts';
 import { checkPolicy } from '../../src/agent/records/policy-check.ts';
 import { schemaOf } from '../../src/agent/records/schema.ts';
 import { ARITHMETIC } from '../../src/agent/rules/arithmetic.ts';
 import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { readWindowSets } from '../../src/agent/windows/window-set.ts';
 import { firstSchema } from '../../src/cli/schema/first-schema.ts';
 import { openTable } from '../../src/tables/table.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -98,4 +100,34 @@ test('a first schema lets neither lost zeros nor a negative amount pass a limit'
     amount: { type: 'number', minimum: 0 },
     change: { type: 'number' },
   });
+});
+
+test.each(['90,000.00', 'NaN', '5000abc'])('the text %s does not pass the bounds of a decimal', async (amount) => {
+  const { breachOf } = await schemaOf({
+    properties: { amount: { anyOf: [{ type: 'number', minimum: 0 }, { type: 'string' }] } },
+  });
+  expect(breachOf({ amount })).toContain('amount');
+  expect(breachOf({ amount: '90000.00' })).toBeUndefined();
+});
+
+test('a declared amount is one group, however many zeros it ends with', () => {
+  const groups = ['60.50', '60.5', 60.5].map((value) => new Column('gross', 'id').cellOf(value, schema.fields));
+  expect(groups).toEqual(['60.5', '60.5', '60.5']);
+});
+
+test('a limit that lacks the record itself gets a warning, and a where that is no condition is refused', async () => {
+  const check = async (when, entries) => {
+    const spent = { by: 'payer', over: '1d', value: 'sum(net)', ...entries };
+    const windows = await readWindowSets([fileOf(JSON.stringify({ kind: 'pay', windows: { spent } }))]);
+    const rulebook = await Rulebook.of([{ kind: 'pay', name: 'limit', when, verdict: 'veto' }], new Map(), windows);
+    return checkPolicy({ models: [], windows, rulebook, schemas: new Map([['pay', schema]]) });
+  };
+  expect(await check('spent > 100', { only: 'approved' })).toEqual([expect.stringContaining('spent + net')]);
+  expect(await check('spent + net > 100', { only: 'approved' })).toEqual([]);
+  expect(await check('spent > 100', { where: 'net > 5' })).toEqual([]);
+  await expect(check('spent > 100', { where: 'net' })).rejects.toThrow('window spent');
+});
+
+test('a JSON table with declared amounts as text needs no note', async () => {
+  expect((await openTable(fileOf('{"gross":"60.00"}\n{"gross":"5.00"}'), { schema })).notes).toEqual([]);
 });

@@ -62,6 +62,10 @@ export class Column<Type extends ValueType = ValueType> {
     const mayBeDecimal = typeof value === 'string' && this.#type === 'number' && declared !== undefined;
     if (mayBeDecimal && declaredAt(declared, this.path, this.spelling)?.types.includes('string'))
       return (decimalOf(value) ?? NO_DECIMAL) as Cell<Type>;
+    // A window by an amount must not count 60.5 and 60.50 apart.
+    const hasSpareZero = this.#type === 'id' && typeof value === 'string' && /^-?\d+\.\d*[1-9]0+$/.test(value);
+    if (hasSpareZero && declared && declaredAt(declared, this.path)?.decimalPlaces !== undefined)
+      return value.replace(/0+$/, '') as Cell<Type>;
     return value === undefined ? undefined : (converted(value, this.#type, this.#categories) as Cell<Type>);
   }
 }

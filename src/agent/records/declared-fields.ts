@@ -127,7 +127,7 @@ function typesOf({ type, nullable, enum: values, const: only }: Data): JsonType[
   return ALL_TYPES.filter((each) => named.includes(each) || (each === 'integer' && named.includes('number')));
 }
 
-function fitsPattern({ pattern = '' }: Data, text: string): boolean {
+export function fitsPattern({ pattern = '' }: Data, text: string): boolean {
   try {
     return new RegExp(pattern as string).test(text);
   } catch {

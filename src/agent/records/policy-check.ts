@@ -41,6 +41,7 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
     }
   }
   const doubts = [
+    ...windows.flatMap((set) => openLimitsOf(set, policy.rulebook)),
     ...[...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema)),
     ...windows.flatMap((set) =>
       negativeSummandsOf(set, schemas.get(set.kind)).map(
@@ -61,11 +62,27 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
   return [...doubts, ...unused];
 }
 
+/** A sum of approved records lacks the judged one. So a limit on that sum alone passes a first payment of any size. */
+function openLimitsOf({ kind, windows }: WindowSet, { rules }: PolicyReaders['rulebook']): string[] {
+  const sums = windows.filter((each) => each.measure === 'sum' && each.only === 'approved' && !each.for);
+  return rules.flatMap((rule) => {
+    const limited = /^(\w+) *>=? *[\d.]+$/.exec(rule.when.trim())?.[1];
+    const sum = sums.find(({ name }) => name === limited);
+    if (sum === undefined || rule.kind !== kind || rule.verdict === 'approve') return [];
+    return `The rule ${rule.name} passes a first record of any size, because ${sum.name} lacks the record itself. Limit ${sum.name} + ${sum.field}.`;
+  });
+}
+
 /** Returns a warning about the formats that are not checked. */
 function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): string[] {
   const windows = policy.windows.find((set) => set.kind === kind)?.windows ?? [];
   const isAmount = (path: string): boolean =>
     AMOUNT_NAME.test(path) || windows.some(({ field, measure }) => field === path && measure !== 'distinct');
+  for (const { name, where } of windows) {
+    if (where === undefined || declaredAt(schema.fields, where.text)?.types.includes('boolean') !== false) continue;
+    const message = `In the window ${name}, "where" is neither true nor false: compare ${where.text} with a value.`;
+    throw new PqError('SCHEMA_MISMATCH', message, { kind, field: where.text });
+  }
   // Forests take their fields from the records, and change while the validator runs.
   for (const { name, fields, isGeneral } of fieldUsersOf({ ...policy, forests: [] }, kind)) {
     const own = fields.filter(({ path }) => !windows.some((window) => window.name === path));
@@ -147,17 +164,12 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
         ({ kind }) =>
           `A rule limits a window of ${kind}, but its records state no time. A repeated record counts only once, so stopped records can wait until the window has passed, and then all pass. Add "time" and "late" to the file of windows.`,
       ),
-    ...windows.flatMap((set) =>
-      limitedIn(set, rulebook)
-        .filter(
-          ({ overMs }) =>
-            set.late !== undefined && overMs < Math.max(MAX_AHEAD_MS, lateMsOf(set) ?? Number.POSITIVE_INFINITY),
-        )
-        .map(
-          ({ name }) =>
-            `A rule limits the window ${name} of ${set.kind}, but false times can move records out of it: back by "late", and up to five minutes ahead. They can then pass the limit together. ${set.late === 'any' ? 'After your replay, set "late" to a time again.' : 'Make the window at least as long as both.'}`,
-        ),
-    ),
+    ...windows.flatMap((set) => {
+      const reachMs = Math.max(MAX_AHEAD_MS, lateMsOf(set) ?? Number.POSITIVE_INFINITY);
+      const names = limitedIn(set, rulebook).flatMap(({ name, overMs }) => (overMs < reachMs ? name : []));
+      if (set.late === undefined || names.length === 0) return [];
+      return `Rules limit windows of ${set.kind} (${names.join(', ')}), but false times can move records out of them: back by "late", and up to five minutes ahead. They can then pass a limit together. ${set.late === 'any' ? 'After your replay, set "late" to a time again.' : 'Make each window at least as long as both.'}`;
+    }),
   ];
 }
 

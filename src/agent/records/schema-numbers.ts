@@ -1,5 +1,7 @@
 /** The keywords of a JSON Schema that restrict amounts. They also hold for a number that is written as text. */
+
 import type { FuncKeywordDefinition } from 'ajv';
+import { fitsPattern } from './declared-fields.ts';
 import { type Data, plainText, scalarOf } from './values.ts';
 
 /** The relative error of a quotient of two decimals. Without it, 19.99 is no multiple of 0.01. */
@@ -49,6 +51,10 @@ export function normalizeLimits(part: Record<string, unknown>): void {
   const choices = [part.anyOf ?? part.oneOf].flat() as (Record<string, unknown> | undefined)[];
   const [number, other] = choices.filter((choice) => choice?.type === 'number');
   if (number === undefined || other !== undefined) return;
-  for (const text of choices.filter((choice) => choice?.type === 'string' && !(choice.enum ?? choice.const)))
-    for (const keyword of Object.keys(LIMITS)) if (keyword in number) text![keyword] ??= number[keyword];
+  for (const text of choices.filter((choice) => choice?.type === 'string' && !(choice.enum ?? choice.const))) {
+    const limits = Object.keys(LIMITS).filter((keyword) => keyword in number);
+    for (const keyword of limits) text![keyword] ??= number[keyword];
+    // A text such as "90,000" would pass every limit. A pattern may ask for words in place of a number.
+    if (limits.length > 0 && fitsPattern(text!, '1')) text!.format ??= 'decimal';
+  }
 }
