@@ -30,6 +30,7 @@ export const HOME_LAYOUT = {
   givenPolicies: 'policies',
   givenForests: 'given-forests',
   givenImports: 'window-imports.json',
+  givenRows: 'given-window-rows',
   backupList: 'backup.json',
   givenArchive: 'archive',
 
@@ -44,6 +45,8 @@ export const HOME_LAYOUT = {
   windowPages: 'data/windows/pages',
   /** The periods of imported history. It outlasts the folder of the windows. */
   windowImports: 'data/window-imports.json',
+  /** The imported rows themselves. */
+  windowRows: 'data/window-rows',
   forests: 'data/forests',
   /** Names the files that the home should have. The number is the format. */
   inventory: 'data/inventory-1',

@@ -56,7 +56,11 @@ export interface NodeParts {
   readonly labels: ArchiveDisk;
   readonly history: HistoryOptions;
   /** `sets` is asked at the start, and whenever the policy changes. Default: no windows. */
-  readonly windows?: { readonly sets: () => readonly WindowSet[]; readonly open: () => Promise<WindowDatabase> };
+  readonly windows?: {
+    readonly sets: () => readonly WindowSet[];
+    readonly open: () => Promise<WindowDatabase>;
+    readonly discard?: () => boolean;
+  };
   /** Default: the node neither trains nor fetches forests. */
   readonly forests?: ((host: ForestHost) => Forests) | undefined;
   /** Further problems for the status. */

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -7,6 +7,8 @@ import { HttpNode } from '../../src/client/http-node.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
+import { ImportLog } from '../../src/node/features/windows/import-log.ts';
+import { ImportsNote } from '../../src/node/features/windows/imports-note.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { numbersOf } from '../windows/pages.ts';
@@ -55,4 +57,29 @@ test('a note of imports of format 1 tells new windows of an unfinished table', a
   onTestFinished(() => book.close());
   const table = { fromMs: Date.parse('2020-01-01'), toMs: Date.parse('2020-01-03'), rows: 3 };
   expect(book.head.imports).toMatchObject([{ kind: 'card', unfinished: [table] }]);
+});
+
+test('windows whose imports were repeated under release 0.2.0 lack nothing of the note', () => {
+  const home = temporaryDirectory();
+  mkdirSync(homePaths(home).data);
+  const note = new ImportsNote(home);
+  const periods = (run, fromMs) => ({ kind: 'card', nextSeries: 2, keyed: { run, fromMs, toMs: 9 } });
+  note.keep([{ ...periods(1, 5), tally: { changes: 2000, days: {} }, logged: 2 }]);
+  expect(note.missingIn([periods(2, 5)])).toEqual([]);
+  expect(note.missingIn([periods(2, 6)])).toHaveLength(1);
+});
+
+test('imported rows of format 1 are read until their time has passed', () => {
+  const home = temporaryDirectory();
+  cpSync(filesOf('rows-1').path('window-rows'), homePaths(home).windowRows, { recursive: true });
+  const log = new ImportLog(home);
+  const calls = [...log.callsOf('card')];
+  const record = { kind: 'card', data: { customer: 'Zoë', amount: 10.25 } };
+  const rows = [[{ record, timeMs: 500 }], [{ record: { ...record, key: 'k' }, reject: true, timeMs: 600 }]];
+  expect(calls.map((call) => log.rowsOf(call))).toEqual(rows);
+  log.deleteBefore(2000);
+  expect(calls.map((call) => log.rowsOf(call))).toEqual([undefined, rows[1]]);
+  log.deleteBefore(2001);
+  expect(log.rowsOf(calls[1])).toBeUndefined();
+  expect(readdirSync(homePaths(home).windowRows)).toEqual(['2-2000-7-card.json.gz']);
 });

@@ -8,6 +8,7 @@ import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, connect } from '../../src/index.ts';
 import { NodeCore } from '../../src/node/core.ts';
+import { ImportLog } from '../../src/node/features/windows/import-log.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -221,7 +222,9 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
 
   const waiting = await network.node(0).propose(card('other', { card: 'B', time: minutesAgo(0), doubt: true }));
   await network.node(0).answerReview(waiting.id, 'APPROVE');
-  // A new window lacks the imported row.
+  // A new window lacks the imported row, because its file is lost.
+  const lost = vi.spyOn(ImportLog.prototype, 'rowsOf').mockReturnValue(undefined);
+  onTestFinished(() => lost.mockRestore());
   agents[0].setWindows([parseWindowSet({ ...SET, time: 'time', windows: { mean: { ...windows.mean, over: '2d' } } })]);
   await expect(network.node(0).answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
   expect((await network.node(0).getReview(waiting.id)).finding).toBeUndefined();

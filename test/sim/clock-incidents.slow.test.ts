@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
+import { Rulebook } from '../../src/agent/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { eventFeed } from '../../src/api/event-feed.ts';
 import { probe } from '../../src/api/pages.ts';
@@ -11,7 +12,7 @@ const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
 const WINDOWS = { kind: 'card', time: 'at', late: '10min', windows: { n: { by: 'card', over: '1d', value: 'count' } } };
 
 /** Runs `steps` in a network that approves three cards a day. */
-async function play(validators, steps) {
+async function play(validators, steps, rules = Rulebook.EMPTY) {
   let outcome: unknown = 'unfinished';
   const script = (stage) =>
     stage.at(3000, async () => {
@@ -26,6 +27,7 @@ async function play(validators, steps) {
   });
   for (const validator of run.validators) {
     const agent = new Agent();
+    agent.useRules(rules);
     const verdictOf = ({ n }) => (n <= 3 ? 'approve' : n > 3 ? 'reject' : 'abstain');
     agent.addModule('limit', ({ data }) => ({ verdict: verdictOf(data), weight: 1 }), ['card']);
     Object.assign(validator, { windows: [parseWindowSet(WINDOWS)], partsOf: () => ({ agent }) });
@@ -183,3 +185,16 @@ test('a member whose blocks are ahead stops nobody, also after another such memb
     await startAhead(it.all[2]);
     expect([await it.send('b'), await it.send('c'), it.status().problem]).toEqual(['YES', 'YES', null]);
   }));
+
+test('a veto that fires only because a long stop does not count yet tells the client to try again', async () => {
+  const rules = await Rulebook.of([{ kind: 'card', name: 'daily', when: 'n > 1', verdict: 'veto' }], new Map());
+  const steps = async (it) => {
+    expect(await it.send('a')).toBe('YES');
+    await it.startAhead();
+    expect(await it.send('b', it.now() + 3 * DAY)).toBe('NODE_STARTING');
+    await it.sleep(11 * MINUTE);
+    expect(await it.send('b', it.now() + 3 * DAY)).toBe('YES');
+    expect(await it.send('c', it.now() + 3 * DAY)).toBe('RECORD_VETOED');
+  };
+  await play(1, steps, rules);
+});

@@ -50,10 +50,10 @@ test.each([1, 2])(
     for (const [i, data] of payments.entries()) {
       if (i % 15 === 14) {
         await running.node.stop();
-        if (i === 14) rmSync(homePaths(home).windows, { recursive: true });
+        if (i > 14) rmSync(homePaths(home).windows, { recursive: true });
         running = await start();
       }
-      const ways = pick(i < 3 ? WAYS.slice(0, 4) : i < 14 ? WAYS.slice(0, -1) : WAYS).split(', ');
+      const ways = pick(i < 3 ? WAYS.slice(0, 4) : WAYS).split(', ');
       const record = { kind: 'card', data, ...((ways.length > 1 || pick([true, false])) && { key: `k${i}` }) };
       const outcomes = [];
       if (ways[0] === 'import') {

@@ -9,8 +9,9 @@ import { HttpNode } from '../../src/client/http-node.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { ArchiveFollower } from '../../src/node/features/windows/archive-follower.ts';
-import { giveUpImports } from '../../src/node/features/windows/carried-windows.ts';
+import { giveUpImports, ROWS_CARRIER } from '../../src/node/features/windows/carried-windows.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
+import { ImportLog } from '../../src/node/features/windows/import-log.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { Windows } from '../../src/node/features/windows/windows.ts';
 import { backUp } from '../../src/node/home/transfer.ts';
@@ -175,12 +176,13 @@ test('a new window warns that it may lack rows which release 0.2.0 has imported'
   const first = await start(home, { n: COUNT }, { time: 'at' });
   for (const key of ['a', 'b']) await send(first, key);
   await first.node.stop();
-  // That release kept no tally, and no note.
+  // That release kept no rows, and no note.
   const book = new WindowBook(await openWindows(home), () => expect.unreachable());
-  delete book.head.imports[0].tally;
-  for (const progress of book.head.progress) delete progress.received;
+  delete book.head.imports[0].logged;
+  for (const progress of book.head.progress) delete progress.importsRead;
   await book.flush().finally(() => book.close());
   rmSync(homePaths(home).windowImports);
+  rmSync(homePaths(home).windowRows, { recursive: true });
   const windows = { n: COUNT, longer: { ...COUNT, over: '2d' } };
   const problemsOf = async ({ node }) =>
     /model_problems\S* (\d+)$/m.exec(await (await fetch(`${node.api}/metrics`)).text())[1];
@@ -208,7 +210,7 @@ test('rows without a key count once, whatever other columns, labels and windows 
   const labelled = [row({}, 'REJECT'), row({ amount: 5 }, 'APPROVE'), row({}, 'REJECT')];
   expect(await send(2, ...labelled)).toEqual({ known: 3 });
   agent.setWindows([parseWindowSet({ kind: 'card', time: 'at', windows: { n: COUNT, reported, sum: SUM } })]);
-  expect(await send(3, ...labelled)).toEqual({ counted: 3, partlyKnown: 3 });
+  expect(await send(3, ...labelled)).toEqual({ known: 3 });
   await expect.poll(() => show(AFTER), SOON).toEqual({ n: 3, reported: 2, sum: 25 });
   await expect(send(4, { record: card({ at: AT }, 'k') })).rejects.toMatchObject({ code: 'WINDOWS_IMPORTED' });
 });
@@ -275,24 +277,6 @@ test('further records under an imported key count', async () => {
   await expect.poll(() => show(), SOON).toEqual({ n: 3 });
 });
 
-test('a window that is newer than an import is unknown until the import is repeated', async () => {
-  const { agent, node, call, show } = await start(temporaryDirectory(), { n: COUNT });
-  const rows = [0, 1, 2].map((i) => ({
-    record: card({}, `k${i}`),
-    time: new Date(Date.now() - 1000 * i).toISOString(),
-  }));
-  await call('ImportWindows', { kind: 'card', rows });
-  agent.setWindows([parseWindowSet({ kind: 'card', windows: { n: COUNT, sum: SUM } })]);
-  await node.propose(card({ customer: 'Bob' }));
-  await expect.poll(async () => (await fetch(`${node.api}/metrics`)).text(), SOON).toMatch(/model_problems\S* 1$/m);
-  for (const part of [[], rows.slice(1, 2), rows.slice(0, 1)]) {
-    await call('ImportWindows', { kind: 'card', rows: part });
-    expect(await show()).toEqual({ n: 3, sum: 'NOT_FILLED' });
-  }
-  await call('ImportWindows', { kind: 'card', rows });
-  expect(await show()).toEqual({ n: 3, sum: 30 });
-});
-
 test('a node does not start without a window that its model has read so far', async () => {
   const home = temporaryDirectory();
   await (await start(home, { n: COUNT, sum: SUM })).node.stop();
@@ -311,90 +295,66 @@ test('the operator is told while the newest records have no usable time', async 
   await expect.poll(problems, SOON).toBe('0');
 });
 
-const rowsAt = (timeMs, hasKeys, ...customers) =>
-  customers.map((customer) => ({
-    record: card({ customer, at: new Date(timeMs).toISOString() }, hasKeys && customer),
-  }));
-
 test.each([true, false])(
-  'a window that has missed several files with equal times needs each of them (keys: %s)',
+  'new, damaged and deleted windows fill themselves from kept rows (keys: %s)',
   async (hasKeys) => {
-    const { agent, node, call, show } = await start(temporaryDirectory(), { n: COUNT }, { time: 'at' });
-    const timeMs = Date.now() - 60_000;
-    const bring = async (...customers) => {
-      await call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, ...customers) });
-      return show();
+    const home = temporaryDirectory();
+    const paths = homePaths(home);
+    const at = new Date(Date.now() - 60_000).toISOString();
+    const all = { n: COUNT, sum: SUM, large: { ...COUNT, where: 'amount > 10' }, bad: { ...COUNT, value: 'reported' } };
+    const right = { n: 3, sum: 50, large: 1, bad: 1 };
+    let running = await start(home, { n: COUNT }, { time: 'at' });
+    const bring = async (run) => {
+      for (const [i, amount] of [10, 10, 30].entries()) {
+        const row = { record: card({ at, amount }, hasKeys && `k${i}`), label: i === 2 ? 'REJECT' : 'APPROVE' };
+        await running.call('ImportWindows', { kind: 'card', run, rows: [row] });
+      }
     };
-    const use = async (windows) => {
-      agent.setWindows([parseWindowSet({ kind: 'card', time: 'at', windows })]);
-      await node.propose(card({}));
-    };
-    await bring('Bob');
-    await bring('Ada-4711');
-    await use({ n: COUNT, sum: SUM });
-    expect(await bring('Bob')).toEqual({ n: 1, sum: 'NOT_FILLED' });
-    await bring('Ada-4711');
-    await expect.poll(() => show(), SOON).toEqual({ n: 1, sum: 10 });
-    await use({ sum: SUM });
-    await bring('Cem');
-    await use({ n: COUNT, sum: SUM });
-    expect(await bring('Bob')).toEqual({ n: 'NOT_FILLED', sum: 10 });
-    await bring('Ada-4711', 'Bob', 'Cem', 'Dan');
-    await expect.poll(() => show(), SOON).toEqual({ n: 1, sum: 10 });
-  },
-);
-
-test.each([true, false])(
-  'in rebuilt windows, other rows with the same times replace no lost ones (keys: %s)',
-  async (hasKeys) => {
-    const [home, timeMs] = [temporaryDirectory(), Date.now() - 60_000];
-    const first = await start(home, { n: COUNT }, { time: 'at' });
-    await first.call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, 'Ada-4711', 'Bob') });
-    await first.node.stop();
-    rmSync(join(home, 'data/windows'), { recursive: true });
-    const { node, call, show } = await start(home, { n: COUNT }, { time: 'at' }, false);
-    await node.propose(card({}));
-    await call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, 'Cem', 'Dan', 'Bob') });
-    expect(await show()).toEqual({ n: 'NOT_FILLED' });
-    await call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, 'Bob', 'Ada-4711') });
-    expect(await show()).toEqual({ n: 1 });
-  },
-);
-
-test.each([true, false])(
-  'rebuilt windows are unknown until each import is repeated or given up (keys: %s)',
-  async (hasKeys) => {
-    const [home, nowMs] = [temporaryDirectory(), Date.now()];
-    const open = (isFilled) => start(home, { n: COUNT }, { time: 'at' }, isFilled);
-    let running = await open(true);
-    const bring = async (customer, ...minutes) => {
-      const rows = minutes.map((ago) =>
-        card({ customer, at: new Date(nowMs - ago * 60_000).toISOString() }, hasKeys && `${customer}${ago}`),
-      );
-      await running.call('ImportWindows', { kind: 'card', rows: rows.map((record) => ({ record })) });
-      return (await running.show()).n;
-    };
-    const rebuild = async () => {
+    const restart = async (meanwhile, isFilled = true) => {
       await running.node.stop();
-      rmSync(join(home, 'data/windows'), { recursive: true });
-      running = await open(false);
-      await running.node.propose(card({}));
+      await meanwhile();
+      running = await start(home, all, { time: 'at' }, isFilled);
+      return running.show();
     };
-    await bring('Bob', 30, 10);
-    await bring('Ada-4711', 30, 10);
-    await bring('Ada-4711', 20);
-    await rebuild();
-    expect([await bring('Bob', 30, 10), await bring('Bob', 30, 10), await bring('Ada-4711', 20)]).toEqual(
-      Array(3).fill('NOT_FILLED'),
-    );
-    expect(await bring('Ada-4711', 10, 20, 30)).toBe(3);
-    await rebuild();
-    expect(await bring('Ada-4711', 10, 30)).toBe('NOT_FILLED');
-    await running.node.stop();
-    await giveUpImports(home);
-    expect(await (await open(true)).show()).toEqual({ n: 2 });
+    const deleteWindows = () => rmSync(paths.windows, { recursive: true });
+    await bring(1);
+    expect(await restart(() => {})).toEqual(right);
+    await bring(2);
+    expect(await running.show()).toEqual(right);
+    expect(await restart(deleteWindows)).toEqual(right);
+    const damage = () => {
+      for (const name of readdirSync(paths.windowPages)) writeFileSync(join(paths.windowPages, name), 'damaged');
+    };
+    expect(await restart(damage)).toEqual(right);
+
+    const backup = join(temporaryDirectory(), 'backup');
+    await backUp(home, backup, { nowMs: Date.now() });
+    rmSync(join(paths.windowRows, readdirSync(paths.windowRows)[1]));
+    await restart(deleteWindows, false);
+    await running.node.propose(card({}));
+    expect(Object.values(await running.show())).toEqual(Array(4).fill('NOT_FILLED'));
+    expect(await restart(() => ROWS_CARRIER.takeOver({ from: backup, home }))).toEqual(right);
+
+    rmSync(paths.windowRows, { recursive: true });
+    await restart(deleteWindows, false);
+    await running.node.propose(card({}));
+    expect((await running.show()).n).toBe('NOT_FILLED');
+    await bring(3);
+    expect(await running.show()).toEqual(right);
   },
 );
+
+test('equal rows without keys all count if a crash has left the windows in the middle of their run', async () => {
+  const home = temporaryDirectory();
+  const record = card({ at: AT });
+  const { node, call } = await start(home, { n: COUNT }, { time: 'at' });
+  await call('ImportWindows', { kind: 'card', run: 7, rows: [{ record }] });
+  await node.stop();
+  new ImportLog(home).append({ kind: 'card', number: 2, atMs: Date.now(), run: 7 }, [
+    { record, timeMs: Date.parse(AT) },
+  ]);
+  expect(await (await start(home, { n: COUNT }, { time: 'at' })).show(AFTER)).toEqual({ n: 2 });
+});
 
 test('a table that was imported half way makes windows unknown, until it is imported again or given up', async () => {
   const [home, nowMs] = [temporaryDirectory(), Date.now()];
@@ -424,10 +384,7 @@ test('a table that was imported half way makes windows unknown, until it is impo
   expect(await problems()).toEqual([expect.stringContaining(`3 rows from ${times[0]} to ${times[2]}`)]);
 
   await restart(async () => rmSync(homePaths(home).windows, { recursive: true }));
-  expect(await problems()).toEqual([
-    expect.stringContaining('not finished'),
-    expect.stringContaining(`to ${times[1]}`),
-  ]);
+  expect(await problems()).toEqual([expect.stringContaining('not finished')]);
   await begin('Ada-4711', 2);
   expect(await running.show()).toEqual({ n: 'NOT_FILLED' });
   writeFileSync(join(home, 'old.csv'), ['customer,amount,at', ...times.map((at) => `Ada-4711,10,${at}`)].join('\n'));

@@ -5,6 +5,7 @@ import { errorText } from '../../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { doubtsOf, uncomparedNotes } from '../../agent/model-doubt.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
+import { KindReaders } from '../../agent/records/kind-readers.ts';
 import { trySchemas } from '../../agent/records/policy-check.ts';
 import { tryRules } from '../../agent/rules/trial.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
@@ -22,7 +23,13 @@ import { picked, type Settings } from './settings.ts';
 import type { Validator, ValidatorConfig } from './start.ts';
 
 /** The refusals that `--force` overrides. */
-const FORCIBLE = ['MODEL_UNREADABLE', 'MODEL_CARD_GONE', 'CONFIG_LIST_SHRUNK', 'POLICY_APPROVES_NOTHING'];
+const FORCIBLE = [
+  'MODEL_UNREADABLE',
+  'MODEL_CARD_GONE',
+  'CONFIG_LIST_SHRUNK',
+  'POLICY_APPROVES_NOTHING',
+  'WINDOWS_UNFILLED',
+];
 
 export interface ReloadResult {
   readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT';
@@ -70,7 +77,7 @@ export async function reload(
       rulebook,
       windows,
       schemas,
-      check: (added) => {
+      check: async (added) => {
         const { modules } = agent.policy;
         policy.checkWith(added, modules);
         if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
@@ -79,6 +86,7 @@ export async function reload(
         requireWholeLists(agent.policy, rulebook, settings);
         const isJudged = otherKindsOf(atStart, genesis, modules);
         requireApprovals(agent.readers.policy, { ...policy, models: added }, recent([]), isJudged);
+        await service.windows.prepare(new KindReaders({ ...policy, models: added, forests: agent.forestReaders() }));
       },
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))

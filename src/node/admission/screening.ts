@@ -30,6 +30,7 @@ export interface ScreeningParts {
     lackingIn(set: SeenWindows['set']): readonly string[];
     untilKnown(kinds: readonly string[], windowMs: number, waiter: 'client'): Promise<void> | undefined;
     peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
+    peekAfterStop(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
     hold(proposal: IdentifiedProposal, record: ReadRecord): void;
     release(kind: string, id: Uint8Array): void;
     updated(decision: ArchivedDecision, record: ReadRecord, atVote: readonly WindowValue[]): readonly WindowValue[];
@@ -46,6 +47,12 @@ const CATCHING_UP: Refusal = {
   code: 'NODE_STARTING',
   message:
     'A veto of this member reads windows, which are unknown while its validator is behind or has no quorum: see pq status, and try again here. Other members do not apply this veto.',
+};
+
+const AFTER_STOP: Refusal = {
+  code: 'NODE_STARTING',
+  message:
+    'For ten minutes after a long stop, a veto of this member still counts the records from before it. Try again here. The operator can end the wait with pq clock confirm.',
 };
 
 function vetoRefusal({ rule: { name, reason = '' }, problem }: NonNullable<ReturnType<Rulebook['vetoOn']>>): Refusal {
@@ -170,6 +177,8 @@ export class Screening {
     if (veto?.problem !== undefined && windows.isCatchingUp && seen?.values.includes('unknown')) return CATCHING_UP;
     if (veto?.problem !== undefined && seen !== undefined && this.#readsUnknown(seen))
       return temporary(vetoRefusal(veto));
+    const later = veto && seen && windows.peekAfterStop(proposal, record);
+    if (later && !readers().policy.rulebook.vetoOn(withWindows(record, later.set, later.values))) return AFTER_STOP;
     return veto && vetoRefusal(veto);
   }
 

@@ -47,11 +47,18 @@ export class ArchiveFollower {
   }
 
   /** Reads some decisions. Returns true if more can be read at once. Throws the errors of the disk, but waits for what the archive lacks. */
-  read(kinds: Iterable<KindWindows>): boolean {
+  read(voting: readonly KindWindows[], prepared: readonly KindWindows[]): boolean {
+    this.#waiting = new WeakSet();
+    const hasMore = this.#read(this.#groupsOf(voting, []));
+    if (prepared.length === 0) return hasMore;
+    const shared = voting.flatMap(({ progress }) => progress);
+    return this.#read(this.#groupsOf(prepared, shared)) || hasMore;
+  }
+
+  #read(groups: readonly Group[]): boolean {
     let hasMore = false;
     let limit: Cursor | undefined;
-    this.#waiting = new WeakSet();
-    for (const group of this.#groupsOf(kinds)) {
+    for (const group of groups) {
       try {
         hasMore = this.#advance(group, limit) || hasMore;
       } catch (error) {
@@ -64,10 +71,11 @@ export class ArchiveFollower {
   }
 
   /** The furthest group first. */
-  #groupsOf(kinds: Iterable<KindWindows>): Group[] {
+  #groupsOf(kinds: readonly KindWindows[], leftOut: readonly Progress[]): Group[] {
     const groups: Group[] = [];
     for (const windows of kinds) {
       for (const [place, progress] of windows.progress.entries()) {
+        if (leftOut.includes(progress)) continue;
         // A home with new keys learns its member's name only when it reaches their epoch. It cannot tell its own records before.
         if (progress.series.isOwn && this.#parts.name() === undefined) {
           this.#current.delete(progress);
@@ -208,6 +216,7 @@ function cursorAfterDeleted(error: unknown): Cursor | undefined {
   return typeof unkeptUpTo === 'number' ? cursorBehind(unkeptUpTo) : (oldest as Cursor | undefined);
 }
 
-function isWaiting(error: unknown): boolean {
+/** True if the archive lacks something that it may still get. */
+export function isWaiting(error: unknown): boolean {
   return isPqError(error, 'NODE_STARTING') || isPqError(error, 'ARCHIVE_DAMAGED');
 }

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8 } from '../../../bytes.ts';
-import { copyFile } from '../../../disk/folders.ts';
+import { copyFile, filesIn } from '../../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../../disk/home-layout.ts';
 import { Inventory } from '../../../disk/inventory.ts';
 import { syncFolder } from '../../../disk/replace-file.ts';
@@ -72,6 +72,20 @@ export const WINDOWS_CARRIER: Carrier = {
   },
 };
 
+/** The imported rows travel last, so they include all that the database has counted. */
+export const ROWS_CARRIER: Carrier = {
+  given: HOME_LAYOUT.givenRows,
+  copy: (from, to) => copyRows(from, homePaths(to).givenRows),
+  // The database has the counts, and a new window notices a lost file.
+  isRebuilt: true,
+  takeOver: ({ from, home }) => copyRows(from, homePaths(home).windowRows),
+};
+
+function copyRows(from: string, to: string): void {
+  for (const folder of [homePaths(from).givenRows, homePaths(from).windowRows])
+    for (const name of filesIn(folder)) if (!existsSync(join(to, name))) copyFile(join(folder, name), join(to, name));
+}
+
 function givenEntriesOf(folder: string): AsyncIterable<Entry> {
   const path = join(folder, GIVEN);
   const message = `${path} is damaged, or a later release wrote it. Copy it from a backup again, or delete it and import your history again.`;
@@ -120,7 +134,7 @@ async function install(
   const draft = draftOf(windows);
   rmSync(draft, { recursive: true, force: true });
   try {
-    const theirs = await fill(draft, entries);
+    const theirs = await fill(draft, entries, isFilling);
     if (!existsSync(windows)) {
       renameSync(draft, windows);
       syncFolder(homePaths(home).data);
@@ -132,7 +146,11 @@ async function install(
   }
 }
 
-async function fill(folder: string, entries: Iterable<Entry> | AsyncIterable<Entry>): Promise<WindowBook['head']> {
+async function fill(
+  folder: string,
+  entries: Iterable<Entry> | AsyncIterable<Entry>,
+  isFilling: boolean,
+): Promise<WindowBook['head']> {
   const database = await Database.open(folder);
   try {
     const writes: Operation[] = [];
@@ -143,6 +161,11 @@ async function fill(folder: string, entries: Iterable<Entry> | AsyncIterable<Ent
     await database.writeThrough(writes);
     const head = headIn(database, () => new Uint8Array(0));
     await database.writeThrough([{ key: TAKEN_KEY, value: utf8(JSON.stringify(head.imports)) }]);
+    if (isFilling && head.progress.some(({ importsRead }) => importsRead)) {
+      // This home may have logged other calls under the same numbers.
+      for (const each of head.progress) delete each.importsRead;
+      await database.writeThrough([{ key: HEAD_KEY, value: utf8(JSON.stringify(head)) }]);
+    }
     return head;
   } finally {
     await database.close();

@@ -5,8 +5,9 @@ import { isPqError, PqError } from '../../../errors.ts';
 import { contentOf } from '../../../store/json-file.ts';
 import { checkLmdb } from '../../../store/lmdb-check.ts';
 import { readLog } from '../../../store/log-reader.ts';
-import { type Depth, damagedAmong } from '../../home/damage.ts';
+import { type Depth, damagedAmong, newestOf, pathsIn } from '../../home/damage.ts';
 import { REBUILT, refuseWindows } from './damage.ts';
+import { CALL_FILE, rowsIn } from './import-log.ts';
 import { RunCursor } from './pages/run.ts';
 import { withStoredWindows } from './stored-windows.ts';
 
@@ -35,7 +36,9 @@ export async function checkWindows(home: string, depth: Depth): Promise<string[]
   } catch (error) {
     if (!isPqError(error, 'STORE_MISSING')) refuseWindows(windows, error);
   }
-  return problems;
+  const calls = newestOf(pathsIn(homePaths(home).windowRows, CALL_FILE), 'start');
+  const advice = 'New windows will lack its imported rows. Copy it from a backup, or delete it.';
+  return [...problems, ...damagedAmong(calls, (file) => file.length === 0 || rowsIn(file), advice)];
 }
 
 export function hasDatabase(home: string): boolean {

@@ -165,6 +165,8 @@ export class CountedRecords {
   keepSkipped(identity: string, places: readonly number[], decidedMs: number): void {
     const { book, clock } = this.#parts;
     const ids = [...new Set(places)].map((place) => this.#counter.series[place]!.id);
+    const isOther = (id: number): boolean => !this.#counter.series.some((series) => series.id === id);
+    ids.push(...book.pages.readMark(`${identity}s`).filter(isOther));
     book.pages.writeMark(`${identity}s`, ids, Math.max(decidedMs, clock.systemMs()) + this.keepMs);
   }
 

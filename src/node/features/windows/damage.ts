@@ -1,11 +1,11 @@
-/** The error for damaged windows. They need no new keys, because the archive and the operator's tables can fill them again. */
+/** The error for damaged windows. They need no new keys, because the archive and the imported rows can fill them again. */
 import { isPqError, PqError } from '../../../errors.ts';
 
 export const REBUILT =
-  'A start fills the windows from the archive, which lacks imported history: run each pq windows import again.';
+  'A start fills the windows from the archive and the kept imports. If rows are not kept, pq status asks for pq windows import.';
 
 export function windowsDamaged(folder: string, path = folder, cause?: unknown): PqError {
-  const message = `${folder} is damaged. Stop the validator, and delete only that folder. ${REBUILT}`;
+  const message = `${folder} is damaged. Restart the validator. If the damage stays, stop it, and delete only that folder. ${REBUILT}`;
   return new PqError('WINDOWS_DAMAGED', message, { path }, cause);
 }
 

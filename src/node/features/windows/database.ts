@@ -1,6 +1,6 @@
 /** The files of a home's windows. They are apart from the store, so that their writes never delay a block. */
 
-import { renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8 } from '../../../bytes.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
@@ -9,6 +9,7 @@ import { isPqError } from '../../../errors.ts';
 import { ArchiveDirectory } from '../../../store/archive-disk.ts';
 import { Database } from '../../../store/database.ts';
 import { refuseWindows } from './damage.ts';
+import { ImportLog } from './import-log.ts';
 import { ImportsNote } from './imports-note.ts';
 import { BEHIND_PAGES, FIRST_PAGE } from './pages/single-pages.ts';
 
@@ -17,7 +18,11 @@ const MAX_HEAD_FILE_BYTES = 4 * 1024 * 1024;
 /** The keys of the head and of the lists beside it begin with a letter. */
 const FIRST_KEY = utf8('A');
 
-export type OpenWindows = Database & { readonly note: ImportsNote; readonly files: ArchiveDirectory };
+export type OpenWindows = Database & {
+  readonly note: ImportsNote;
+  readonly importLog: ImportLog;
+  readonly files: ArchiveDirectory;
+};
 
 /** `hasDraft`: the caller uses the folder of {@link draftOf}. Throws `WINDOWS_DAMAGED`, and the codes of the disk. */
 export async function openWindows(home: string, { hasDraft = false } = {}): Promise<OpenWindows> {
@@ -27,6 +32,7 @@ export async function openWindows(home: string, { hasDraft = false } = {}): Prom
     Database.open(windows, { checkFirstBytes: Number.POSITIVE_INFINITY }).catch((error: unknown) =>
       refuseWindows(windows, error),
     );
+  const importLog = new ImportLog(home);
   let database = await open();
   if (
     !hasDraft &&
@@ -36,7 +42,18 @@ export async function openWindows(home: string, { hasDraft = false } = {}): Prom
     await shrink(windows, database);
     database = await open();
   }
-  return Object.assign(database, { note: new ImportsNote(home), files: new ArchiveDirectory(windowPages) });
+  return Object.assign(database, { note: new ImportsNote(home), importLog, files: new ArchiveDirectory(windowPages) });
+}
+
+/** Deletes closed windows that are damaged. Returns false, and leaves them, if new ones could not tell which imports they lack. */
+export function discardWindows(home: string): boolean {
+  const { windows, windowRows } = homePaths(home);
+  // This folder is made after the note of the imports. Release 0.2.0 wrote neither.
+  if (!existsSync(windowRows)) return false;
+  // It throws if the note is damaged too.
+  new ImportsNote(home).missingIn(undefined);
+  rmSync(windows, { recursive: true, force: true });
+  return true;
 }
 
 function fileIn(folder: string): string {

@@ -1,11 +1,10 @@
-import { fieldUsersOf } from '../../../agent/records/kind-readers.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import { withWindows } from '../../../agent/windows/window-values.ts';
 import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
 import { problemsOf } from '../../problem.ts';
 import type { Policies } from '../policies/policies.ts';
-import { type AsJudged, Windows } from './windows.ts';
+import { type AsJudged, isReadBy, Windows } from './windows.ts';
 
 export function createWindows(core: FeatureHost): Windows {
   const { parts, consensus } = core;
@@ -23,6 +22,7 @@ export function createWindows(core: FeatureHost): Windows {
     decidedCommit: () => Math.max(archive.finalCommit, core.archivist.decidedCommit),
     randomBytes: parts.randomSalt,
     open: () => parts.windows!.open(),
+    discard: parts.windows?.discard,
     isPending: (id) => core.isPending(id),
     readers: () => parts.agent.readers,
     keepMs: keepDecisions === 'all' ? keepBodiesMs : Math.min(keepBodiesMs, keepDecisions),
@@ -53,12 +53,7 @@ export function windowsFeature({ parts }: FeatureHost, windows: Windows): Featur
       const isBlocked = kindsLacking((kind, name) => vetoes.get(kind)?.has(name) === true).length > 0;
       return isBlocked || windows.leapGuard.isRefusing ? 'WINDOWS_UNKNOWN' : undefined;
     },
-    kindsWithoutWindows: () =>
-      kindsLacking((kind, name) =>
-        fieldUsersOf({ ...parts.agent.readers.policy, windows: [] }, kind).some(({ fields }) =>
-          fields.some(({ path }) => path === name),
-        ),
-      ),
+    kindsWithoutWindows: () => kindsLacking((kind, name) => isReadBy(parts.agent.readers, kind, name)),
     closesBefore: 'archive',
     close: () => windows.close(),
   };

@@ -2,6 +2,7 @@
 
 import { PqError } from '../../../errors.ts';
 import { type ImportTally, joinTallies } from './import-tally.ts';
+import type { RowFields } from './row-digest.ts';
 import { joinTables, type TableSpan } from './unfinished-imports.ts';
 
 interface Period {
@@ -18,7 +19,11 @@ export interface ImportedPeriods {
   readonly nextSeries: number;
   keyed?: Period;
   keyless?: Period;
-  /** Release 0.2.0 kept none. */
+  /** The number of the newest call in the log of imports. Releases before 0.4.0 kept no log. */
+  logged?: number;
+  /** The fields that tell rows without keys apart, for the rows after each time. Later windows must not change the digest of a row. */
+  fields?: { readonly afterMs: number; readonly fields: RowFields }[];
+  /** Only release 0.3.0 wrote one. */
   tally?: ImportTally;
   /** The newest time of the rows that release 0.2.0 has imported. It is noted at the next import. */
   untalliedMs?: number;
@@ -29,6 +34,19 @@ export interface ImportedPeriods {
 export interface TimedRow {
   readonly hasKey: boolean;
   readonly timeMs: number;
+}
+
+/** The times of the oldest and the newest row. They are infinite if there is none. */
+export function spanOfAll({ keyed, keyless }: ImportedPeriods): Pick<Period, 'fromMs' | 'toMs'> {
+  return {
+    fromMs: Math.min(keyed?.fromMs ?? Infinity, keyless?.fromMs ?? Infinity),
+    toMs: Math.max(keyed?.toMs ?? -Infinity, keyless?.toMs ?? -Infinity),
+  };
+}
+
+/** True if only release 0.2.0 has imported rows, so that nothing but their times is known. */
+export function hasOnlyTimes({ tally, logged }: ImportedPeriods): boolean {
+  return tally === undefined && logged === undefined;
 }
 
 const holds = (period: Period | undefined, timeMs: number): boolean =>
@@ -44,12 +62,13 @@ export function addToPeriods(periods: ImportedPeriods, rows: readonly TimedRow[]
     const message = `The rows from ${from} to ${to} were imported ${way}, so these could count twice: import them ${way} too.`;
     throw new PqError('WINDOWS_IMPORTED', message);
   }
-  for (const { hasKey, timeMs } of rows) {
-    if (Number.isNaN(timeMs)) continue;
-    const sort = hasKey ? 'keyed' : 'keyless';
-    const { fromMs = timeMs, toMs = timeMs } = periods[sort] ?? {};
-    periods[sort] = { run, fromMs: Math.min(fromMs, timeMs), toMs: Math.max(toMs, timeMs) };
-  }
+  for (const row of rows) extendPeriods(periods, row, run);
+}
+
+export function extendPeriods(periods: ImportedPeriods, { hasKey, timeMs }: TimedRow, run: number): void {
+  const sort = hasKey ? 'keyed' : 'keyless';
+  const { fromMs = timeMs, toMs = timeMs } = periods[sort] ?? {};
+  periods[sort] = { run, fromMs: Math.min(fromMs, timeMs), toMs: Math.max(toMs, timeMs) };
 }
 
 /** Periods that cover both. */
@@ -59,6 +78,7 @@ export function joinPeriods(one: ImportedPeriods, other: ImportedPeriods | undef
     const [a, b] = [one[sort], other?.[sort]];
     if (a && b) joined[sort] = { run: b.run, fromMs: Math.min(a.fromMs, b.fromMs), toMs: Math.max(a.toMs, b.toMs) };
   }
+  if (one.logged !== undefined) joined.logged = Math.max(one.logged, other?.logged ?? 0);
   if (one.tally && other?.tally) joined.tally = joinTallies(one.tally, other.tally);
   if (one.unfinished && other?.unfinished) joined.unfinished = joinTables(...one.unfinished, ...other.unfinished);
   return joined;

@@ -6,7 +6,7 @@ import { Inventory } from '../../../disk/inventory.ts';
 import { replaceFile } from '../../../disk/replace-file.ts';
 import { PqError } from '../../../errors.ts';
 import { contentOf, jsonFileOf } from '../../../store/json-file.ts';
-import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
+import { hasOnlyTimes, type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 
 export class ImportsNote {
   readonly #path: string;
@@ -38,9 +38,10 @@ export class ImportsNote {
 }
 
 function covers(own: ImportedPeriods, { tally, unfinished: _, ...noted }: ImportedPeriods): boolean {
-  return (
-    own.kind === noted.kind &&
-    (own.tally?.changes ?? 0) >= (tally?.changes ?? 0) &&
-    isDeepStrictEqual(joinPeriods(noted, own), own)
-  );
+  if (own.kind !== noted.kind) return false;
+  const joined = joinPeriods(noted, own);
+  // The operator has gone back to release 0.2.0, and has repeated the imports there.
+  if (hasOnlyTimes(own))
+    return isDeepStrictEqual(joined.keyed, own.keyed) && isDeepStrictEqual(joined.keyless, own.keyless);
+  return (own.tally?.changes ?? 0) >= (tally?.changes ?? 0) && isDeepStrictEqual(joined, own);
 }

@@ -15,8 +15,8 @@ export interface Copy {
   readonly places: readonly number[];
   /** False if all of them had counted it. */
   readonly isNew: boolean;
-  /** The places of those that had not got it from an import. */
-  readonly firstAt: readonly number[];
+  /** True if some of them had counted a row without a key. */
+  readonly wasCounted?: boolean;
   /** True for a new row whose key and time an earlier row or an own record has, with other values. */
   readonly isVariant?: boolean;
   /** True for a new row whose key an earlier row has, with another time. */
@@ -26,6 +26,8 @@ export interface Copy {
 export interface Pass {
   /** The same for all rows of one pass through a table. */
   readonly run: number;
+  /** The series that get the row. */
+  readonly places: readonly number[];
   readonly nowMs: number;
   /** The time at which the marks are deleted. */
   readonly untilMs: number;
@@ -73,7 +75,7 @@ export function importKeyless(counter: Counter, pages: PageTable, record: Placed
     `${row.groups[place]}@${counter.hashOf(`${record.timeMs} ${numbersText(row, place)}`)}`;
   const former = record.former && { ...record, ...record.former };
   const readings = Map.groupBy(
-    counter.placesFor('approved').filter((place) => record.groups[place] !== undefined),
+    pass.places.filter((place) => record.groups[place] !== undefined),
     (place) => keyOf(former && pages.readMark(keyOf(former, place)).length > 0 ? former : record, place),
   );
   return [...readings].flatMap(([key, places]) => importReading({ counter, pages, record, pass }, key, places));
@@ -119,7 +121,12 @@ function importReading(
       row!.add(id, ordinal);
       reading.add(markedIn(id));
     }
-    return { identity: `${key}${ordinal}`, places, isNew: firstAt.length > 0, firstAt };
+    return {
+      identity: `${key}${ordinal}`,
+      places,
+      isNew: firstAt.length > 0,
+      wasCounted: firstAt.length < places.length,
+    };
   });
   for (const mark of [reading, ...rows.values()]) mark.write(pages, pass);
   return copies;

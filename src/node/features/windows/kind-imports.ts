@@ -1,13 +1,23 @@
 /** Counts history from before the network in the windows of one kind. A second import counts no row again. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Counter, Placed } from '../../../agent/windows/counter.ts';
 import { bucketMsOf, reachMsOf } from '../../../agent/windows/series.ts';
 import { numberOfHash } from '../../../agent/windows/sources.ts';
+import { lateMsOf } from '../../../agent/windows/window-set.ts';
 import { type JsonRecord, recordKey } from '../../../app/record-format.ts';
 import { PqError } from '../../../errors.ts';
 import { type CountedRecords, countedValuesOf, mayBeSameTime, numbersText, textOf } from './counted-records.ts';
-import { type ImportTally, newestLackOf, Tallier } from './import-tally.ts';
-import { addToPeriods } from './imported-periods.ts';
+import type { ImportedRecord } from './import-log.ts';
+import { newestLackOf, talliedFieldsAt } from './import-tally.ts';
+import {
+  addToPeriods,
+  extendPeriods,
+  hasOnlyTimes,
+  type ImportedPeriods,
+  spanOfAll,
+  type TimedRow,
+} from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
 import type { KindParts } from './kind-parts.ts';
@@ -16,13 +26,14 @@ import type { Progress } from './window-book.ts';
 
 /** So many different rows may have one key and time. Each further one is compared with all of them. */
 const MAX_VARIANTS = 64;
+/** After so many changes of the windows' fields, imported rows are told apart by the last ones. */
+const MAX_FIELD_CHANGES = 64;
 
-/** A row of history from before the network. */
-export interface ImportedRecord {
-  readonly record: JsonRecord;
-  readonly reject: boolean | undefined;
-  /** Its time, for a kind whose records state none. */
-  readonly timeMs: number;
+interface Lack {
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** True if rows of all these times have come since. Nobody can tell whether they were the same ones. */
+  readonly isRepeated: boolean;
 }
 
 interface Kind {
@@ -37,81 +48,133 @@ export class KindImports {
   readonly #parts: KindParts;
   readonly #kind: Kind;
   readonly #fields: RowFields;
-  readonly #tallier: Tallier;
+  /** The series that count imported rows. */
+  readonly #places: readonly number[];
   readonly #seriesNumbers: readonly number[];
-  /** The results of `newestLackOf` since the last import. Every vote needs them. */
-  readonly #lacksMs = new Map<Progress, number>();
+  /** The results of `newestLackOf`. Every vote needs them. */
+  readonly #talliedLacksMs = new Map<Progress, number>();
 
   constructor(parts: KindParts, kind: Kind) {
     this.#parts = parts;
     this.#kind = kind;
     this.#fields = rowFieldsOf(kind.counter);
     this.#seriesNumbers = kind.counter.series.map(({ id }) => numberOfHash(kind.counter.hashOf(`series ${id}`)));
-    this.#tallier = new Tallier(kind.progress, this.#fields);
+    this.#places = kind.counter.placesFor('approved');
+    for (const progress of kind.progress) {
+      this.#talliedLacksMs.set(progress, newestLackOf(this.#noted?.tally, progress));
+      // A tally has shown that the rows of these times were not all.
+      if (progress.importsRead === undefined && this.#reaches(progress, this.#talliedLacksMs.get(progress)!))
+        delete progress.importedMs;
+    }
+    // After a crash or a restore, the log may be ahead of the database.
+    const logged = parts.book.importLog?.openedAt.get(kind.counter.set.kind) ?? 0;
+    if (logged > (this.#noted?.logged ?? 0)) this.beginPeriods().logged = logged;
   }
 
-  /** Checks rows before {@link add} gets them. Throws `WINDOWS_IMPORTED`, `RECORD_VALUE`. */
-  admit(rows: readonly ImportedRecord[], run: number): void {
+  get #noted(): ImportedPeriods | undefined {
+    return this.#parts.book.head.imports.find(({ kind }) => kind === this.#kind.counter.set.kind);
+  }
+
+  /** The periods of this kind, ready for logged rows. */
+  beginPeriods(): ImportedPeriods {
     const { imports, nextId: nextSeries } = this.#parts.book.head;
-    const { kind } = this.#kind.counter.set;
-    const timed = rows.map((row, i) => {
+    if (this.#noted === undefined) imports.push({ kind: this.#kind.counter.set.kind, nextSeries });
+    const periods = this.#noted!;
+    const { toMs } = spanOfAll(periods);
+    if (hasOnlyTimes(periods) && toMs >= 0) periods.untalliedMs = toMs;
+    periods.logged ??= 0;
+    periods.fields ??= [{ afterMs: -1, fields: this.#fields }];
+    return periods;
+  }
+
+  /** Checks rows before {@link add} gets them, and returns those that have a time. Throws `WINDOWS_IMPORTED`, `RECORD_VALUE`. */
+  admit(rows: readonly ImportedRecord[], run: number): ImportedRecord[] {
+    const timed = rows.flatMap((row, i) => {
       const { timeMs, unusable: [problem] = [] } = this.#placed(row);
-      if (problem === undefined) return { hasKey: row.record.key !== undefined, timeMs };
+      if (problem === undefined) return Number.isNaN(timeMs) ? [] : { ...row, timeMs };
       const message = `In row ${i + 1} of this call, ${problem.join(' ')}. No row of the call was imported: correct it, and send them again.`;
       throw new PqError('RECORD_VALUE', message, { row: i + 1 });
     });
-    const periods = imports.find((each) => each.kind === kind) ?? imports[imports.push({ kind, nextSeries }) - 1]!;
-    const earlier = [periods.keyed, periods.keyless].flatMap((period) => period?.toMs ?? []);
-    if (periods.tally === undefined && earlier.length > 0) periods.untalliedMs ??= Math.max(...earlier);
-    addToPeriods(periods, timed, run);
-    const times = timed.map(({ timeMs }) => timeMs).filter((timeMs) => !Number.isNaN(timeMs));
-    for (const progress of times.length === 0 ? [] : this.#kind.progress) {
-      if (progress.series.id < periods.nextSeries) continue;
-      const all = [...times, ...(progress.importedMs ?? [])];
-      progress.importedMs = [Math.min(...all), Math.max(...all)];
-    }
+    const periods = this.beginPeriods();
+    const changes = periods.fields!;
+    if (changes.length < MAX_FIELD_CHANGES && !isDeepStrictEqual(changes.at(-1)!.fields, this.#fields))
+      changes.push({ afterMs: Math.max(-1, spanOfAll(periods).toMs), fields: this.#fields });
+    addToPeriods(periods, timed.map(timedRowOf), run);
+    return timed;
   }
 
-  /** True if a series has missed an import with rows of its time, and has not got them since. */
-  areLacking(progress: Progress): boolean {
-    const { series, importedMs } = progress;
-    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
-    if (periods === undefined || series.only === 'rejected') return false;
+  /** True while a series has logged calls to read. */
+  isBehind({ importsRead = 0, series }: Progress): boolean {
+    return importsRead < (this.#noted?.logged ?? 0) && series.only !== 'rejected';
+  }
+
+  /** The places of those series. */
+  get behind(): number[] {
+    return this.#places.filter((place) => this.isBehind(this.#kind.progress[place]!));
+  }
+
+  /** The number of the last logged call that every series has read. */
+  get readByAll(): number {
+    return Math.min(...this.#places.map((place) => this.#kind.progress[place]!.importsRead ?? 0));
+  }
+
+  noteRead(number: number): void {
+    for (const progress of this.#kind.progress) progress.importsRead = Math.max(progress.importsRead ?? 0, number);
+  }
+
+  /** The series that have not read the calls up to this number cannot get them. No row of these calls is later than `latestMs`. */
+  noteLost(number: number, latestMs: number): void {
+    const { toMs } = spanOfAll(this.#noted!);
+    for (const progress of this.#kind.progress)
+      if ((progress.importsRead ?? 0) < number) this.#miss(progress, toMs < 0 ? latestMs : Math.min(latestMs, toMs));
+  }
+
+  #miss(progress: Progress, timeMs: number): void {
+    if (timeMs + reachMsOf(progress.series) < this.#parts.time.earliestMs()) return;
+    progress.missedMs = Math.max(progress.missedMs ?? 0, timeMs);
+    delete progress.importedMs;
+  }
+
+  #reaches({ series }: Progress, timeMs: number): boolean {
+    return timeMs + reachMsOf(series) >= this.#parts.clock.systemMs();
+  }
+
+  /** The imported rows that a series reaches, and that the log could not give it. Undefined if there are none. */
+  lackOf(progress: Progress): Lack | undefined {
+    const { series, importedMs, missedMs = -Infinity } = progress;
+    const periods = this.#noted;
+    if (periods === undefined || series.only === 'rejected') return undefined;
+    const all = spanOfAll(periods);
+    const untalliedMs = hasOnlyTimes(periods) ? all.toMs : (periods.untalliedMs ?? -Infinity);
+    const isLater = series.id >= periods.nextSeries;
+    const toMs = Math.max(missedMs, this.#talliedLacksMs.get(progress)!, isLater ? untalliedMs : -Infinity);
+    if (!this.#reaches(progress, toMs)) return undefined;
     const nowMs = this.#parts.clock.systemMs();
-    if (!this.#lacksMs.has(progress)) this.#lacksMs.set(progress, newestLackOf(periods.tally, progress));
-    if (this.#lacksMs.get(progress)! + reachMsOf(series) >= nowMs) return true;
-    if (series.id < periods.nextSeries) return false;
-    // Of the imports of release 0.2.0, only the periods are known.
-    const both = [periods.keyed, periods.keyless].flatMap((period) => period ?? []);
-    const [oldestMs, newestMs] = [
-      Math.min(...both.map(({ fromMs }) => fromMs)),
-      Math.max(...both.map(({ toMs }) => toMs)),
-    ];
-    if (newestMs + reachMsOf(series) < nowMs) return false;
-    if (importedMs === undefined) return true;
     // An export of exactly the window's time begins a little later than the window.
-    const fromMs = nowMs - series.overMs + bucketMsOf(series);
-    return importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, fromMs);
+    const neededMs = Math.min(toMs, Math.max(all.fromMs, nowMs - series.overMs + bucketMsOf(series)));
+    const isRepeated = importedMs !== undefined && importedMs[0] <= neededMs && importedMs[1] >= toMs;
+    return { fromMs: Math.min(toMs, Math.max(all.fromMs, nowMs - reachMsOf(series))), toMs, isRepeated };
   }
 
-  /** True if a series counts as whole only because it has got rows of the same times as an import of release 0.2.0. */
-  mayLack(progress: Progress): boolean {
-    const { series } = progress;
-    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
-    if (periods?.untalliedMs === undefined || series.id < periods.nextSeries) return false;
-    return periods.untalliedMs + reachMsOf(series) >= this.#parts.clock.systemMs() && !this.areLacking(progress);
-  }
-
-  /** Call it after {@link add} has got the rows of a call. */
-  settle(): void {
-    this.#tallier.settle(this.#tally, this.#parts.time.passedMs());
-    this.#lacksMs.clear();
-  }
-
-  get #tally(): ImportTally {
-    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === this.#kind.counter.set.kind)!;
-    periods.tally ??= { changes: 0, days: {} };
-    return periods.tally;
+  /** Counts a logged row in the series at `behind`. Throws `RECORD_VALUE`. */
+  addKept(row: ImportedRecord, run: number, behind: readonly number[]): void {
+    const { counter, progress } = this.#kind;
+    const placed = this.#placed(row);
+    const takesAnyAge = counter.set.time !== undefined && lateMsOf(counter.set) === undefined;
+    const ageMs = takesAnyAge ? 0 : this.#parts.time.earliestMs() - placed.timeMs;
+    const places: number[] = [];
+    for (const place of behind) {
+      const each = progress[place]!;
+      const { series } = each;
+      const isUnusable = placed.unusable && [...series.by, ...series.fields].some((path) => placed.unusable!.has(path));
+      if (isUnusable || Number.isNaN(placed.timeMs)) this.#miss(each, row.timeMs);
+      // A row without a group gets no mark, so that a table with a further column can still bring it.
+      else if (placed.groups[place] !== undefined && ageMs <= counter.keepMsOf(series)) places.push(place);
+      // Other logged rows of the same times say nothing about the lost ones.
+      if (each.missedMs === undefined) noteTime(each, row.timeMs);
+    }
+    extendPeriods(this.#noted!, timedRowOf(row), run);
+    if (places.length > 0) this.#count(row, placed, run, places);
   }
 
   /**
@@ -119,45 +182,54 @@ export class KindImports {
    * without a key that only some series lacked. {@link Copy} explains `variant` and `reused key`. Throws `RECORD_VALUE`.
    */
   add(row: ImportedRecord, run: number): 'new' | 'variant' | 'reused key' | 'partly known' | 'known' | 'no time' {
-    const { book, clock, name } = this.#parts;
-    const { record, reject } = row;
     const placed = this.#placed(row);
     if (Number.isNaN(placed.timeMs)) return 'no time';
+    const copies = this.#count(row, placed, run, this.#places);
+    for (const progress of this.#kind.progress) noteTime(progress, placed.timeMs);
+    if (!copies.some(({ isNew }) => isNew)) return 'known';
+    if (copies[0]!.isVariant) return 'variant';
+    if (copies[0]!.reusesKey) return 'reused key';
+    return copies.some(({ wasCounted }) => wasCounted) ? 'partly known' : 'new';
+  }
+
+  #count({ record, reject }: ImportedRecord, placed: Placed, run: number, all: readonly number[]): Copy[] {
+    const { book, clock, name } = this.#parts;
     const nowMs = clock.systemMs();
     const copies =
       record.key === undefined
         ? importKeyless(this.#kind.counter, book.pages, placed, {
             run,
+            places: all,
             nowMs,
             untilMs: nowMs + this.#kind.counted.keepMs,
             digest: this.#digestOf(record, placed.timeMs),
           })
-        : [this.#importKeyed(record.kind, record.key, placed)];
-    const firstAt = copies.flatMap((copy) => copy.firstAt);
-    const knownAt = copies.flatMap(({ places }) => places).filter((place) => !firstAt.includes(place));
-    this.#tallier.add(this.#tally, { timeMs: placed.timeMs, record, firstAt, knownAt }, run, nowMs);
-    this.#lacksMs.clear();
+        : [this.#importKeyed(record.kind, record.key, placed, all)];
     if (reject !== undefined)
       for (const { identity, places } of copies)
         this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
-    if (!copies.some(({ isNew }) => isNew)) return 'known';
-    if (copies[0]!.isVariant) return 'variant';
-    if (copies[0]!.reusesKey) return 'reused key';
-    return record.key === undefined && knownAt.length > 0 ? 'partly known' : 'new';
+    return copies;
   }
 
   /** The digests by which a later run recognises a row. A row with a label also has the digest of the same row without one. */
   namesOf(row: ImportedRecord): number[] {
     const { timeMs } = this.#placed(row);
     const { key = '', ...keyless } = row.record;
-    const values = digestOf(keyless, timeMs, this.#tallier.fieldsAt(this.#tally, timeMs));
+    const values = digestOf(keyless, timeMs, this.#fieldsAt(timeMs));
     const plain = addDigests(values, digestOf({ ...keyless, key }, timeMs, []));
     return row.reject === undefined ? [plain] : [addDigests(plain, 1), plain];
   }
 
+  #fieldsAt(timeMs: number): RowFields {
+    const { tally, fields } = this.#noted!;
+    return (
+      talliedFieldsAt(tally, timeMs) ?? (fields!.findLast(({ afterMs }) => afterMs < timeMs) ?? fields![0]!).fields
+    );
+  }
+
   /** A table may have lost a column that no window reads any more. In any other column, an empty cell is a value. */
   #digestOf(record: JsonRecord, timeMs: number): number | undefined {
-    const fields = this.#tallier.fieldsAt(this.#tally, timeMs);
+    const fields = this.#fieldsAt(timeMs);
     const isRead = (path: string): boolean => this.#fields.some(([each]) => each === path);
     return absentFields(record, fields).every(isRead) ? digestOf(record, timeMs, fields) : undefined;
   }
@@ -207,8 +279,8 @@ export class KindImports {
     };
   }
 
-  #factsOf(row: Placed): number[] {
-    const readings = row.groups.flatMap((_, place) => Object.values(this.#readingOf(row, place)));
+  #factsOf(row: Placed, places: readonly number[]): number[] {
+    const readings = places.flatMap((place) => Object.values(this.#readingOf(row, place)));
     return [...countedValuesOf(row, this.#kind.counter.series), ...readings.filter((each) => each !== undefined)];
   }
 
@@ -223,36 +295,23 @@ export class KindImports {
   }
 
   /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
-  #importKeyed(kind: string, key: string, placed: Placed): Copy {
+  #importKeyed(kind: string, key: string, placed: Placed, places: readonly number[]): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
     const ofTime = this.#firstIdentityOf(textOf(keyHash), placed);
     const ofKey = this.#variantOf(ofTime, placed);
-    const facts = { timeMs: placed.timeMs, values: this.#factsOf(placed) };
+    const facts = { timeMs: placed.timeMs, values: this.#factsOf(placed, places) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
-    const { pages } = this.#parts.book;
-    const mark = pages.readMark(`${ofKey}m`);
-    const isImported = mark.length > 0;
+    const isImported = this.#kind.counted.markOf(ofKey).length > 0;
     const decided = isImported ? undefined : first?.proposal()?.proposal;
     const identity = decided === undefined ? ofKey : this.#kind.counted.identityOf(decided);
     if (decided === undefined) this.#kind.counted.keepFacts(ofKey, facts);
-    const places = this.#kind.counter.placesFor('approved');
     const skipped = this.#kind.counted.skippedBy(identity);
     // The series that began before its decision get the record from the archive.
     const lacking = places.filter(
       (place) => skipped.includes(place) || !(first && first.entry.timeMs >= this.#kind.progress[place]!.fromMs),
     );
-    // A row that the network has decided may be counted without that mark, so it gets one of its own.
-    const got = [...mark.slice(1), ...(first ? pages.readMark(`${ofKey}i`) : [])];
-    const ids = this.#kind.counter.series.map(({ id }) => id);
-    if (first)
-      pages.writeMark(
-        `${ofKey}i`,
-        [...new Set([...got, ...ids])],
-        this.#parts.clock.systemMs() + this.#kind.counted.keepMs,
-      );
     return {
       identity,
-      firstAt: places.filter((place) => !got.includes(ids[place]!)),
       places,
       isVariant:
         !isImported && (ofKey !== ofTime || (!first && this.#kind.counted.hasOwnRecord(keyHash, placed.timeMs))),
@@ -260,4 +319,13 @@ export class KindImports {
       isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true }),
     };
   }
+}
+
+function timedRowOf({ record, timeMs }: ImportedRecord): TimedRow {
+  return { hasKey: record.key !== undefined, timeMs };
+}
+
+function noteTime(progress: Progress, timeMs: number): void {
+  const [oldestMs = timeMs, newestMs = timeMs] = progress.importedMs ?? [];
+  progress.importedMs = [Math.min(oldestMs, timeMs), Math.max(newestMs, timeMs)];
 }

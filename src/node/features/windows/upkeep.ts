@@ -1,5 +1,7 @@
-/** Schedules the work on a node's stored windows: their migration, the compaction of their log, and the deletion of old pages. */
+/** Schedules the work on a node's stored windows: their migration, the compaction of their log, and the deletion of old pages and imported rows. */
 import { errorText } from '../../../agent/budget.ts';
+import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
+import { reachMsOf } from '../../../agent/windows/series.ts';
 import { isPqError } from '../../../errors.ts';
 import type { Log } from '../../log.ts';
 import type { KindParts } from './kind-parts.ts';
@@ -9,10 +11,16 @@ const [STEP_PAUSE_MS, RETRY_MS] = [2, 60_000];
 /** The time between two deletions is half the shortest window, or ten times that of a deletion, within these bounds. Milliseconds. */
 const [MIN_REST_MS, MAX_REST_MS] = [60_000, 3_600_000];
 
+interface UpkeepParts extends Pick<KindParts, 'book' | 'clock' | 'time'> {
+  readonly log: Log;
+  /** The time for which records are kept, milliseconds. */
+  readonly keepMs: number;
+}
+
 export class Upkeep {
   /** For the operator, while the last step has failed. */
   problem: string | undefined;
-  readonly #parts: Pick<KindParts, 'book' | 'clock' | 'time'> & { readonly log: Log };
+  readonly #parts: UpkeepParts;
   readonly #onFlushDue: () => void;
   #cancel: (() => void) | undefined;
   /** After a failure, no step runs before this time. All times here are of the monotonic clock. */
@@ -23,7 +31,7 @@ export class Upkeep {
   #deletionMs = 0;
   #isStopped = false;
 
-  constructor(parts: Pick<KindParts, 'book' | 'clock' | 'time'> & { readonly log: Log }, onFlushDue: () => void) {
+  constructor(parts: UpkeepParts, onFlushDue: () => void) {
     this.#parts = parts;
     this.#onFlushDue = onFlushDue;
   }
@@ -67,7 +75,8 @@ export class Upkeep {
   }
 
   #rest(tookMs: number): void {
-    const { book, clock } = this.#parts;
+    const { book, clock, time, keepMs } = this.#parts;
+    book.importLog?.deleteBefore(time.passedMs() - reachMsOf({ overMs: keepMs }) - MAX_AHEAD_MS);
     const shortestMs = Math.min(...book.head.progress.map(({ series }) => series.overMs));
     this.#deletionMs = clock.now() + Math.min(MAX_REST_MS, Math.max(MIN_REST_MS, shortestMs / 2, 10 * tookMs));
     this.#beganMs = undefined;

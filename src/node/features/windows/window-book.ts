@@ -9,6 +9,7 @@ import { toHex, utf8 } from '../../../bytes.ts';
 import { PqError } from '../../../errors.ts';
 import { parseJson } from '../../../json.ts';
 import type { Cursor } from '../../archive/segment.ts';
+import type { ImportLog } from './import-log.ts';
 import { type Received, waiveLacks } from './import-tally.ts';
 import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 import type { ImportsNote } from './imports-note.ts';
@@ -24,6 +25,7 @@ export const HEAD_KEY = utf8('head');
 
 export type WindowDatabase = PageDatabase & {
   readonly note?: Pick<ImportsNote, 'missingIn' | 'keep'> | undefined;
+  readonly importLog?: ImportLog;
   /** Takes the place of {@link FLUSH_MS}. Only simulations set it. */
   readonly flushMs?: number;
 };
@@ -36,7 +38,11 @@ export interface Progress {
   readonly fromMs: number;
   /** The newest time at which a decision or its record was deleted before it was read. */
   lackingMs?: number;
-  /** The oldest and the newest time of the rows that it has got from imports, if it began after the first one. */
+  /** The number of the last logged call of an import that it has read. */
+  importsRead?: number;
+  /** The newest time of the logged rows that it could not read. */
+  missedMs?: number;
+  /** The oldest and the newest time of the imported rows that may repeat those that it lacks. */
   importedMs?: readonly [oldest: number, newest: number];
   received?: Received;
   /** Absent while a window uses it. */
@@ -50,6 +56,8 @@ interface Head {
   nextId: number;
   readonly imports: ImportedPeriods[];
   progress: Progress[];
+  /** Counts the passes through the log of imports. */
+  fillings?: number;
   /** The latest time at which a record was counted or a page was deleted. Release 0.2.0 did not note it. */
   reachedMs?: number;
 }
@@ -73,11 +81,19 @@ function parsedHead(stored: Uint8Array): Head {
   throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
 }
 
+/** Lets a series read the whole log of imports again. No row counts twice. */
+function readImportsAgain(progress: Progress): void {
+  delete progress.importsRead;
+  delete progress.missedMs;
+  delete progress.importedMs;
+}
+
 export class WindowBook {
   readonly head: Head;
   readonly store: PageStore;
   readonly pages: PageTable;
   readonly flushMs: number;
+  readonly importLog: ImportLog | undefined;
   readonly #database: WindowDatabase;
   #written = '';
 
@@ -89,6 +105,9 @@ export class WindowBook {
     this.store = new PageStore(database);
     this.pages = this.store.table;
     this.flushMs = database.flushMs ?? FLUSH_MS;
+    this.importLog = database.importLog;
+    // The operator may have put lost files back.
+    for (const each of this.head.progress) if (each.missedMs !== undefined && !each.importedMs) readImportsAgain(each);
     for (const periods of database.note?.missingIn(stored && this.head.imports) ?? []) this.markLacking(periods);
   }
 
@@ -97,7 +116,7 @@ export class WindowBook {
     const { imports, progress } = this.head;
     const at = imports.findIndex(({ kind }) => kind === periods.kind);
     imports[at < 0 ? imports.length : at] = { ...joinPeriods(periods, imports[at]), nextSeries: 0 };
-    for (const each of progress) if (each.series.kind === periods.kind) delete each.importedMs;
+    for (const each of progress) if (each.series.kind === periods.kind) readImportsAgain(each);
   }
 
   /** From now on, the present series count as whole with the imported rows that they have. */
@@ -105,7 +124,10 @@ export class WindowBook {
     const { imports, progress, nextId } = this.head;
     for (const { unfinished: _, ...periods } of imports.splice(0)) {
       const own = progress.filter(({ series }) => series.kind === periods.kind);
-      for (const each of own) waiveLacks(periods.tally, each);
+      for (const each of own) {
+        waiveLacks(periods.tally, each);
+        delete each.missedMs;
+      }
       if (own.length > 0) imports.push({ ...periods, nextSeries: nextId });
     }
   }
@@ -159,6 +181,7 @@ export class WindowBook {
       return { key: HEAD_KEY, value: utf8(head) };
     });
     this.#database.note?.keep(imports);
+    if (this.#written === '') this.importLog?.begin();
     this.#written = head;
   }
 

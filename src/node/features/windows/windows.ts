@@ -5,6 +5,7 @@
 
 import { errorText } from '../../../agent/budget.ts';
 import type { ProposalData } from '../../../agent/proposals.ts';
+import { fieldUsersOf, type KindReaders } from '../../../agent/records/kind-readers.ts';
 import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
@@ -15,7 +16,7 @@ import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import { unusableIn } from '../../../agent/windows/window-values.ts';
 import type { JsonRecord } from '../../../app/record-format.ts';
 import type { Refusal } from '../../../client/messages.ts';
-import { PqError } from '../../../errors.ts';
+import { isPqError, PqError } from '../../../errors.ts';
 import type { IdentifiedProposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
@@ -23,26 +24,30 @@ import { compareCursors } from '../../archive/segment.ts';
 import type { SeenWindows } from '../../drive/judge.ts';
 import type { HandOver } from '../../home/hand-over/hand-over.ts';
 import type { Log } from '../../log.ts';
-import { ArchiveFollower } from './archive-follower.ts';
+import { ArchiveFollower, isWaiting } from './archive-follower.ts';
 import { CatchUp, type CatchUpParts, type Waiter } from './catch-up.ts';
-import type { ImportedPeriods } from './imported-periods.ts';
-import type { ImportedRecord } from './kind-imports.ts';
+import type { ImportedRecord } from './import-log.ts';
+import { type Imported, Importer } from './importer.ts';
 import type { KindParts } from './kind-parts.ts';
 import { hiding, KindWindows, type Moment } from './kind-windows.ts';
 import { lackedImportsOf } from './lacked-imports.ts';
 import { LeapGuard } from './leap-guard.ts';
 import { type Gap, RecordGaps } from './record-gaps.ts';
-import { ImportRuns, type TableSpan } from './unfinished-imports.ts';
+import type { TableSpan } from './unfinished-imports.ts';
 import { Upkeep } from './upkeep.ts';
 import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
 
 const TICK_MS = 1000;
 /** No event tells when the node has caught up. While records wait for that, it is checked this often. */
 const AWAITED_TICK_MS = 50;
+/** A reload waits this long for new windows. `pq model reload` waits a little longer for its answer. Milliseconds. */
+const MAX_FILLING_MS = 240_000;
 
 export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts, 'clock'> {
-  /** Opens the database. It is called once, when there is a first window. */
+  /** Opens the database. It is called when there is a first window. */
   readonly open: () => Promise<WindowDatabase>;
+  /** Deletes the closed database. Returns false if it must stay. */
+  readonly discard?: (() => boolean) | undefined;
   readonly randomBytes: () => Uint8Array;
   /** The time for which this node keeps records, milliseconds; infinite for ever. */
   readonly keepMs: number;
@@ -55,24 +60,29 @@ export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts,
 /** A decided record with the values that its windows had at this validator's vote. Values that were not kept are unknown. */
 export type AsJudged = (decision: ArchivedDecision | undefined, item: ProposalData) => ProposalData;
 
-export interface Imported {
-  new: number;
-  known: number;
-  variant: number;
-  'reused key': number;
-  'partly known': number;
-  'no time': number;
+interface OpenState extends KindParts {
+  readonly follower: ArchiveFollower;
+  readonly upkeep: Upkeep;
+  readonly importer: Importer;
+}
+
+/** True if a model or a rule reads this window. */
+export function isReadBy({ policy }: KindReaders, kind: string, name: string): boolean {
+  return fieldUsersOf({ ...policy, windows: [] }, kind).some(({ fields }) => fields.some(({ path }) => path === name));
 }
 
 export class Windows {
   readonly gaps: RecordGaps;
   readonly leapGuard: LeapGuard;
   readonly #parts: WindowParts;
-  readonly #runs = new ImportRuns();
   #sets = new Map<string, WindowSet>();
   #kinds = new Map<string, KindWindows>();
+  /** The windows of a policy that does not vote yet. */
+  #prepared: readonly KindWindows[] = [];
+  /** Damaged windows are built again only once in a run, because the disk may be failing. */
+  #isRebuilt = false;
   #opening: Promise<void> | undefined;
-  #state: (KindParts & { readonly follower: ArchiveFollower; readonly upkeep: Upkeep }) | undefined;
+  #state: OpenState | undefined;
   #failure: string | undefined;
   #flushing: Promise<void> | undefined;
   #flushedMs = 0;
@@ -120,13 +130,64 @@ export class Windows {
     return this.#opening ?? Promise.resolve();
   }
 
-  async #open(): Promise<void> {
+  /**
+   * Fills the new windows that a policy reads, while the present policy goes on voting. If that one lacks windows of a kind too, nothing is
+   * gained by waiting. Throws `WINDOWS_UNFILLED`.
+   */
+  async prepare(readers: KindReaders): Promise<void> {
+    const { clock } = this.#parts;
+    const working = readers.policy.windows.filter((set) => {
+      const present = this.#sets.get(set.kind);
+      const isRead = (name: string): boolean => isReadBy(this.#parts.readers(), set.kind, name);
+      return present === undefined || !this.unknownIn(present).some(isRead);
+    });
+    this.#prepared = [];
+    if (working.length === 0) return;
+    this.#opening ??= this.#open().catch((error: unknown) => this.#fail(error));
+    await this.#opening;
+    const refuse = (cause = 'An import or a stop came in between: reload again after it.'): never => {
+      throw new PqError('WINDOWS_UNFILLED', `The new policy reads windows that are not filled. ${cause}`);
+    };
+    const state = this.#state ?? refuse(this.#failure);
+    const { head } = state.book;
+    const { nextId } = head;
+    const prepared = working.map((set) => new KindWindows({ ...state, readers: () => readers }, set));
+    this.#prepared = prepared;
+    this.#arrange();
+    const untilMs = clock.now() + MAX_FILLING_MS;
+    for (const windows of prepared) {
+      const { kind, windows: all } = windows.counter.set;
+      const read = [...all.keys()].filter((i) => isReadBy(readers, kind, all[i]!.name));
+      const isFilling = (each: Progress): boolean => !state.follower.isCurrent(each) || windows.imports.isBehind(each);
+      while (read.some((i) => isFilling(windows.progressOf(i)))) {
+        if (this.#prepared !== prepared || this.#failure !== undefined) refuse(this.#failure);
+        if (clock.now() > untilMs)
+          refuse(`${this.#unfilledIn(windows).join(' ')} The filling goes on: reload again later.`);
+        await new Promise<void>((resolve) => clock.after(AWAITED_TICK_MS, resolve));
+      }
+      if (!read.some((i) => this.#unknownOf(windows)?.[i])) continue;
+      this.#prepared = [];
+      // The next try may read the rows with another schema.
+      head.progress = head.progress.filter(({ series }) => series.id < nextId);
+      const causes = [...this.#unfilledIn(windows), ...lackedImportsOf(windows, (each) => this.#stoppedFor(each))];
+      refuse(`${causes.join(' ')} You can add a window first, and its rules when pq status no longer names it.`);
+    }
+    this.#prepared = [];
+  }
+
+  /** `former`: the windows of a database that was discarded. */
+  async #open(former?: ReadonlyMap<string, KindWindows>): Promise<void> {
     const database = await this.#parts.open();
     try {
       const parts = { ...this.#parts, book: new WindowBook(database, this.#parts.randomBytes) };
       parts.book.head.reachedMs ??= this.#nowMs;
       const upkeep = new Upkeep(parts, () => this.#failure === undefined && this.#readSoon());
-      this.#state = { ...parts, follower: new ArchiveFollower(parts), upkeep };
+      const importer = new Importer({
+        ...parts,
+        flush: () => this.#flushNext(),
+        isInUse: (imports) => !this.#isClosed && this.#inUse.some((each) => each.imports === imports),
+      });
+      this.#state = { ...parts, follower: new ArchiveFollower(parts), upkeep, importer };
     } catch (error) {
       database.files.close();
       await database.close();
@@ -134,21 +195,49 @@ export class Windows {
     }
     if (this.#isClosed) return;
     this.#cancel.listen = this.#parts.archive.onFinal(() => this.#readSoon());
-    this.#arrange();
     this.#state.upkeep.wake();
+    this.#arrange(former);
   }
 
-  #arrange(isRewound = false): void {
+  /** Replaces damaged windows by new ones, which read the archive and the kept imports. */
+  async #rebuild(): Promise<void> {
+    await this.#stopWork();
+    const former = this.#kinds;
+    const state = this.#state;
+    this.#state = undefined;
+    this.#kinds = new Map();
+    await state?.book.close();
+    if (this.#isClosed || !this.#parts.discard!()) return;
+    const message = 'The damaged windows were deleted, and are being filled again. Check the disk.';
+    this.#parts.log({ level: 'warn', code: 'WINDOWS_REBUILT', message });
+    await this.#open(former);
+  }
+
+  async #stopWork(): Promise<void> {
+    this.#prepared = [];
+    this.#state?.upkeep.stop();
+    await this.#state?.importer.ended;
+    for (const cancel of Object.values(this.#cancel)) cancel();
+    await this.#flushing?.catch(() => undefined);
+  }
+
+  get #inUse(): KindWindows[] {
+    return [...this.#kinds.values(), ...this.#prepared];
+  }
+
+  /** `discarded`: windows whose series are gone. Their records in flight stay. */
+  #arrange(discarded?: ReadonlyMap<string, KindWindows>): void {
     const state = this.#state;
     if (state === undefined || this.#isClosed) return;
-    const before = this.#kinds;
+    const before = discarded ?? this.#kinds;
+    if (discarded) this.#prepared = [];
     this.#kinds = new Map(
       Array.from(this.#sets, ([kind, set]) => {
         const former = before.get(kind);
-        return [kind, former?.counter.set === set && !isRewound ? former : new KindWindows(state, set, former)];
+        return [kind, former?.counter.set === set && !discarded ? former : new KindWindows(state, set, former)];
       }),
     );
-    const used = [...this.#kinds.values()].flatMap(({ progress }) => progress);
+    const used = this.#inUse.flatMap(({ progress }) => progress);
     this.#isFilled ??= used.every(({ cursor }) => cursor !== undefined);
     state.book.keepOnly(used, state.clock.systemMs(), state.time.passedMs());
     this.#read();
@@ -210,6 +299,14 @@ export class Windows {
   /** The values that a client's record would get. It counts for no other record. Never throws. */
   peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined {
     return this.#valuesOf(proposal, record, true, false);
+  }
+
+  /** As {@link peek}, once the time of a long stop counts. Undefined unless windows leave out such a stop now. */
+  peekAfterStop(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined {
+    const windows = this.#parts.time.doubtedStop && this.#kinds.get(record.kind);
+    if (windows === undefined) return undefined;
+    const moment = { ...this.#momentOf(windows), stop: undefined };
+    return this.#valuesOf(proposal, record, true, false, new Map([[windows, moment]]));
   }
 
   /** Adds to the values of a vote all that this node has learned since. Throws the codes of the archive. */
@@ -294,20 +391,12 @@ export class Windows {
         'This node still waits for the imported history of its previous home. Complete the hand-over as pq doctor says, and import again.';
       throw new PqError('HAND_OVER_OPEN', message);
     }
-    const imported = { new: 0, variant: 0, 'reused key': 0, 'partly known': 0, known: 0, 'no time': 0 };
-    await this.#requireFit(this.#require(kind).counter.set, records);
-    this.#require(kind).imports.admit(records, run);
-    for (const record of records) {
-      if (this.#state!.book.pages.isFlushDue) await this.#flushNext();
-      const result = this.#require(kind).imports.add(record, run);
-      imported[result]++;
-      const mayChange = result !== 'no time' && (result !== 'known' || record.reject !== undefined);
-      const namesOfRow = (): number[] => this.#require(kind).imports.namesOf(record);
-      if (table) this.#runs.note(this.#periodsOf(kind)!, run, table, mayChange, this.#parts.clock.now(), namesOfRow);
-    }
-    this.#require(kind).imports.settle();
-    await this.#flushNext();
-    return imported;
+    const { set } = this.#require(kind).counter;
+    const { importer } = this.#state!;
+    await this.#requireFit(set, records);
+    // A table that waited for prepared windows would count as unfinished.
+    this.#prepared = [];
+    return importer.import(() => this.#require(kind).imports, records, run, table);
   }
 
   /** Throws `RECORD_SCHEMA` if a field that windows read breaks the schema. */
@@ -344,34 +433,30 @@ export class Windows {
       return [
         "All windows are unknown while commit time is ahead of this machine's clock. Models and rules that read them cannot approve.",
       ];
-    const unfilled = [...this.#kinds].flatMap(([kind, windows]) => {
-      const untilOf = (_: unknown, i: number): string | undefined => this.#untilText(windows, windows.progressOf(i));
-      return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([until, some]) => {
-        if (until === undefined) return [];
-        const names = some.map(({ name }) => name).join(', ');
-        return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
-      });
-    });
+    const unfilled = [...this.#kinds.values()].flatMap((windows) => this.#unfilledIn(windows));
     const ofDisk = [this.#flushProblem, this.#state?.upkeep.problem].flatMap((problem) => problem ?? []);
     return [...ofDisk, ...unfilled, ...this.sets.flatMap((set) => this.gaps.problemsOf(set)), ...this.lackedImports()];
   }
 
-  /** Says which windows lack imported history, or may lack it. */
-  lackedImports(): string[] {
-    return [...this.#kinds].flatMap(([kind, windows]) => {
-      const periods = this.#periodsOf(kind);
-      return periods ? lackedImportsOf(windows, periods, (each) => this.#stoppedFor(each), this.#nowMs) : [];
+  #unfilledIn(windows: KindWindows): string[] {
+    const { kind } = windows.counter.set;
+    const untilOf = (_: unknown, i: number): string | undefined => this.#untilText(windows, windows.progressOf(i));
+    return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([until, some]) => {
+      if (until === undefined) return [];
+      const names = some.map(({ name }) => name).join(', ');
+      return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
     });
   }
 
-  #periodsOf(kind: string): ImportedPeriods | undefined {
-    return this.#state!.book.head.imports.find((each) => each.kind === kind);
+  /** Says which windows lack imported history, or may lack it. */
+  lackedImports(): string[] {
+    return [...this.#kinds.values()].flatMap((windows) => lackedImportsOf(windows, (each) => this.#stoppedFor(each)));
   }
 
   #stoppedFor({ series }: Progress): TableSpan[] {
-    const periods = this.#periodsOf(series.kind);
+    const periods = this.#state!.book.head.imports.find(({ kind }) => kind === series.kind);
     if (periods?.unfinished === undefined) return [];
-    const stopped = this.#runs.stoppedIn(periods, this.#parts.clock.now());
+    const stopped = this.#state!.importer.runs.stoppedIn(periods, this.#parts.clock.now());
     return stopped.filter(({ toMs }) => toMs + reachMsOf(series) >= this.#nowMs);
   }
 
@@ -379,9 +464,7 @@ export class Windows {
     this.#isClosed = true;
     this.#catchUp.end();
     await this.#opening;
-    for (const cancel of Object.values(this.#cancel)) cancel();
-    this.#state?.upkeep.stop();
-    await this.#flushing?.catch(() => undefined);
+    await this.#stopWork();
     try {
       await this.#state?.book.flush();
     } catch (error) {
@@ -407,7 +490,7 @@ export class Windows {
   #untilText(windows: KindWindows, progress: Progress): string | undefined {
     const { archive, name } = this.#parts;
     const untilMs = this.#unknownUntil(progress);
-    if (untilMs === 0) return undefined;
+    if (untilMs === 0) return windows.imports.isBehind(progress) ? 'until they have read the kept imports' : undefined;
     if (Number.isFinite(untilMs))
       return `until ${new Date(untilMs).toISOString()}, because records that may belong to their time are deleted`;
     if (progress.series.isOwn && name() === undefined) return 'until this validator is a member';
@@ -447,10 +530,12 @@ export class Windows {
     const all = windows.counter.set.windows;
     if (this.#isTimeUnknown || this.#parts.handOver?.lacks('windows')) return all.map(() => true);
     const hasImports = this.#state!.book.head.imports.length > 0;
+    const lacksImports = (progress: Progress): boolean =>
+      windows.imports.isBehind(progress) ||
+      windows.imports.lackOf(progress)?.isRepeated === false ||
+      this.#stoppedFor(progress).length > 0;
     const isKnown = (progress: Progress): boolean =>
-      this.#unknownUntil(progress) === 0 &&
-      isUsable?.(progress) !== false &&
-      !(hasImports && (windows.imports.areLacking(progress) || this.#stoppedFor(progress).length > 0));
+      this.#unknownUntil(progress) === 0 && isUsable?.(progress) !== false && !(hasImports && lacksImports(progress));
     return windows.progress.every(isKnown) ? undefined : all.map((_, i) => !isKnown(windows.progressOf(i)));
   }
 
@@ -462,10 +547,11 @@ export class Windows {
   }
 
   #read(): void {
-    const { book, follower, clock } = this.#state!;
     this.#isReadDue = false;
+    if (this.#state === undefined || this.#isClosed) return;
+    const { book, follower, importer, clock } = this.#state;
     this.#catchUp.look();
-    if (this.#parts.time.followsCommits && book.rewindTo(this.#nowMs + MAX_AHEAD_MS)) return this.#arrange(true);
+    if (this.#parts.time.followsCommits && book.rewindTo(this.#nowMs + MAX_AHEAD_MS)) return this.#arrange(this.#kinds);
     let hasMore = false;
     try {
       book.store.requireWhole();
@@ -476,10 +562,16 @@ export class Windows {
           () => this.#readSoon(),
           (error: unknown) => this.#fail(error),
         );
-      hasMore = follower.read(this.#kinds.values()) && !(book.pages.isFlushDue && this.#flushing);
+      const unfilled = importer.isIdle && this.#inUse.find(({ imports }) => imports.behind.length > 0);
+      if (unfilled)
+        importer.fill(unfilled.imports).then(
+          () => this.#readSoon(),
+          (error: unknown) => isWaiting(error) || this.#fail(error),
+        );
+      hasMore = follower.read([...this.#kinds.values()], this.#prepared) && !(book.pages.isFlushDue && this.#flushing);
       if (!book.pages.isFlushDue) this.#failure = undefined;
-      const isCurrent = ({ progress }: KindWindows): boolean =>
-        progress.every((each) => follower.isCurrent(each) && this.#hasCaughtUp(each));
+      const isCurrent = ({ progress, imports }: KindWindows): boolean =>
+        progress.every((each) => follower.isCurrent(each) && !imports.isBehind(each) && this.#hasCaughtUp(each));
       if (this.#kinds.values().every(isCurrent)) {
         this.#isFilled = true;
         this.#catchUp.end();
@@ -518,5 +610,8 @@ export class Windows {
     if (this.#logged !== message) this.#parts.log({ level: 'error', code: 'WINDOWS_UNKNOWN', message });
     [this.#failure, this.#logged] = [message, message];
     this.#catchUp.end();
+    if (!isPqError(error, 'WINDOWS_DAMAGED') || !this.#parts.discard || this.#isRebuilt || this.#isClosed) return;
+    this.#isRebuilt = true;
+    this.#opening = this.#opening?.then(() => this.#rebuild()).catch((cause: unknown) => this.#fail(cause));
   }
 }
