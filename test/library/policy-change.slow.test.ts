@@ -1,4 +1,4 @@
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../src/library/agent.ts';
@@ -28,6 +28,7 @@ function workspace() {
     const node = new LocalNode(validator, genesis);
     return {
       stop: validator.stop,
+      windows: validator.node.service.windows,
       pay: async (terminal) => (await node.propose({ kind: 'card', data: { terminal } })).act,
       reload: (changes = {}, isForced = false) =>
         reload(config, () => ({ ...settings, ...changes }), validator, isForced),
@@ -107,3 +108,30 @@ test.each([
     );
   },
 );
+
+test('a reload fills a changed window while payments go on, and is refused if the window cannot be filled', async () => {
+  const { folder, write, start } = workspace();
+  const over = (time) => ({
+    windows: [write('windows.json', { kind: 'card', windows: { n: { by: 'terminal', over: time, value: 'count' } } })],
+  });
+  const node = await start({ ...over('1d'), rules: { card: [{ when: 'n > 3000', verdict: 'veto' }, APPROVE] } });
+  expect(await node.pay('T-1')).toBe('YES');
+  const row = { record: { kind: 'card', data: { terminal: 'T-2' } }, timeMs: Date.now() - 36 * 3_600_000 };
+  await node.windows.import('card', Array(3000).fill(row), 1);
+  expect(await node.pay('T-2')).toBe('YES');
+  let isDone = false;
+  const reloading = node.reload(over('2d')).finally(() => {
+    isDone = true;
+  });
+  let paid = 1;
+  for (; !isDone; paid++) expect(await node.pay('T-1')).toBe('YES');
+  expect(await reloading).toMatchObject({ code: 'MODEL_RELOADED' });
+  expect(node.windows.show('card', { terminal: 'T-1' }).values).toEqual([paid]);
+  expect(node.windows.show('card', { terminal: 'T-2' }).values).toEqual([3001]);
+  await expect(node.pay('T-2')).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+
+  rmSync(join(folder, 'home/data/window-rows'), { recursive: true });
+  const refusal = { code: 'MODEL_KEPT', message: expect.stringMatching(/WINDOWS_UNFILLED.*pq windows import/) };
+  expect(await node.reload(over('3d'))).toMatchObject(refusal);
+  expect(await node.pay('T-1')).toBe('YES');
+}, 120_000);
