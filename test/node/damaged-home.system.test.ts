@@ -177,7 +177,7 @@ test('after noise in any file, a start gives a coded error, a warning, or the ri
   }
 });
 
-test('damaged windows are named, and the advice brings back every count', async () => {
+test('damaged windows are named and rebuilt, and the advice brings back every count', async () => {
   restore();
   const [before, after] = [10.25, 11.25].map((amount) =>
     Buffer.from(Float64Array.of(amount).buffer).toString('latin1'),
@@ -196,13 +196,12 @@ test('damaged windows are named, and the advice brings back every count', async 
   expect(examined.output).toMatch(/^warn +settings: A case of card/m);
   expect(await pq('backup', '--out', 'copy')).toEqual(named);
   expect(fs.existsSync(join(folder, 'copy/windows.values'))).toBe(false);
-  const problems = await running((call) => expect(countsOf(call)).rejects.toMatchObject({ code: 'WINDOWS_UNKNOWN' }), {
+  const problems = await running((_, logged) => expect.poll(() => logged.join(), POLL).toContain('WINDOWS_REBUILT'), {
     keepDecisions: 8 * 86_400_000,
     review: { card: { within: 30 * 86_400_000 } },
   });
   expect(problems.join()).toMatch(/SETTINGS_UNWORKABLE.*delete only that folder/);
 
-  fs.rmSync(join(home, 'data/windows'), { recursive: true });
   await running(async (call, _, node) => {
     const stats = () => JSON.stringify([node.stats(), node.status()]);
     await expect.poll(stats, POLL).not.toMatch(/has read its archive/);
