@@ -141,6 +141,7 @@ export class Windows {
       const isRead = (name: string): boolean => isReadBy(this.#parts.readers(), set.kind, name);
       return present === undefined || !this.unknownIn(present).some(isRead);
     });
+    const begun = new Map(this.#prepared.map((windows) => [JSON.stringify(windows.counter.set), windows]));
     this.#prepared = [];
     if (working.length === 0) return;
     this.#opening ??= this.#open().catch((error: unknown) => this.#fail(error));
@@ -151,7 +152,9 @@ export class Windows {
     const state = this.#state ?? refuse(this.#failure);
     const { head } = state.book;
     const { nextId } = head;
-    const prepared = working.map((set) => new KindWindows({ ...state, readers: () => readers }, set));
+    const prepared = working.map(
+      (set) => begun.get(JSON.stringify(set)) ?? new KindWindows({ ...state, readers: () => readers }, set),
+    );
     this.#prepared = prepared;
     this.#arrange();
     const untilMs = clock.now() + MAX_FILLING_MS;
