@@ -104,3 +104,33 @@ test('four validators hold a limit on approved spending, and take no payee for k
   expect(await pay(1, 'C', 50_000)).toBe(0);
   expect(await pay(1, 'C', 5)).toBe(1);
 });
+
+test('cases that are approved at once do not pass a veto on approved spending', async () => {
+  const spent = { by: 'payer', over: '1d', only: 'approved', value: 'sum(amount)' };
+  const card = [
+    { when: 'spent + amount > 1000', verdict: 'veto' },
+    { when: 'amount > 500', verdict: 'review' },
+    { otherwise: 'approve' },
+  ];
+  const { node } = await policyNode({
+    windows: [{ kind: 'card', windows: { spent } }],
+    rules: { card },
+    review: { card: {} },
+  });
+  await expect.poll(async () => (await node.listReviews()).kinds, SOON).toEqual(['card']);
+  for (const payer of ['with keys', 'without keys']) {
+    const pay = (amount) =>
+      node.propose({ kind: 'card', data: { payer, amount }, ...(payer === 'with keys' && { key: `${amount}` }) });
+    const ids = [];
+    for (const amount of [900, 901, 902]) ids.push((await pay(amount)).id);
+    await expect.poll(async () => (await node.listReviews()).cases.map(({ id }) => id), SOON).toContain(ids[2]);
+    const answers = await Promise.allSettled(ids.map((id) => node.answerReview(id, 'APPROVE')));
+    expect(answers.map(({ reason }) => reason?.code)).toEqual([undefined, 'RECORD_VETOED', 'RECORD_VETOED']);
+    await expect.poll(async () => (await node.get(ids[0])).act, SOON).not.toBe('NOT_YET');
+    // The approved case counts once, so the rest of the limit is free.
+    const rest = await pay(100);
+    expect(rest.act).toBe('YES');
+    await expect(pay(1)).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+    await expect(node.report(rest.id, 1)).resolves.toBeDefined();
+  }
+});

@@ -32,6 +32,7 @@ export interface ScreeningParts {
     peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
     peekAfterStop(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
     hold(proposal: IdentifiedProposal, record: ReadRecord): void;
+    reserve(decision: ArchivedDecision, record: ReadRecord): void;
     release(kind: string, id: Uint8Array): void;
     updated(decision: ArchivedDecision, record: ReadRecord, atVote: readonly WindowValue[]): readonly WindowValue[];
   };
@@ -133,6 +134,13 @@ export class Screening {
     if (now?.problem === undefined) return now && vetoRefusal(now);
     // People may judge a record that a veto cannot read. A window that this node lacks may hide a veto that fires.
     return isLacking ? temporary(vetoRefusal(now)) : undefined;
+  }
+
+  /** Lets a case that this member approves use up its limits before the ruling. Throws the codes of the archive. */
+  reserve(decision: ArchivedDecision | undefined): void {
+    const { readers, windows } = this.#parts;
+    const stated = decision && this.#needsWindows(decision.kind) ? decision.record() : undefined;
+    if (stated !== undefined) windows.reserve(decision!, readers().one(recordData(stated)));
   }
 
   get hasVetoes(): boolean {

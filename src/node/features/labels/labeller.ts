@@ -26,7 +26,7 @@ export interface LabellerParts extends LabelBookParts {
   readonly withWindows?: (id: Uint8Array, item: Content['item']) => Content['item'];
   /** This member's logged vote on a record, if the decision came without it. */
   readonly uncountedVote?: (decided: DecidedVotes) => ValidatorVote | undefined;
-  readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
+  readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore' | 'readers'>>;
   readonly forests?: Pick<Forests, 'report'> | undefined;
   readonly clock: Pick<Clock, 'systemMs'>;
   readonly publisher: LabelPublisher;
@@ -110,11 +110,13 @@ export class Labeller {
       this.#learner.report(id, sources, reject, fingerprint);
   }
 
-  /** Throws `REPORT_UNUSED` unless a shared model reads the proposal. A published label may be of any record, and a private one of all that this node's models read. */
+  /** Throws `REPORT_UNUSED` unless a shared model reads the proposal. A published label may be of any record, and a private one of all that this node's models or rules read. */
   requireUse({ proposal }: DecidedVotes, publish: boolean): void {
     if (publish && isRecordKind(proposal.proposal.kind)) return;
     const { item, sources } = this.#contentOf(proposal)!;
-    if (Object.keys(sources).length > 0 || (!publish && this.#parts.agent.canScore?.(item) === true)) return;
+    const { agent } = this.#parts;
+    if (Object.keys(sources).length > 0) return;
+    if (!publish && (agent.readers?.policy.rulebook.judges(item.kind) || agent.canScore?.(item))) return;
     throw this.#unused(toHex(proposal.id), item.kind);
   }
 

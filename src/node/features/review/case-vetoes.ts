@@ -6,7 +6,7 @@ import type { Screening } from '../../admission/screening.ts';
 import type { ArchiveReader } from '../../archive/reader.ts';
 import type { Case } from './case-book.ts';
 
-type Vetoes = Pick<Screening, 'vetoOf' | 'lacksWindowsOf'>;
+type Vetoes = Pick<Screening, 'vetoOf' | 'lacksWindowsOf' | 'reserve'>;
 
 export class CaseVetoes {
   readonly #archive: ArchiveReader;
@@ -35,6 +35,19 @@ export class CaseVetoes {
       if (isFresh || isOutdated || !known.has(open))
         known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
       return known.get(open);
+    } catch (error) {
+      if (isPqError(error)) return error;
+      throw error;
+    }
+  }
+
+  /** As a fresh {@link on}, before an approval. Without a refusal, the case counts against the next one from now on. */
+  beforeApproval(open: Case): Refusal | undefined {
+    const refusal = this.on(open, true);
+    if (refusal !== undefined || !this.#rulebook().vetoes.has(open.kind)) return refusal;
+    try {
+      this.#screening.reserve(this.#archive.at(open.cursor));
+      return undefined;
     } catch (error) {
       if (isPqError(error)) return error;
       throw error;

@@ -52,7 +52,7 @@ export interface ReviewsParts
   readonly onCase: (changed: Case, review: Review, by?: ArchivedDecision) => void;
   /** Called when a record gets a ruling, or when validators have claimed its key. */
   readonly onFollowed: CaseListener['followed'];
-  readonly vetoes?: Pick<CaseVetoes, 'on'>;
+  readonly vetoes?: Pick<CaseVetoes, 'on' | 'beforeApproval'>;
   readonly onAlarm: (alarm: Alarm) => void;
 }
 
@@ -225,7 +225,8 @@ export class Reviews {
       if (time.latestMs() >= deadlineMs && open.finding?.answer === 'approve') return undefined;
     }
     // A list or a window may have changed since the finding.
-    const refusal = open.finding?.answer === 'approve' ? this.#parts.vetoes?.on(open, isFresh) : undefined;
+    const vetoes = open.finding?.answer === 'approve' ? this.#parts.vetoes : undefined;
+    const refusal = isFresh ? vetoes?.beforeApproval(open) : vetoes?.on(open, false);
     if (refusal === undefined) return open.finding;
     if (refusal.code !== 'RECORD_VETOED') return undefined;
     // It is stored, or the approval would count again when the buckets behind the veto are deleted.
@@ -235,7 +236,7 @@ export class Reviews {
 
   /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. Throws `RECORD_VETOED`, `VETO_UNKNOWN`. */
   async answer(open: Case, answer: Answer, by: string, note: string | undefined): Promise<void> {
-    const refusal = answer === 'approve' ? this.#parts.vetoes?.on(open, true) : undefined;
+    const refusal = answer === 'approve' ? this.#parts.vetoes?.beforeApproval(open) : undefined;
     if (refusal !== undefined)
       throw new PqError(refusal.code, refusal.message, refusal.isTemporary && { isTemporary: true });
     const { finding: last } = open;

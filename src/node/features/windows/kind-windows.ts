@@ -100,6 +100,15 @@ export class KindWindows {
     return values;
   }
 
+  /** Puts an undecided record in flight again, for the windows of approved records. Throws the codes of the archive. */
+  reserve(decision: ArchivedDecision, item: ReadRecord, moment: Moment): void {
+    const identified = decision.proposal();
+    if (identified === undefined || this.counter.approvedPlaces.length === 0) return;
+    // An earlier reservation might expire before the ruling.
+    this.inFlight.delete(this.inFlight.withId(identified.id));
+    this.see(identified, item, moment, this.#counted.isOwn(decision), true);
+  }
+
   /** See {@link Viewpoint.mark}. */
   #markOf(proposal: Proposal, record: Placed): Viewpoint['mark'] {
     return this.hasOutcomes ? this.#counted.markOf(this.#markedIdentityOf(proposal, record)) : undefined;
@@ -244,7 +253,8 @@ export class KindWindows {
     const data = undecided.record()?.data;
     // An approved record with a key is proposed again, and counts at that decision.
     if (data === undefined || (outcome === 'approved' && entry.keyHash !== undefined)) return;
-    const { proposal } = undecided.proposal()!;
+    const { id, proposal } = undecided.proposal()!;
+    this.inFlight.delete(this.inFlight.withId(id));
     const counted = this.#counted;
     const item = counted.read(data);
     const timeMs = countedTimeOf(this.#parts, entry.timeMs);

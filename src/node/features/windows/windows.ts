@@ -337,6 +337,12 @@ export class Windows {
     this.#valuesOf(proposal, record, true, true);
   }
 
+  /** See {@link KindWindows.reserve}. */
+  reserve(decision: ArchivedDecision, record: ReadRecord): void {
+    const windows = this.#kinds.get(record.kind);
+    windows?.reserve(decision, record, this.#momentOf(windows));
+  }
+
   /** Undoes {@link hold} for a record that the node has not taken. */
   release(kind: string, id: Uint8Array): void {
     const inFlight = this.#kinds.get(kind)?.inFlight;
