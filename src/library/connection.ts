@@ -48,6 +48,8 @@ import { VetoKinds } from './veto-kinds.ts';
 const EXPIRY_MS = 25_000;
 /** How long one node is asked to wait for a decision. One that has none by then may be cut off from the others. Milliseconds. */
 const WAIT_MS = 10_000;
+/** With less time until its expiry, a record may not get its votes. Milliseconds. */
+const MIN_LIFETIME_MS = 5_000;
 /** Codes of an invalid proof. Another node may have a valid one. */
 export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|CLOSING_|SSZ_|LEAF_|MODEL_STATE$|CHECKPOINT_(?:RANGE|CONFLICT)$)/;
 
@@ -299,7 +301,10 @@ export class Connection implements Decisions, Reviewing {
         const node = staysAtFirst ? first : next;
         if (node !== first) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
-        if (calls > 0 && calls === refusals && options.expiryMs === undefined) {
+        const isUntaken = calls === refusals;
+        // A key allows only one approval, so its record may also get a new lifetime after an outage.
+        const isOutlived = record.key !== undefined && Date.now() > expiryMs - MIN_LIFETIME_MS;
+        if (calls > 0 && (isUntaken || isOutlived) && options.expiryMs === undefined) {
           expiryMs = defaultExpiryMs();
           id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
         }

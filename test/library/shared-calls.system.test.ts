@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Agent, type ConnectOptions, connect } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 
@@ -55,6 +55,18 @@ test('records of one kind share a call, and get the outcomes and errors of singl
   expect(calls.splice(0).map(({ method }) => method)).toEqual(records.map(() => 'Propose'));
   expect(await Promise.all(records.map(endOf))).toEqual(alone);
   expect(calls.map(({ method }) => method)).toEqual(['ProposeMany', 'Propose']);
+});
+
+test('a record with a key gets a new expiry after a long outage', async () => {
+  const { connection, calls } = await watched((method, send) =>
+    method === 'Propose' && calls.length === 1 ? Promise.reject(new TypeError('fetch failed')) : send(),
+  );
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 26_000);
+  onTestFinished(() => now.mockRestore());
+  const answer = connection.propose(order('after an outage'), { timeout: 60_000 });
+  now.mockRestore();
+  expect(await answer).toMatchObject(YES);
+  expect(Date.parse(calls[0].expireTime)).toBeLessThan(Date.now());
 });
 
 test('a call has at most 100 records', async () => {
