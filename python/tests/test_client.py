@@ -6,6 +6,7 @@ import sys
 import time
 from base64 import b64decode
 from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
 
 import numpy as np
 import pandas as pd
@@ -121,6 +122,16 @@ def test_values_of_pandas_and_numpy_arrive_as_json_without_their_gaps(network, n
     assert answer.verified
     sent = node.call("Get", id=answer.id, votes=True)["record"]["data"]
     assert sent == {"amount": 3, "new": True, "at": "1970-01-01T00:00:00+00:00", "all": [0.5, None], "rate": 0.1}
+
+
+def test_a_decimal_is_sent_as_its_digits(network):
+    assert network.propose(order(None, fee=Decimal("1.50"))).record["data"]["fee"] == "1.50"
+
+
+def test_a_backdated_answer_is_refused(network, node):
+    answer = network.propose(order(None)).raw | {"decideTime": "2020-01-01T00:00:00Z"}
+    with pytest.raises(PqError, match="decideTime"):
+        Verifier(node.genesis).verify(answer)
 
 
 def test_threads_share_a_connection(network):

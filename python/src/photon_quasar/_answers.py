@@ -120,6 +120,8 @@ class Verifier:
         # In a stream, the answer of a ruling has the place of that ruling.
         if facts["decision"] != "EXPIRED" or "review" not in answer:
             facts["cursor"] = cursor_of(decision)
+        if "decideTime" in answer:
+            match(milliseconds(answer["decideTime"]) == decision.time_ms, "decideTime")
 
         sender = sender_of(decision, answer.get("evidence", {}).get("head"))
         record = answer.get("record") if record is None else plain_record(record)

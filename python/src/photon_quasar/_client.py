@@ -120,10 +120,12 @@ class Connection:
     def follow(self, *, after: str | None = None, kind: str | None = None) -> Iterator[Answer]:
         """The final decisions after a cursor, in order and for ever. "0" is the beginning, and the default is now."""
         query = {"topics": "decision", "kind": kind, "votes": True, "attempts": "false", "rulings": True}
+        is_waiting = False
         while True:
             try:
                 with reading("API_ANSWER", NO_NODE):
                     for event, data in self._events(query | {"after": after, "proof": bool(self._verifier)}):
+                        is_waiting = False
                         if event == "heartbeat":
                             after = max(after or "", data.get("cursor", ""))
                             if note := data.get("warning") or data.get("problem"):
@@ -134,7 +136,9 @@ class Connection:
                             after = answer.cursor
                             yield answer
             except (httpx.RequestError, PassingError) as error:
-                logging.getLogger(__package__).warning("The stream of decisions waits for its node: %s", error)
+                if not is_waiting:
+                    logging.getLogger(__package__).warning("The stream of decisions waits for its node: %s", error)
+                is_waiting = True
             time.sleep(PAUSE_SECONDS)
 
     def report(self, id: str, label: str, *, publish: bool = False) -> Json:

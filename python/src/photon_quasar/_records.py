@@ -2,7 +2,9 @@
 
 import json
 from datetime import date
+from decimal import Decimal
 from typing import Any
+from uuid import UUID
 
 from ._errors import PqError, reading
 
@@ -49,6 +51,10 @@ def plain(value: Any, depth: int) -> Any:
         return [None if each is GAP else each for each in items]
     if str(value) in ("<NA>", "NaT"):
         return GAP
+    if isinstance(value, Decimal) and not value.is_infinite():
+        return GAP if value.is_nan() else f"{value:f}"
+    if isinstance(value, UUID):
+        return str(value)
     if isinstance(value, date):
         return value.isoformat()
     if type(value).__name__ == "datetime64":
