@@ -237,7 +237,7 @@ describe('a veto', () => {
     const refusal = { code: 'RECORD_VETOED', message: expect.stringContaining('Sanctioned.') };
     await expect(node.propose({ kind: 'card', key: 'k', data: { payee: 'X ' } })).rejects.toMatchObject(refusal);
     expect([await act({}), await act({ Payee: 'X' }), seen]).toEqual(['VETO_UNKNOWN', 'VETO_UNKNOWN', []]);
-    expect(await act({ payee: '+4916' })).toBe('VETO_UNKNOWN');
+    expect(await act({ payee: '+4916' })).toBe('RECORD_VETOED');
     expect(await act({ payee: 'Y' }, 'k')).toBe('YES');
   });
 
