@@ -46,5 +46,18 @@ test(
     const lend = (amount) => alice.propose({ kind: 'loan', data: { customer: 'c', amount } });
     await expect.poll(() => lend(101).catch(({ code }) => code), SOON).toBe('RECORD_VETOED');
     expect(await lend(100)).toMatchObject({ accepted: true });
+
+    // A longer window needs these very rows again, and not others of the same times.
+    const pq = (line) => members.pq(`${line} --home alice-2`);
+    const others = [3_600_000, 0].map((agoMs) => `d,1,${new Date(Date.now() - agoMs).toISOString()}\n`);
+    writeFileSync(join(folder, 'other.csv'), `customer,amount,at\n${others.join('')}`);
+    await pq('windows import other.csv --time at');
+    writeFileSync(join(folder, 'windows.json'), JSON.stringify(WINDOWS).replace('1d', '2d'));
+    expect((await pq('model reload')).stderr).toContain('lack your imported history');
+    for (const amount of [400, 500]) await pq(`windows import ${amount}.csv --time at`);
+    const { code, stdout, stderr } = await pq('model reload');
+    expect(code, stderr).toBe(0);
+    expect(stdout + stderr).not.toContain('too little');
+    await expect(lend(1)).rejects.toMatchObject({ code: 'RECORD_VETOED' });
   },
 );

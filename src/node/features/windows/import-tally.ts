@@ -1,13 +1,21 @@
 /** Release 0.3.0 kept no imported rows, but tallies of them. These tell which series lack such rows. Nothing adds to them any more. */
-import type { RowFields } from './row-digest.ts';
+import type { JsonRecord } from '../../../app/record-format.ts';
+import { BoundedMap } from '../../../bounded-map.ts';
+import { addDigests, digestOf, type RowFields } from './row-digest.ts';
 
 const DAY_MS = 86_400_000;
+/** The sums of so many runs and days are kept between calls. */
+const MAX_SUMS = 65_536;
 
 /** The rows of one run in one day. */
 interface Lot {
   readonly id: string;
   rows: number;
   newestMs: number;
+  /** The digest of all its rows. */
+  readonly all: number;
+  /** The digest of those that no earlier lot has. */
+  readonly fresh: number;
 }
 
 interface Day {
@@ -41,6 +49,45 @@ interface Receiver {
 
 const has = (share: Share | undefined, { id, rows }: Lot): boolean => share?.lots[id] === rows;
 const sizesOf = (lots: readonly Lot[]): Share['lots'] => Object.fromEntries(lots.map(({ id, rows }) => [id, rows]));
+
+/** Notices when the tallied rows of a day have come again: as the same files, as one file, or as files that do not overlap. */
+export class RepeatedLots {
+  readonly #sums = new BoundedMap<string, number>(MAX_SUMS);
+
+  /** Takes a row that the `receivers` get. Returns true if it completes a lot. */
+  add(
+    tally: ImportTally | undefined,
+    { record, timeMs, run }: { readonly record: JsonRecord; readonly timeMs: number; readonly run: number },
+    receivers: readonly Receiver[],
+  ): boolean {
+    const number = Math.floor(timeMs / DAY_MS);
+    const day = tally?.days[number];
+    if (day === undefined) return false;
+    const digest = digestOf(record, timeMs, day.fields);
+    const whole = [`${number} ${run}`, `${number}`].flatMap((name) => {
+      const sum = addDigests(this.#sums.get(name) ?? 0, digest);
+      this.#sums.set(name, sum);
+      return lotsWith(day, sum);
+    });
+    if (whole.length === 0) return false;
+    for (const each of receivers) {
+      each.received ??= {};
+      each.received[number] ??= { digest: 0, lots: {} };
+      Object.assign(each.received[number].lots, sizesOf(whole));
+    }
+    return true;
+  }
+}
+
+/** The first lots of a day whose different rows have this digest together, or else the lots that have it alone. */
+function lotsWith({ lots }: Day, digest: number): Lot[] {
+  let sum = 0;
+  for (const [place, { fresh }] of lots.entries()) {
+    sum = addDigests(sum, fresh);
+    if (sum === digest) return lots.slice(0, place + 1);
+  }
+  return lots.filter(({ all }) => all === digest);
+}
 
 /** The fields that tell the rows of a time apart, if its day has a tally. */
 export function talliedFieldsAt(tally: ImportTally | undefined, timeMs: number): RowFields | undefined {

@@ -9,7 +9,7 @@ import { type JsonRecord, recordKey } from '../../../app/record-format.ts';
 import { PqError } from '../../../errors.ts';
 import { type CountedRecords, countedValuesOf, mayBeSameTime, numbersText, textOf } from './counted-records.ts';
 import type { ImportedRecord } from './import-log.ts';
-import { newestLackOf, talliedFieldsAt } from './import-tally.ts';
+import { newestLackOf, RepeatedLots, talliedFieldsAt } from './import-tally.ts';
 import {
   addToPeriods,
   extendPeriods,
@@ -53,6 +53,7 @@ export class KindImports {
   readonly #seriesNumbers: readonly number[];
   /** The results of `newestLackOf`. Every vote needs them. */
   readonly #talliedLacksMs = new Map<Progress, number>();
+  readonly #repeated = new RepeatedLots();
 
   constructor(parts: KindParts, kind: Kind) {
     this.#parts = parts;
@@ -60,12 +61,6 @@ export class KindImports {
     this.#fields = rowFieldsOf(kind.counter);
     this.#seriesNumbers = kind.counter.series.map(({ id }) => numberOfHash(kind.counter.hashOf(`series ${id}`)));
     this.#places = kind.counter.placesFor('approved');
-    for (const progress of kind.progress) {
-      this.#talliedLacksMs.set(progress, newestLackOf(this.#noted?.tally, progress));
-      // A tally has shown that the rows of these times were not all.
-      if (progress.importsRead === undefined && this.#reaches(progress, this.#talliedLacksMs.get(progress)!))
-        delete progress.importedMs;
-    }
     // After a crash or a restore, the log may be ahead of the database.
     const logged = parts.book.importLog?.openedAt.get(kind.counter.set.kind) ?? 0;
     if (logged > (this.#noted?.logged ?? 0)) this.beginPeriods().logged = logged;
@@ -147,12 +142,16 @@ export class KindImports {
     const all = spanOfAll(periods);
     const untalliedMs = hasOnlyTimes(periods) ? all.toMs : (periods.untalliedMs ?? -Infinity);
     const isLater = series.id >= periods.nextSeries;
-    const toMs = Math.max(missedMs, this.#talliedLacksMs.get(progress)!, isLater ? untalliedMs : -Infinity);
+    const talliedMs = this.#talliedLacksMs.get(progress) ?? newestLackOf(periods.tally, progress);
+    this.#talliedLacksMs.set(progress, talliedMs);
+    const toMs = Math.max(missedMs, talliedMs, isLater ? untalliedMs : -Infinity);
     if (!this.#reaches(progress, toMs)) return undefined;
     const nowMs = this.#parts.clock.systemMs();
     // An export of exactly the window's time begins a little later than the window.
     const neededMs = Math.min(toMs, Math.max(all.fromMs, nowMs - series.overMs + bucketMsOf(series)));
-    const isRepeated = importedMs !== undefined && importedMs[0] <= neededMs && importedMs[1] >= toMs;
+    const hasTimes = importedMs !== undefined && importedMs[0] <= neededMs && importedMs[1] >= toMs;
+    // A tally shows that rows of the same times were other rows.
+    const isRepeated = hasTimes && !this.#reaches(progress, talliedMs);
     return { fromMs: Math.min(toMs, Math.max(all.fromMs, nowMs - reachMsOf(series))), toMs, isRepeated };
   }
 
@@ -175,6 +174,12 @@ export class KindImports {
     }
     extendPeriods(this.#noted!, timedRowOf(row), run);
     if (places.length > 0) this.#count(row, placed, run, places);
+    this.#noteRepeat(row, run, behind);
+  }
+
+  #noteRepeat({ record, timeMs }: ImportedRecord, run: number, places: readonly number[]): void {
+    const receivers = places.map((place) => this.#kind.progress[place]!);
+    if (this.#repeated.add(this.#noted!.tally, { record, timeMs, run }, receivers)) this.#talliedLacksMs.clear();
   }
 
   /**
@@ -186,6 +191,7 @@ export class KindImports {
     if (Number.isNaN(placed.timeMs)) return 'no time';
     const copies = this.#count(row, placed, run, this.#places);
     for (const progress of this.#kind.progress) noteTime(progress, placed.timeMs);
+    this.#noteRepeat({ ...row, timeMs: placed.timeMs }, run, this.#places);
     if (!copies.some(({ isNew }) => isNew)) return 'known';
     if (copies[0]!.isVariant) return 'variant';
     if (copies[0]!.reusesKey) return 'reused key';

@@ -173,7 +173,9 @@ export class Windows {
       // The next try may read the rows with another schema.
       head.progress = head.progress.filter(({ series }) => series.id < nextId);
       const causes = [...this.#unfilledIn(windows), ...lackedImportsOf(windows, (each) => this.#stoppedFor(each))];
-      refuse(`${causes.join(' ')} You can add a window first, and its rules when pq status no longer names it.`);
+      refuse(
+        `${causes.join(' ')} You can add a window first, and its rules when pq status no longer names it. Undo the change before any restart, which would take it at once.`,
+      );
     }
     this.#prepared = [];
   }
