@@ -81,14 +81,18 @@ export function namesChange({ join, leave, stake, rotate, parameter, consensus }
  * because a script may make a network and then switch it.
  */
 export function reportRulesInForce(
-  { rules, epoch }: Committee,
+  { rules, epoch, parameters }: Committee,
   { consensus, ...others }: ChangeOptions & { readonly json?: boolean },
   approved?: string,
 ): boolean {
-  const line = `consensus is ${rules} already, in epoch ${epoch}`;
+  // It is the line of a switch to these rules, which a script may have stored.
+  const values = PARAMETER_NAMES.flatMap((name) =>
+    name === 'leadersPerRound' ? [] : `${name} is ${parameters[name]}`,
+  );
+  const line = [`consensus is ${rules}`, ...values, `ends epoch ${epoch}`].join(', ');
   if (approved?.trim() !== line && (consensus !== rules || namesChange(others))) return false;
-  if (others.json === true) print({ line, epoch, consensus: rules, changed: false });
-  else process.stdout.write(`No change is needed:\n${line}\n`);
+  if (others.json === true) print({ line, epoch, consensus: rules, accepted: true, changed: false });
+  else process.stdout.write(`These rules are in force already, so this change is not needed:\n${line}\n`);
   return true;
 }
 

@@ -56,6 +56,8 @@ async function ask(home: string): Promise<NodeStatus> {
 /** Says why the running validator of a home cannot decide, and which members do not sign. Null if all is well. Throws as `ask`. */
 export async function troubleOf(home: string): Promise<string | null> {
   const status = await ask(home);
+  const restart = restartLineOf(status);
+  if (restart !== undefined) return restart;
   const lines = [
     ...(status.problem === null ? [] : [CODES[status.problem].meaning, CODES[status.problem].remedy]),
     ...notSigningLines(status),
@@ -110,8 +112,16 @@ function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegment
   return `blocks from commit ${blocksFrom}, decisions from commit ${decisionsFrom}${missing}${damaged}${lacking}`;
 }
 
+/** The old keys are no member's any more, so the other lines would describe a stranger. */
+function restartLineOf({ problems }: NodeStatus): string | undefined {
+  const restart = problems?.find(({ code }) => code === 'RESTART_NEEDED');
+  return restart && lineOf(restart);
+}
+
 function describe(status: NodeStatus): string[] {
   const { validator, members, peers, problem, commitIndex, certifiedIndex, snapshot } = status;
+  const restart = restartLineOf(status);
+  if (restart !== undefined) return [restart];
   const own = validator === null ? 'a validator that is not a member' : members[validator]!.name;
   const up = new Set([...peers, ...(validator === null ? [] : [validator])]);
   const { notSigning = [] } = status;

@@ -109,7 +109,7 @@ export async function checkUpgrade(
     if (await verifies(publicKey, digest, UPGRADE_CONTEXT, signature)) continue;
     return new PqError(
       'UPGRADE_CONSENT',
-      'The owner of a new key has not signed the consent to its place in this epoch: ask for a new consent.',
+      'The owner of a new key has not signed the consent to its place in this epoch: ask for a new consent. For keys in place, pq keys rotate renews it.',
     );
   }
   for (const { gateKey } of [...upgrade.joins, ...upgrade.rotations]) {
