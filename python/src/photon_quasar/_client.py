@@ -125,12 +125,13 @@ class Connection:
             try:
                 with reading("API_ANSWER", NO_NODE):
                     for event, data in self._events(query | {"after": after, "proof": bool(self._verifier)}):
-                        is_waiting = False
                         if event == "heartbeat":
                             after = max(after or "", data.get("cursor", ""))
-                            if note := data.get("warning") or data.get("problem"):
+                            if note := data.get("warning") or (not is_waiting and data.get("problem")):
                                 logging.getLogger(__package__).warning("The node of the stream says: %s", note)
+                            is_waiting = bool(data.get("problem"))
                         elif event == "decision":
+                            is_waiting = False
                             answer = self._followed(data, kind)
                             require((answer.cursor or "") > (after or ""), "API_ANSWER", "The stream goes backwards")
                             after = answer.cursor
