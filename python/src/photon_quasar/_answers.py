@@ -4,19 +4,18 @@ import json
 import re
 import struct
 from base64 import b64decode
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-import rfc8785
-
 from ._errors import reading
 from ._proofs import Chain, Decision, require, sha3
-from ._records import Json, plain_record
+from ._records import Json, canonical, plain_record
 
 DECISIONS = {1: "APPROVED", 2: "REJECTED", 3: "CONFLICT", 4: "EXPIRED"}
 REASONS = ["QUORUM", "MALFORMED", "CLAIMED", "TIMEOUT", "SPLIT", "EPOCH", "POOLED"]
+SHOWN = ("decision", "reason", "kind", "key", "cursor", "record")
 RULING_KIND = "pq.ruling"
 QUORUM_RECORD = 64
 POOLED_RECORD = 65
@@ -43,7 +42,7 @@ class Answer:
 
 
 def unverified(raw: Json) -> Answer:
-    shown = {name: raw.get(name) for name in ("decision", "reason", "kind", "key", "cursor", "record")}
+    shown = {name: raw.get(name) for name in SHOWN}
     return Answer(raw["id"], raw["act"], verified=False, raw=raw, **shown)
 
 
@@ -103,10 +102,13 @@ class Verifier:
         self._chain.follow(epochs)
 
     @reading("PROOF_MALFORMED", "The answer cannot be read: do not act on it.")
-    def verify(self, answer: Json, *, id: str | None = None, record: Json | None = None) -> Answer:
-        """Checks an answer with its proof, or raises PqError. It must be about `id` and `record`, if you give them."""
-        require(answer.get("proof"), "PROOF_NONE", "There is no proof")
-        decision = self._chain.decision(b64decode(answer["proof"]))
+    def verify(self, answer: Json, *, id: str | None = None, record: Json | None = None, proof: bytes = b"") -> Answer:
+        """Checks an answer with its proof, or raises PqError. It must be about `id` and `record`, if you give them.
+
+        `proof` is for a caller that has the bytes of the answer's proof already.
+        """
+        require(proof or answer.get("proof"), "PROOF_NONE", "There is no proof")
+        decision = self._chain.decision(proof or b64decode(answer["proof"]))
         require(id is None or id.lower() == decision.id.hex(), "PROOF_ID", "The proof is about another proposal")
         facts = {
             "id": decision.id.hex(),
@@ -143,7 +145,7 @@ class Verifier:
             shown["cursor"] = cursor_of(ruling)
         if record is None and "key" not in answer:
             shown["kind"] = None
-        return replace(unverified(shown), verified=act == proved, raw=answer)
+        return Answer(shown["id"], act, act == proved, raw=answer, **{name: shown.get(name) for name in SHOWN})
 
     def _act(self, answer: Json, decision: Decision, sender: bytes | None) -> tuple[str | None, Decision | None]:
         """The act that the proofs show, and the ruling that gave a YES."""
@@ -180,7 +182,7 @@ class Verifier:
         require("salt" in values and "expireTime" in values, "PROOF_INCOMPLETE", "The salt or the expiry is missing")
         salt = b64decode(values["salt"])
         match(len(salt) == 16, "salt")
-        body = salt + rfc8785.dumps(record)
+        body = salt + canonical(record)
         sender = key_hash(record["kind"], record.get("key"))
         kind = POOLED_RECORD if self._rules.get(record["kind"]) == "pooled" else QUORUM_RECORD
         body_at = HEAD.size + len(sender)

@@ -157,6 +157,8 @@ class Connection:
             if not has_key:
                 request |= {"salts": [salts[place] for place in batch], "expireTime": expiry}
             reply = self._send(request, deadline)
+            with reading("API_ANSWER", NO_NODE):
+                reply["certificates"] = [b64decode(each) for each in reply.get("certificates", [])]
             for row, (place, record) in enumerate(list(batch.items())):
                 own = {} if has_key else {"salt": salts[place], "expireTime": expiry}
                 try:
@@ -188,10 +190,12 @@ class Connection:
         if "code" in result:
             raise refusal(result["code"], result["message"], result.get("status"))
         raw = result["proposal"]
-        if "path" in result:
+        proof = b""
+        if "path" in result and raw["state"] == "FINAL":
             path = b64decode(result["path"])
-            certificate = b64decode(reply["certificates"][result["certificate"]])
-            raw["proof"] = b64encode(path[:PROOF_FIXED_BYTES] + certificate + path[PROOF_FIXED_BYTES:]).decode()
+            certificate = reply["certificates"][result["certificate"]]
+            proof = path[:PROOF_FIXED_BYTES] + certificate + path[PROOF_FIXED_BYTES:]
+            raw["proof"] = b64encode(proof).decode()
         elif self._verifier and raw["state"] == "FINAL":
             raw = self._get({"id": raw["id"]}, deadline, deadline)
         while raw["state"] != "FINAL" and time.monotonic() < deadline:
@@ -201,7 +205,7 @@ class Connection:
                 break
         # The caller's values come last, so the node cannot answer with the proof of another record.
         given = {name: result[name] for name in ("salt", "expireTime") if name in result}
-        return self._checked(given | raw | own | {"record": record})
+        return self._checked(given | raw | own | {"record": record}, proof=proof)
 
     def _get(self, name: Json, wait_until: float, deadline: float | None = None) -> Json:
         return self._call("Get", name | {"proof": bool(self._verifier), "rulings": True}, deadline, wait_until)
@@ -215,7 +219,7 @@ class Connection:
         # A lying member can propose a body that does not fit its head. Its rejection must not end the stream.
         return self._checked({name: raw[name] for name in raw.keys() - {"record", "kind", "key"}})
 
-    def _checked(self, raw: Json, id: str | None = None) -> Answer:
+    def _checked(self, raw: Json, id: str | None = None, proof: bytes = b"") -> Answer:
         if not self._verifier:
             return unverified(raw)
         if "proof" not in raw and raw["act"] in ("NO", "NOT_YET"):
@@ -224,7 +228,7 @@ class Connection:
             require(own.lower() == raw["id"], "PROOF_ID", "The answer is about another proposal")
             return unverified(raw)
         try:
-            return self._verifier.verify(raw, id=id)
+            return self._verifier.verify(raw, id=id, proof=proof)
         except PqError as error:
             if error.code != "CERTIFICATE_EPOCH":
                 raise

@@ -1,10 +1,13 @@
 """Turns records with values of pandas and numpy into JSON, without loading those packages."""
 
 import json
+import re
 from datetime import date
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
+
+import rfc8785
 
 from ._errors import PqError, reading
 
@@ -15,6 +18,15 @@ MAX_DEPTH = 16
 # The node checks the exact limit. This one keeps a large record from failing the other records of its call.
 MAX_SENT_BYTES = 16_000
 GAP = object()
+SORTED_JSON = json.JSONEncoder(ensure_ascii=False, allow_nan=False, sort_keys=True, separators=(",", ":"))
+# Python differs from RFC 8785 in whole floats, exponents, long integers, and the order of names beyond U+FFFF.
+MAY_DIFFER = re.compile(r"[0-9](?:\.0[,\]}]|e[-+]|[0-9]{15})|[\U00010000-\U0010ffff]")
+
+
+def canonical(record: Json) -> bytes:
+    """The text of RFC 8785. Python's own encoder is much faster, and gives the same for usual records."""
+    text = SORTED_JSON.encode(record)
+    return rfc8785.dumps(record) if MAY_DIFFER.search(text) else text.encode()
 
 
 @reading("RECORD_VALUE", 'A record is like {"kind": "loan", "key": "L-1", "data": {"amount": 5000}}.')
@@ -27,7 +39,7 @@ def plain_record(record: Json) -> Json:
     copy: Json = plain(record, 0)
     if not isinstance(copy["kind"], str) or not isinstance(copy["data"], dict):
         raise TypeError("kind must be text, and data must have named fields")
-    if len(json.dumps(copy, ensure_ascii=False, separators=(",", ":")).encode()) > MAX_SENT_BYTES:
+    if len(SORTED_JSON.encode(copy).encode()) > MAX_SENT_BYTES:
         raise PqError("RECORD_BIG", "The record is too large: keep the rest elsewhere and put its hash here.")
     return copy
 
@@ -38,6 +50,8 @@ def plain(value: Any, depth: int) -> Any:
     if isinstance(value, int | float):
         if abs(value) > MAX_NUMBER:
             raise ValueError(f"send {value} as text")
+        if isinstance(value, float) and value.is_integer():
+            return int(value)
         return value if value == value else GAP
     if depth > MAX_DEPTH + 1:
         raise ValueError("the data is nested too deeply")
