@@ -34,6 +34,8 @@ export default class ShortReporter implements Reporter {
   onTestModuleEnd(file: TestModule): void {
     this.#done += 1;
     this.#passed += [...file.children.allTests('passed')].length;
+    // A run that is stopped early gives no summary.
+    for (const failure of failuresOf(file)) console.log(`     ${failure}`);
     const step = (done: number): number => Math.floor((done * STEPS) / this.#files);
     if (this.#files < STEPS || step(this.#done) === step(this.#done - 1)) return;
     console.log(`${String(this.#done).padStart(4)} of ${this.#files} files: ${this.#passed} tests have passed`);

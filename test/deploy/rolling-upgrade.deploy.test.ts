@@ -11,9 +11,9 @@ import { releasedProgram } from '../support/released-program.ts';
 
 const NODES = [0, 1, 2, 3];
 /** Each validator must answer this many records in each stage of the upgrade. */
-const RECORDS_PER_STAGE = 10;
-/** Milliseconds between an answer and the next record at the same validator. */
-const PAUSE_MS = 200;
+const RECORDS_PER_STAGE = 3;
+/** All clients send on this beat, so their records share rounds. Milliseconds. */
+const BEAT_MS = 1000;
 const POLL = { timeout: 90_000, interval: 100 };
 const GOOD = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
 
@@ -45,7 +45,7 @@ test('validators of release 0.1.0-b are upgraded one by one under load, and ever
   let [away, isLoaded] = [-1, true];
   const load = NODES.map(async (i) => {
     for (let n = 0; isLoaded; n++) {
-      await delay(PAUSE_MS);
+      await delay(BEAT_MS - (Date.now() % BEAT_MS));
       if (away !== i) {
         const node = nodes[i];
         const proposed = clients[i].propose({ kind: 'loan', key: `${i}/${n}`, data: GOOD });

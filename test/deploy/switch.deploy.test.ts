@@ -8,8 +8,8 @@ import { runPq, SOON } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
-/** Milliseconds between an answer and the next record at the same validator. */
-const PAUSE_MS = 300;
+/** The least milliseconds between the answers and the next records. All clients send together, so their records share rounds. */
+const PAUSE_MS = 1000;
 
 test('a network of release 0.2.0 is upgraded, switches to rules 3, loses a member and switches back under load', async ({
   skip,
@@ -35,7 +35,7 @@ test('a network of release 0.2.0 is upgraded, switches to rules 3, loses a membe
       // A call to a validator that is down fails.
       const outcome = await client.propose(record).catch(() => undefined);
       if (outcome?.state === 'FINAL') sent.push({ record, outcome });
-      await delay(PAUSE_MS);
+      await delay(2 * PAUSE_MS - (Date.now() % PAUSE_MS));
     }
   });
   const replace = async (name, program) => {

@@ -80,7 +80,7 @@ function startTraffic(url) {
   onTestFinished(() => ended.abort());
   const traffic = { answers: [], fields: {}, isOn: true, pay: (record) => pay(url, record, ended.signal) };
   traffic.done = (async () => {
-    for (; traffic.isOn && !ended.signal.aborted; await delay(300))
+    for (; traffic.isOn && !ended.signal.aborted; await delay(1000))
       traffic.answers.push(await traffic.pay(payment(`P-${traffic.answers.length}`, traffic.fields)));
   })();
   traffic.goesOn = () => expect.poll(() => traffic.answers.length, SOON).toBeGreaterThan(traffic.answers.length + 1);
