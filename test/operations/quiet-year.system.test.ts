@@ -10,6 +10,9 @@ import { releasedProgram } from '../support/released-program.ts';
 
 /** The warnings that this year may bring, and the action that each one needs. */
 const ALLOWED_WARNINGS = {
+  CLIENTS_OPEN: 'Add a client. This network has no tokens.',
+  QZMQ_UNREACHABLE: 'Start the member that is down for its upgrade.',
+  QZMQ_NO_ANSWER: 'Restart the member whose new keys are agreed.',
   POLICY_CHANGED: 'Reload the changed file.',
   RESTART_NEEDED: 'Restart the validator, so that it takes its new keys.',
 };
