@@ -7,7 +7,7 @@ import type { FinalOutcome, Outcome } from './outcome.ts';
 
 interface SharedProofs {
   readonly certificates: Uint8Array[];
-  /** By outcome. `certificate` is an index of `certificates`. */
+  /** The path of each outcome. `certificate` is an index of `certificates`. */
   readonly paths: ReadonlyMap<Outcome | undefined, { readonly path: Uint8Array; readonly certificate: number }>;
 }
 

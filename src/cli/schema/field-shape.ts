@@ -94,7 +94,7 @@ export class FieldShape {
     const { wants, use } = this.source ?? {};
     if (wants === 'number' || use === 'time')
       return types.size > 0 ? [...types] : [use === 'time' ? 'string' : 'number'];
-    // As a number, 004711 would be another id with a limit of its own.
+    // The number 4711 and the text 004711 are different ids, so each would get its own limit.
     if (this.#has.leadingZero && !types.has('number')) return [...types];
     const { digits, fraction } = this.#has;
     const isId = use === 'id' || (!fraction && isIdName(this.#path));

@@ -20,7 +20,7 @@ export interface ProofSources {
 
 export class Proofs {
   readonly #sources: ProofSources;
-  /** By commit, in the order in which they were made. */
+  /** The proofs of each commit, in the order in which they were made. */
   readonly #kept = new Map<number, CommitProofs>();
   #keptBytes = 0;
 

@@ -9,7 +9,7 @@ const UNANNOUNCED = ['POLICY_CHANGED', 'WINDOWS_PROBLEM', 'PART_LOST'];
 
 export class ProblemLog {
   readonly #log: Log;
-  /** By code, because a message may have figures that change. */
+  /** The number of looks for each code. Messages are no keys, because their figures change. */
   #looks = new Map<string, number>();
 
   constructor(log: Log) {

@@ -41,7 +41,7 @@ export class CaseVetoes {
     }
   }
 
-  /** As a fresh {@link on}, before an approval. Without a refusal, the case counts against the next one from now on. */
+  /** Checks the vetoes again. If none refuses the case, its record uses up the limits of later cases. */
   beforeApproval(open: Case): Refusal | undefined {
     const refusal = this.on(open, true);
     if (refusal !== undefined || !this.#rulebook().vetoes.has(open.kind)) return refusal;

@@ -21,7 +21,13 @@ const MAX_AGE_MS = 60_000;
 /** A group with more records keeps their buckets. For fewer, it is quicker to add them up again. */
 const FEW_RECORDS = 8;
 /** A slot's row begins with these numbers. The numbers of each series follow, then the results of `where`, and then the values of the windows. */
-const [TIME, IS_OWN, STATED, SEEN, IS_FIRST, COUNTED, ROW_HEAD] = [0, 1, 2, 3, 4, 5, 6];
+const TIME = 0;
+const IS_OWN = 1;
+const STATED = 2;
+const SEEN = 3;
+const IS_FIRST = 4;
+const COUNTED = 5;
+const ROW_HEAD = 6;
 /** Each slot has an id, and then the hash of its key. */
 const SLOT_BYTES = 2 * DIGEST_BYTES;
 /** The only list of {@link InFlight.#order}. */

@@ -36,7 +36,8 @@ export function awaitedBy({ home, from, lost }: HandOverOptions): PreviousHome[]
     return previousHomesOf(home);
   } catch (error) {
     if (!isPqError(error, 'HAND_OVER_FILE') || (from === undefined && !lost)) throw error;
-    const [own, other] = [memberIn(home)!, from === undefined ? undefined : memberIn(from)];
+    const own = memberIn(home)!;
+    const other = from === undefined ? undefined : memberIn(from);
     const key = other !== undefined && other.name === own.name && other.key !== own.key ? other.key : '';
     // No checksum is this text, so clients that differ stop the hand-over.
     return [{ home: '.', key, clients: checksumOf(homePaths(home).clients) && 'unknown' }];
