@@ -87,6 +87,11 @@ export const CODES = {
       'a veto cannot be computed for the record',
       'correct the record. With HTTP 503, the node lacks a window: see pq status, and call the same node again',
     ],
+    RECORD_UNMASKED: [
+      'it has not masked the record, so other members could read it',
+      'check the kind and the setting masks. With a salt or over QZMQ, call Mask first. Do not send it through another member',
+    ],
+    MASK_UNUSED: ['it takes this kind as a plain one', 'propose the record as it is, if all members may read it'],
     REVIEW_ENDED: ['the case has ended, and no finding changes that', 'read the result with pq review show'],
     REPORT_MEMBERS_MISSING: ['it cannot publish labels before all members have connected', 'report again then'],
     COMMIT_TIME_AHEAD: [
@@ -135,6 +140,9 @@ export const CODES = {
     WINDOWS_PROBLEM: ['windows are unknown, lack records, or cannot be stored', 'follow the advice of pq status'],
     PARTS_MISSING: ['parts of its home may lack data', 'run pq doctor'],
     PART_LOST: ['a part of its home has lost data', 'fill it from a backup, or accept the loss: see pq doctor'],
+    MASK_READ: ['a model, rule or window reads a field that the mask hides', 'open the field, or read it in a veto'],
+    MASK_CHANGED: ['a mask has another secret, mode or name than before', 'restore it, or agree on a new kind'],
+    MASK_ANSWER: ['its masked record does not belong to the plain one', 'check the address of the node, and its proxy'],
     POLICY_CHANGED: ['files of its policy have changed since it read them', 'run pq model reload'],
   }),
 };

@@ -21,7 +21,8 @@ import type { Review, ReviewAnswer, RulingEvidence } from './review.ts';
 
 /** `knowsRulings`: the client has set `rulings`, so it is newer than release 0.1.0-c. */
 export function proposalOf(outcome: Outcome, knowsRulings = false): MessageInitShape<typeof ProposalSchema> {
-  const { state, act, decision, commit, votes, record, expiryMs, decidedMs, review, evidence, ...rest } = outcome;
+  const { state, act, decision, commit, votes, record, plain, expiryMs, decidedMs, review, evidence, ...rest } =
+    outcome;
   // Verifiers of release 0.1.0-c refuse an answer with a proof whose `review.answer` has no evidence about this very id.
   const isAnswerBeside = outcome.proof !== undefined && review?.answer !== undefined && review.evidence === undefined;
   // Later verifiers refuse only an approval that no proof supports.
@@ -35,6 +36,7 @@ export function proposalOf(outcome: Outcome, knowsRulings = false): MessageInitS
     ...(commit !== undefined && { commit: BigInt(commit) }),
     ...(votes && { votes: votes.map((vote) => ({ ...vote, verdict: Vote_Verdict[vote.verdict] })) }),
     ...(record && { record: { ...record, data: record.data as JsonObject } }),
+    ...(plain && { plain: { ...plain, record: { ...plain.record, data: plain.record.data as JsonObject } } }),
     ...(expiryMs !== undefined && { expireTime: timestampFromMs(expiryMs) }),
     ...(decidedMs !== undefined && { decideTime: timestampFromMs(decidedMs) }),
     ...(review && { review: reviewOf(review, isAnswerBeside && !(knowsRulings && isSupported)) }),

@@ -1,4 +1,6 @@
 /** The outcome of a proposal. It has the same form in the node's own process and over the network. */
+
+import type { Plain } from '../app/masked-format.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeProblem } from '../client/messages.ts';
 import type { ReasonName } from '../protocol/types.ts';
@@ -93,6 +95,10 @@ export interface Outcome {
   readonly votes?: readonly OutcomeVote[];
   /** With `votes`, while the node still has it. The id is the hash of the record, the salt and the expiry. `propose` returns the last two. */
   readonly record?: JsonRecord;
+  /** The key before it was masked. Only the member that has masked the record gives it, while it has the body. */
+  readonly plainKey?: string;
+  /** With `votes`, at the same member: the record before it was masked. */
+  readonly plain?: Plain;
   readonly salt?: Uint8Array;
   readonly expiryMs?: number;
   /** For `Verifier.verifyProof` and `pq verify`. Absent until the decision is certified. */

@@ -4,6 +4,7 @@ import { readJsonFile } from '../json-file.ts';
 import { hashOfJson } from '../model-source.ts';
 import { isRecord } from '../onnx/card.ts';
 import { type DeclaredField, declaredFields } from './declared-fields.ts';
+import type { Mask } from './mask.ts';
 import type { SchemaCheck } from './reader.ts';
 import type { Data } from './values.ts';
 
@@ -11,6 +12,9 @@ const MAX_SCHEMA_BYTES = 1024 * 1024;
 
 export interface RecordSchema {
   readonly document: Data;
+  /** Only for a masked kind. This schema then describes the masked records, and `plain` those that clients send. */
+  readonly mask?: Mask;
+  readonly plain?: RecordSchema;
   /** In hex. It does not depend on the layout of the file. */
   readonly sha256: string;
   /** By path. The empty path stands for the record itself. */

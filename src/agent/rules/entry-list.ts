@@ -1,7 +1,7 @@
 /** The entries of a list, sorted in one buffer. The garbage collector has no work with them, and a thread hands them over without a copy. */
 import { createHash } from 'node:crypto';
-import { isIP } from 'node:net';
 import { PqError } from '../../errors.ts';
+import { looseForm } from '../records/loose-form.ts';
 import { foldedName } from '../records/names.ts';
 import { converted, Unusable, withoutZeroFraction } from '../records/values.ts';
 import { MAX_ENTRY_LENGTH, MAX_LIST_ENTRIES } from './limits.ts';
@@ -23,10 +23,6 @@ export interface PackedList {
   readonly sha256: string;
 }
 
-const SEPARATORS = /[\p{P}\s+−]/gu;
-const ACCENTS = /[\u0300-\u036f]/g;
-/** Unicode does not split these into a letter and an accent. */
-const PLAIN_LETTERS: Readonly<Record<string, string>> = { Ł: 'L', Ø: 'O', Đ: 'D', Ð: 'D', Æ: 'AE', Œ: 'OE' };
 export const RESPELT = new Unusable(
   'is in the list with other capitals, accents, separators or leading zeros: write both in the same way',
 );
@@ -36,17 +32,6 @@ const MAX_NAMES = 10_000;
 /** A fraction or a boolean has lost its spelling, so a list cannot find it. */
 const idOf = (value: unknown): string | Unusable | undefined =>
   converted(converted(value, 'text'), 'id') as string | Unusable | undefined;
-
-/** An id in capitals, without accents, separators and leading zeros. An IP address keeps its separators: 1.23.4.5 is not 12.3.4.5. */
-function looseForm(id: string): string {
-  const capitals = id
-    .toLowerCase()
-    .toUpperCase()
-    .normalize('NFD')
-    .replace(ACCENTS, '')
-    .replace(/\P{ASCII}/gu, (letter) => PLAIN_LETTERS[letter] ?? letter);
-  return isIP(id) ? capitals : capitals.replace(SEPARATORS, '').replace(/^0+(?=.)/, '') || capitals;
-}
 
 /** Collects the entries of a list. */
 export class ListPacker {

@@ -28,6 +28,8 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['Propose', PROPOSE],
   ['ProposeMany', PROPOSE],
   ['submit', PROPOSE],
+  // Without the role `propose`, it masks only keys.
+  ['Mask', OUTCOME],
 
   ['Get', OUTCOME],
   ['queryDecision', OUTCOME],

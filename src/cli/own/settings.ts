@@ -110,7 +110,7 @@ export function withRulesFiles(given: readonly Given[], config?: string): Given[
     throw new UsageError('CONFIG_FILE', message, { path });
   }
   all.set('rules', { name: 'rules', values: [file.rules], source: path });
-  for (const name of ['lists', 'schemas'] as const) {
+  for (const name of ['lists', 'schemas', 'masks'] as const) {
     if (file[name] === undefined) continue;
     const { values = [], source: own = config } = all.get(name) ?? {};
     all.set(name, { name, values: own === config ? [...values, file[name]] : [file[name], ...values], source: path });

@@ -72,9 +72,19 @@ export class PolicyFiles {
   #policySettings(): { text: string; files: string[] } {
     try {
       const { models = [], shadowModels = [], review = {}, ...more } = this.#readSettings();
-      const { thresholds, confidenceThreshold, windows, schemas, rules, lists } = more;
+      const { thresholds, confidenceThreshold, windows, schemas, masks, rules, lists } = more;
       const all = [...models, ...shadowModels, ...Object.values(review).flatMap((each) => each.models ?? [])];
-      const policy = { models: all, voting: models, thresholds, confidenceThreshold, windows, schemas, rules, lists };
+      const policy = {
+        models: all,
+        voting: models,
+        thresholds,
+        confidenceThreshold,
+        windows,
+        schemas,
+        masks,
+        rules,
+        lists,
+      };
       const cards = all.flatMap((file) => [...likelyCardPathsOf(file), samplePathOf(file)]);
       return { text: JSON.stringify(policy), files: [...filesNamedIn(policy).map(({ path }) => path), ...cards] };
     } catch (error) {

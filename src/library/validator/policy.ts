@@ -5,11 +5,11 @@ import { singleModelsOf } from '../../agent/policy.ts';
 import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import type { PolicyReaders } from '../../agent/records/kind-readers.ts';
 import { checkPolicy } from '../../agent/records/policy-check.ts';
-import { readSchemas } from '../../agent/records/schema.ts';
 import { Rulebook } from '../../agent/rules/rulebook.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { readWindowSets } from '../../agent/windows/window-set.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { openSchemas, type Secrets } from '../masks.ts';
 import { openRules, ruleWarnings } from '../rules.ts';
 import { Checks } from './checks.ts';
 import { checkForests } from './forest-settings.ts';
@@ -27,17 +27,18 @@ export async function loadPolicy(
   settings: Settings,
   genesis: Genesis | undefined,
   checks = new Checks(),
+  secrets: Secrets = 'files',
 ): Promise<LoadedPolicy> {
   const { forests, review, thresholds = {} } = settings;
   const decide = genesis?.application.decide;
   if (forests)
     checks.warn('FOREST_NO_REVIEW', 'forests', await checks.run('forests', () => checkForests(settings, decide)));
   const windows = (settings.windows && (await checks.run('windows', () => readWindowSets(settings.windows!)))) ?? [];
+  const schemas = await checks.run('fields of records', () => openSchemas(settings, secrets));
   const rules =
     (settings.rules ?? settings.lists) &&
     (await checks.run('rules and lists', () => openRules(settings, decide, windows)));
   checks.warn('RULES_DOUBTFUL', 'rules', rules?.notes);
-  const schemas = await checks.run('fields of records', () => readSchemas(settings.schemas));
   const parts = { windows, rulebook: rules?.rulebook ?? Rulebook.EMPTY, schemas: schemas ?? new Map() };
 
   const checkWith: LoadedPolicy['checkWith'] = (models, modules = []) => {

@@ -6,7 +6,7 @@ export const IN_HOME = 'home:';
 
 /** The places of paths, as keys with spaces between them. */
 const PATH_KEYS =
-  /^(?:(?:models|shadowModels|windows|review \S+ models)(?: \d+)?|schemas \S+|lists \S+(?: file)?|epochs|checkpoint|learn|api(?:TokenFile|Cert|Key|ClientCa)|passwordFile|signerTls)$/;
+  /^(?:(?:models|shadowModels|windows|review \S+ models)(?: \d+)?|schemas \S+|masks \S+ (?:secret|sharedSecret)|lists \S+(?: file)?|epochs|checkpoint|learn|api(?:TokenFile|Cert|Key|ClientCa)|passwordFile|signerTls)$/;
 const MAX_DEPTH = 4;
 
 interface NamedFile {

@@ -148,6 +148,22 @@ export const SETTINGS = {
     example: '{card: card.schema.json}',
     read: read.mapOf(read.text, readKind),
   },
+  masks: {
+    what: 'for each masked kind, the fields that other members get as they are, or as pseudonyms (docs/reference/masks.md)',
+    example: '{masked.card: {open: [time, amount], own: [customer], secret: own.secret}}',
+    read: read.mapOf(
+      read.fieldsOf({
+        open: read.listOf(read.text),
+        own: read.listOf(read.text),
+        shared: read.listOf(read.text),
+        names: read.mapOf(read.listOf(read.text)),
+        key: read.oneOf(['own', 'shared']),
+        secret: read.text,
+        sharedSecret: read.text,
+      }),
+      readKind,
+    ),
+  },
   windows: {
     what: 'files of windows, one for each kind: figures over earlier records, which models and rules can read (docs/windows.md)',
     example: '[windows.json]',

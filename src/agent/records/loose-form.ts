@@ -1,0 +1,18 @@
+/** Shared pseudonyms are made from the loose form of an id, so it must never change. Vectors freeze it. */
+import { isIP } from 'node:net';
+
+const SEPARATORS = /[\p{P}\s+−]/gu;
+const ACCENTS = /[\u0300-\u036f]/g;
+/** Unicode does not split these into a letter and an accent. */
+const PLAIN_LETTERS: Readonly<Record<string, string>> = { Ł: 'L', Ø: 'O', Đ: 'D', Ð: 'D', Æ: 'AE', Œ: 'OE' };
+
+/** An id in capitals, without accents, separators and leading zeros. An IP address keeps its separators: 1.23.4.5 is not 12.3.4.5. */
+export function looseForm(id: string): string {
+  const capitals = id
+    .toLowerCase()
+    .toUpperCase()
+    .normalize('NFD')
+    .replace(ACCENTS, '')
+    .replace(/\P{ASCII}/gu, (letter) => PLAIN_LETTERS[letter] ?? letter);
+  return isIP(id) ? capitals : capitals.replace(SEPARATORS, '').replace(/^0+(?=.)/, '') || capitals;
+}
