@@ -1,4 +1,5 @@
 /** The setting `review`, and the slow models that it names. */
+
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -6,6 +7,8 @@ import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
 import type { Model } from '../agent/model.ts';
 import { doubtsOf } from '../agent/model-doubt.ts';
 import { ANY_KIND, type ProposalData } from '../agent/proposals.ts';
+import type { PolicyReaders } from '../agent/records/kind-readers.ts';
+import { requireOpenInputs } from '../agent/records/mask-check.ts';
 import { tryModels } from '../agent/trial.ts';
 import type { ReviewPage } from '../api/review.ts';
 import { PqError } from '../errors.ts';
@@ -30,7 +33,7 @@ export async function untilReviewing(list: () => Promise<Partial<Pick<ReviewPage
 
 /** Opens the slow models of each kind in an agent of their own, so that they share no queue and no process with the voting models. */
 export async function openReviews(
-  { settings, reviewers, log }: PreflightConfig,
+  { settings, agent, reviewers, log }: PreflightConfig,
   checks: Checks,
 ): Promise<ReviewOptions> {
   const options: Record<string, ReviewOptions[string]> = {};
@@ -49,7 +52,7 @@ export async function openReviews(
       await checks.run(`model ${path}`, async () => {
         const model = await models.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
         const file = basename(path);
-        requireReviewerOf(kind, model);
+        requireReviewerOf(kind, model, agent.readers.policy);
         const data = { file, kind, sha256: model.sha256 };
         const message = `${file} reviews undecided records of kind ${kind}.`;
         log({ level: 'info', code: 'REVIEW_MODEL', message, data });
@@ -59,9 +62,14 @@ export async function openReviews(
   return options;
 }
 
-/** Throws `CONFIG_VALUE` for a slow model of another kind. */
-function requireReviewerOf(kind: string, model: Pick<Model, 'name' | 'kind'>): void {
-  if (model.kind === kind || model.kind === ANY_KIND) return;
+type Fields = Pick<PolicyReaders, 'schemas' | 'windows'>;
+
+/** Throws `CONFIG_VALUE` for a slow model of another kind, and `MASK_READ`. */
+function requireReviewerOf(kind: string, model: Model, policy: Fields): void {
+  if (model.kind === kind || model.kind === ANY_KIND) {
+    requireOpenInputs([{ name: model.name, kind, reader: model.reader }], policy);
+    return;
+  }
   const file = basename(model.name);
   const message = `review: ${file} judges records of kind ${model.kind}, not ${kind}. Choose another model, or change its kind.`;
   throw new PqError('CONFIG_VALUE', message, { file, kind });
@@ -83,7 +91,8 @@ export async function reloadReviews(
     atStart = {},
     recent,
     isForced,
-  }: { atStart: Settings['review']; recent: readonly ProposalData[]; isForced: boolean },
+    policy,
+  }: { atStart: Settings['review']; recent: readonly ProposalData[]; isForced: boolean; policy: Fields },
 ): Promise<ReviewsReloaded> {
   const termsOf = (all: typeof review): object[] =>
     Object.keys(all)
@@ -97,7 +106,7 @@ export async function reloadReviews(
     const files = review[kind]?.models ?? [];
     if (files.length === 0) continue;
     const check = (models: readonly Model[]): void => {
-      for (const model of models) requireReviewerOf(kind, model);
+      for (const model of models) requireReviewerOf(kind, model, policy);
       const own = recent.filter((item) => item.kind === kind);
       notes.push(...tryModels(models, isForced ? [] : agent.models(), own));
     };

@@ -1,13 +1,15 @@
 /** Makes the rulebook of the settings `rules` and `lists`, and checks it against the other settings and the network. */
+
 import { isAsked } from '../agent/modules.ts';
 import type { Policy } from '../agent/policy.ts';
 import { judgesOf } from '../agent/proposals.ts';
+import type { Schemas } from '../agent/records/schema.ts';
 import type { EntryList } from '../agent/rules/entry-list.ts';
 import { OTHERWISE, type PolicyRule, Rulebook } from '../agent/rules/rulebook.ts';
 import { readWindowSets, type WindowSet } from '../agent/windows/window-set.ts';
 import { PqError } from '../errors.ts';
 import type { DecisionRules } from '../protocol/types.ts';
-import { loadList } from './lists.ts';
+import { loadList, withPseudonyms } from './lists.ts';
 import { namedRules } from './rule-settings.ts';
 import type { Settings } from './validator/settings.ts';
 
@@ -19,11 +21,12 @@ export interface OpenRules {
   readonly notes: readonly string[];
 }
 
-/** `decide`: the decision rules of the network. `sets`: the windows, if they are read already. Throws `CONFIG_RULE`, `CONFIG_LIST` and `WINDOWS_INVALID`. */
+/** `decide`: the decision rules of the network. `sets`: the windows, if they are read already. Throws `CONFIG_RULE`, `CONFIG_LIST`, `MASK_READ` and `WINDOWS_INVALID`. */
 export async function openRules(
   settings: RuleSettings & Pick<Settings, 'windows'>,
   decide: DecisionRules = {},
   sets?: readonly WindowSet[],
+  schemas: Schemas = new Map(),
 ): Promise<OpenRules> {
   const rules = namedRules(settings.rules ?? {});
   requireNoPooledReview(rules, decide);
@@ -41,7 +44,8 @@ export async function openRules(
     const fields = uses.flatMap(([, plain, quoted]) => plain ?? quoted ?? []);
     lists.set(name, await loadList(name, setting, [name, ...fields], notes));
   }
-  const rulebook = await Rulebook.of(rules, lists, sets ?? (await readWindowSets(settings.windows ?? [])));
+  const windows = sets ?? (await readWindowSets(settings.windows ?? []));
+  const rulebook = await Rulebook.of(rules, lists, windows, { schemas, listsFor: withPseudonyms(lists) });
   return { rulebook, notes: [...notes, ...rulebook.warnings] };
 }
 

@@ -30,6 +30,14 @@ export interface MaskFields extends Partial<Record<Mode, readonly string[]>> {
   readonly names?: Readonly<Record<string, readonly string[]>>;
 }
 
+/** Makes the pseudonyms of one field. A thread can get it. */
+export interface PseudonymKey {
+  readonly secret: KeyObject;
+  readonly prefix: string;
+  readonly name: string;
+  readonly isLoose: boolean;
+}
+
 /** Any change of the format needs another salt here, or a key and its nonce could encrypt two texts. */
 const FORMAT = 'pq/mask/1';
 const NONCE = new Uint8Array(12);
@@ -91,8 +99,12 @@ export class Mask {
 
   /** `id`: as the reader gives it. The empty path stands for the key, which keeps its spelling. */
   pseudonym(circle: Circle, path: string, id: string): string {
-    const value = circle === 'shared' && path !== '' ? looseForm(id) : id;
-    return this.prefixes[circle] + this.#mac(circle, `${this.nameOf(path)}\0${value}`).toString('base64url', 0, 16);
+    return pseudonymOf(this.pseudonymKey(circle, path), id);
+  }
+
+  pseudonymKey(circle: Circle, path: string): PseudonymKey {
+    const isLoose = circle === 'shared' && path !== '';
+    return { secret: this.#keys[circle], prefix: this.prefixes[circle], name: this.nameOf(path), isLoose };
   }
 
   /** The key under which the network knows a record. `key` may have either form. */
@@ -183,9 +195,14 @@ export class Mask {
     return id.startsWith(prefix) ? id : refuse(path, `has another mode or shared secret: it must begin with ${prefix}`);
   }
 
-  #mac(use: Circle | 'salt' | 'box', input: string | Uint8Array): Buffer {
+  #mac(use: 'salt' | 'box', input: string | Uint8Array): Buffer {
     return createHmac('sha256', this.#keys[use]).update(input).digest();
   }
+}
+
+export function pseudonymOf({ secret, prefix, name, isLoose }: PseudonymKey, id: string): string {
+  const mac = createHmac('sha256', secret).update(`${name}\0${isLoose ? looseForm(id) : id}`);
+  return prefix + mac.digest().toString('base64url', 0, 16);
 }
 
 function refuse(path: string, problem: string): never {

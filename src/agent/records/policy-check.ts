@@ -1,4 +1,5 @@
 /** Checks that the models, rules, windows and schemas of a policy fit each other. A start, a reload, the doctor and a rehearsal all use it. */
+
 import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
@@ -6,6 +7,7 @@ import { RULE_VERDICTS, type Rulebook, type RuleVerdict } from '../rules/ruleboo
 import { countsLabels, lateMsOf, type Window, type WindowSet } from '../windows/window-set.ts';
 import { type DeclaredField, declaredAt, type JsonType, typesText } from './declared-fields.ts';
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
+import { requireCountable, requireOpenInputs } from './mask-check.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
 import { MAX_AHEAD_MS } from './time.ts';
 import type { ValueType } from './values.ts';
@@ -23,7 +25,7 @@ const READS: Readonly<Record<ValueType, readonly [string, readonly JsonType[]]>>
 const AMOUNT_NAME = /(?:amount|amt|value|price|total|balance|fee)$/i;
 
 /**
- * Returns warnings. `isJudged`: true for a kind that a module or a forest judges. Throws `SCHEMA_MISMATCH`, and `WINDOWS_KIND` for windows
+ * Returns warnings. `isJudged`: true for a kind that a module or a forest judges. Throws `SCHEMA_MISMATCH`, `MASK_READ`, and `WINDOWS_KIND` for windows
  * that were plainly meant for another kind.
  */
 export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => boolean = () => false): string[] {
@@ -42,7 +44,7 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
   }
   const doubts = [
     ...windows.flatMap((set) => openLimitsOf(set, policy.rulebook)),
-    ...[...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema)),
+    ...[...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema.plain ?? schema)),
     ...windows.flatMap((set) =>
       negativeSummandsOf(set, schemas.get(set.kind)).map(
         (field) =>
@@ -50,6 +52,11 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
       ),
     ),
   ];
+  requireOpenInputs(models, policy);
+  for (const set of windows) {
+    const mask = schemas.get(set.kind)?.mask;
+    if (mask !== undefined) requireCountable(set, mask);
+  }
   // A validator whose only models are for every kind cannot tell which kinds exist.
   const named = judged.filter((kind) => kind !== ANY_KIND);
   if (named.length === 0) return doubts;

@@ -7,15 +7,15 @@ import { type ReadRecord, type RecordData, RecordReader } from '../records/reade
 import type { Window } from '../windows/window-set.ts';
 import { type Ceiling, ceilingOf, isBeyond } from './ceilings.ts';
 import { convertDecimals } from './decimal-reading.ts';
-import type { EntryList } from './entry-list.ts';
 import { Evaluation } from './evaluation.ts';
 import { environmentOf } from './functions.ts';
 import { Inputs } from './inputs.ts';
 import { MAX_RULE_STEPS } from './limits.ts';
+import { type Reads, readsOf } from './masked-reads.ts';
 import { ownMaximaIn } from './own-maximum.ts';
 import { plainReading } from './plain-reading.ts';
 import { Program } from './program.ts';
-import { Mistake, mayBeTruth, Rewriter } from './rewrite.ts';
+import { type Lists, Mistake, mayBeTruth, Rewriter } from './rewrite.ts';
 import { type Comparison, type Role, Roles, sharedRoles, typeFor } from './roles.ts';
 import type { Expr } from './syntax.ts';
 
@@ -26,6 +26,7 @@ export interface Condition {
   readonly unreachable: readonly string[];
   /** See {@link ownMaximaIn}. */
   readonly ownMaxima: readonly Window[];
+  readonly reads: Reads;
   readonly program: Pick<Program, 'quick' | 'test'>;
 }
 
@@ -44,7 +45,7 @@ const FORM = 'write it like amount > 100 && data["card type"] == "debit"';
 export class Compiler {
   readonly #run = new Evaluation();
   readonly #env = environmentOf(this.#run);
-  readonly #lists: ReadonlyMap<string, EntryList>;
+  readonly #lists: Lists;
   readonly #windows: readonly Window[];
   /** It has an entry for every window. */
   readonly #ceilings: ReadonlyMap<string, Ceiling | undefined>;
@@ -54,7 +55,7 @@ export class Compiler {
   readonly #roles: Map<string, readonly Role[]>;
   #readers: { readonly outer: RecordReader; readonly inner: RecordReader } | undefined;
 
-  constructor(lists: ReadonlyMap<string, EntryList>, windows: readonly Window[]) {
+  constructor(lists: Lists, windows: readonly Window[]) {
     this.#lists = lists;
     this.#windows = windows;
     const ids = windows.flatMap((window) => [...window.by, ...(window.for ?? [])]);
@@ -78,10 +79,10 @@ export class Compiler {
     return new Inputs(record, this.#readers!.inner);
   }
 
-  /** Throws `CONFIG_RULE`. */
-  compile(rule: string, when: string): Condition {
+  /** `lists` replaces the usual lists for this condition. Throws `CONFIG_RULE`. */
+  compile(rule: string, when: string, lists = this.#lists): Condition {
     try {
-      const condition = this.#compile(when);
+      const condition = this.#compile(when, lists);
       this.#conditions.push(condition);
       return condition;
     } catch (cause) {
@@ -90,11 +91,11 @@ export class Compiler {
     }
   }
 
-  #compile(when: string): Condition {
+  #compile(when: string, lists: Lists): Condition {
     const expr = parsed(when);
     if (!mayBeTruth(expr)) throw new Mistake(`is neither true nor false: ${FORM}`);
     const ownMaxima = ownMaximaIn(expr, this.#windows);
-    const rewriter = this.#rewrite(expr);
+    const rewriter = this.#rewrite(expr, lists);
     for (const call of rewriter.constantCalls) {
       this.#run.meter.left = MAX_RULE_STEPS;
       if (!isCelError(plan(this.#env, call)())) continue;
@@ -125,12 +126,13 @@ export class Compiler {
       },
       unreachable,
       ownMaxima,
-      program: this.#underSchemas(when, this.#programOf(expr, rewriter)),
+      reads: readsOf(expr, rewriter),
+      program: this.#underSchemas(when, lists, this.#programOf(expr, rewriter)),
     };
   }
 
-  #rewrite(expr: Expr): Rewriter {
-    const rewriter = new Rewriter(this.#env, this.#run, this.#lists, [...this.#ceilings.keys()]);
+  #rewrite(expr: Expr, lists: Lists): Rewriter {
+    const rewriter = new Rewriter(this.#env, this.#run, lists, [...this.#ceilings.keys()]);
     rewriter.rewrite(expr);
     return rewriter;
   }
@@ -141,12 +143,12 @@ export class Compiler {
   }
 
   /** A schema can change while the rules stay. So a condition that computes with declared texts is compiled again at a schema's first record. */
-  #underSchemas(when: string, usual: Program): Condition['program'] {
+  #underSchemas(when: string, lists: Lists, usual: Program): Condition['program'] {
     const programs = new WeakMap<DeclaredFields, Program>();
     const compile = (declared: DeclaredFields): Program => {
       const expr = parsed(when);
       const isChanged = convertDecimals(expr, declared, new Roles([...this.#ceilings.keys()]));
-      const program = isChanged ? this.#programOf(expr, this.#rewrite(expr)) : usual;
+      const program = isChanged ? this.#programOf(expr, this.#rewrite(expr, lists)) : usual;
       programs.set(declared, program);
       return program;
     };

@@ -7,7 +7,7 @@ import { converted, Unusable, withoutZeroFraction } from '../records/values.ts';
 import { MAX_ENTRY_LENGTH, MAX_LIST_ENTRIES } from './limits.ts';
 
 /** Texts in UTF-8, in the order of their UTF-16 code units. */
-interface SortedTexts {
+export interface SortedTexts {
   readonly bytes: Uint8Array<ArrayBuffer>;
   /** The place of each text, and the end of the last one. */
   readonly starts: Uint32Array<ArrayBuffer>;
@@ -68,7 +68,7 @@ export class ListPacker {
 }
 
 /** A line break follows each text, so that different lists have different bytes. */
-function sortedTexts(given: string[]): SortedTexts {
+export function sortedTexts(given: string[]): SortedTexts {
   const texts = given.sort().filter((text, i) => text !== given[i - 1]);
   const starts = new Uint32Array(texts.length + 1);
   for (const [i, text] of texts.entries()) starts[i + 1] = starts[i]! + Buffer.byteLength(text) + 1;
@@ -78,7 +78,7 @@ function sortedTexts(given: string[]): SortedTexts {
   return { bytes, starts };
 }
 
-function finderIn({ bytes, starts }: SortedTexts): (text: string) => boolean {
+export function finderIn({ bytes, starts }: SortedTexts): (text: string) => boolean {
   const view = Buffer.from(bytes.buffer);
   return (text) => {
     for (let low = 0, high = starts.length - 1; low < high; ) {
@@ -92,12 +92,19 @@ function finderIn({ bytes, starts }: SortedTexts): (text: string) => boolean {
   };
 }
 
+/** A list as a condition uses it. */
+export interface Lookup extends Pick<EntryList, 'has' | 'hasName'> {
+  /** Takes the place of the list for these fields, whose values are pseudonyms. */
+  readonly byField?: ReadonlyMap<string, Lookup>;
+}
+
 export class EntryList {
   readonly size: number;
   readonly sha256: string;
+  /** The entries in UTF-8, one in each line. */
+  readonly lines: Uint8Array;
   readonly #isEntry: (text: string) => boolean;
   readonly #isRespelt: (text: string) => boolean;
-  readonly #bytes: Uint8Array<ArrayBuffer>;
   #foldedNames: ReadonlySet<string> | undefined;
 
   constructor({ entries, cleaned, respelt, sha256 }: PackedList) {
@@ -106,13 +113,13 @@ export class EntryList {
     const [isWritten, isCleaned] = [finderIn(entries), finderIn(cleaned)];
     this.#isEntry = (id) => isWritten(id) || isCleaned(id);
     this.#isRespelt = finderIn(respelt);
-    this.#bytes = entries.bytes;
+    this.lines = entries.bytes;
   }
 
   /** Looks for the name of a field, and ignores capitals. */
   hasName(name: string): boolean {
     if (this.size > MAX_NAMES) return [name, name.toLowerCase(), name.toUpperCase()].some(this.#isEntry);
-    this.#foldedNames ??= new Set(Buffer.from(this.#bytes).toString().split('\n').slice(0, -1).map(foldedName));
+    this.#foldedNames ??= new Set(Buffer.from(this.lines).toString().split('\n').slice(0, -1).map(foldedName));
     return this.#foldedNames.has(foldedName(name));
   }
 

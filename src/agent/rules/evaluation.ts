@@ -2,7 +2,7 @@
 import type { RE2JS } from '@bufbuild/re2';
 import type { Column } from '../records/column.ts';
 import { plainText } from '../records/values.ts';
-import type { EntryList } from './entry-list.ts';
+import type { Lookup } from './entry-list.ts';
 import type { Inputs } from './inputs.ts';
 import { KeySpellings } from './key-spellings.ts';
 import { Meter } from './meter.ts';
@@ -25,7 +25,7 @@ export class Evaluation {
   readonly meter = new Meter();
   readonly keySpellings = new KeySpellings();
   /** `subject` names the value in an error. */
-  readonly lookups: { readonly list: EntryList; readonly subject: string; readonly isField: boolean }[] = [];
+  readonly lookups: { readonly list: Lookup; readonly subject: string; readonly isField: boolean }[] = [];
   readonly loops: Loop[] = [];
   readonly patterns: RE2JS[] = [];
   /** Fields of objects that have no fixed path, such as `price` in `items.exists(x, x.price > 1)`. */

@@ -7,11 +7,11 @@ import { RE2JS } from '@bufbuild/re2';
 import { Column } from '../records/column.ts';
 import { foldedName } from '../records/names.ts';
 import { plainText } from '../records/values.ts';
-import type { EntryList } from './entry-list.ts';
+import type { Lookup } from './entry-list.ts';
 import type { Evaluation } from './evaluation.ts';
 import { type Comparison, constantOf, keysOf, type Role, Roles } from './roles.ts';
 import { constantSearch, listSearch, patternSearch, type Search } from './searches.ts';
-import { type Call, type Expr, literalOf, nameOf, numberedCall, partsOf, stepOf } from './syntax.ts';
+import { type Call, callOf, type Expr, literalOf, nameOf, numberedCall, partsOf, stepOf } from './syntax.ts';
 
 /** The name of the whole record, for fields whose names are no identifiers. */
 const RECORD = 'data';
@@ -37,12 +37,19 @@ interface Limit {
   readonly number: number;
 }
 
+/** The lists of a condition, by name. */
+export type Lists = ReadonlyMap<string, Lookup>;
+
 /** Its message continues the name of a rule. */
 export class Mistake extends Error {}
 
 /** The recursion is as deep as the operator's condition. */
 export class Rewriter {
   readonly uses: FieldUse[] = [];
+  /** Each `FIELD in LIST`. */
+  readonly fieldLookups: { readonly expr: Expr; readonly path: string; readonly list: string }[] = [];
+  /** The fields whose values are used outside of these. */
+  readonly computed = new Set<string>();
   /** Calls without fields. If one fails, it fails on every record. */
   readonly constantCalls: Expr[] = [];
   readonly limits: Limit[] = [];
@@ -53,7 +60,7 @@ export class Rewriter {
   isUntidy = false;
   readonly #env: CelEnv;
   readonly #run: Evaluation;
-  readonly #lists: ReadonlyMap<string, EntryList>;
+  readonly #lists: Lists;
   readonly #roles: Roles;
   /** Accesses such as `prices[k]`, with the path of the holder and the name of the key. */
   readonly #keys: (readonly [path: string | undefined, key: string | undefined])[] = [];
@@ -63,7 +70,7 @@ export class Rewriter {
   #nodes = 0;
 
   /** `numbers`: the fields that are known to be numbers. */
-  constructor(env: CelEnv, run: Evaluation, lists: ReadonlyMap<string, EntryList>, numbers: readonly string[]) {
+  constructor(env: CelEnv, run: Evaluation, lists: Lists, numbers: readonly string[]) {
     this.#env = env;
     this.#run = run;
     this.#lists = lists;
@@ -202,8 +209,10 @@ export class Rewriter {
       const path = this.#pathOf(value, bound);
       const subject = path ?? `the value for ${name}`;
       if (path === undefined) this.#searches.push(listSearch(list));
+      else this.fieldLookups.push({ expr, path, list: name });
       this.rewrite(value, bound, 'id');
-      const number = this.#run.lookups.push({ list, subject, isField: path !== undefined }) - 1;
+      const number =
+        this.#run.lookups.push({ list: list.byField?.get(subject) ?? list, subject, isField: path !== undefined }) - 1;
       expr.exprKind = numberedCall(expr, '@listed', value, number).exprKind;
     } else if (name === RECORD && typeof literal === 'string') this.#use(expr, literal, true);
     else if (literal !== undefined) {
@@ -260,6 +269,8 @@ export class Rewriter {
       this.uses.push(use);
       for (const name of foldedName(path).split('.')) this.#run.holderNames.add(name);
     }
+    const isListed = this.fieldLookups.some((lookup) => callOf(lookup.expr)!.args[0] === expr);
+    if (!isTest && !isListed) this.computed.add(path);
     if (role !== undefined && !isTest) use.roles.add(role);
     expr.exprKind = { case: 'identExpr', value: { $typeName: 'cel.expr.Expr.Ident', name: use.variable } };
   }

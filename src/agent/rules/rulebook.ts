@@ -2,16 +2,23 @@
  * Rules: conditions in CEL that an operator writes in the settings, and the lists that they look into. This folder compiles and evaluates
  * them. It reads no files. docs/rules.md describes them.
  */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MASK_FIELD } from '../../app/masked-format.ts';
+import { PqError } from '../../errors.ts';
 import type { Budget } from '../budget.ts';
 import type { Field } from '../features/fields.ts';
 import type { ProposalData } from '../proposals.ts';
+import type { Mask } from '../records/mask.ts';
+import type { Schemas } from '../records/schema.ts';
 import type { WindowSet } from '../windows/window-set.ts';
 import { forRules } from '../windows/window-values.ts';
 import type { Compiler, Condition } from './conditions.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Inputs } from './inputs.ts';
 import { MAX_RECORD_STEPS, MAX_RULE_STEPS } from './limits.ts';
+import { plainNeedOf, type Reads } from './masked-reads.ts';
+import type { Lists } from './rewrite.ts';
 
 /** The strictest first. Of several rules that fire, the strictest counts. */
 export const RULE_VERDICTS = ['veto', 'reject', 'review', 'approve'] as const;
@@ -57,6 +64,15 @@ export function needsPerson(outcome: RuleOutcome | undefined): boolean {
 interface CompiledRule extends PolicyRule {
   /** Undefined for {@link OTHERWISE}. */
   readonly condition: Condition | undefined;
+  /** True for a veto that cannot be computed on a masked record. It applies only to this member's own records, and casts no vote. */
+  readonly needsPlain?: boolean;
+}
+
+/** The parts that the rules of masked kinds need. */
+export interface Masking {
+  readonly schemas: Schemas;
+  /** Lists in which these look-ups also find pseudonyms. */
+  readonly listsFor: (mask: Mask, listed: Reads['listed']) => Promise<Lists>;
 }
 
 /** The rules of a kind that decide on its veto. `otherwise` depends on all others. */
@@ -73,6 +89,7 @@ export class Rulebook {
   readonly vetoes: ReadonlyMap<string, ReadonlySet<string>>;
   /** Warnings about limits that their windows cannot reach. */
   readonly warnings: readonly string[];
+  readonly #lists: ReadonlyMap<string, EntryList>;
   readonly #compilers: ReadonlyMap<string, Compiler>;
   readonly #byKind: ReadonlyMap<string, readonly CompiledRule[]>;
 
@@ -81,6 +98,7 @@ export class Rulebook {
     lists: ReadonlyMap<string, EntryList>,
     compilers: ReadonlyMap<string, Compiler>,
   ) {
+    this.#lists = lists;
     this.#compilers = compilers;
     this.warnings = rules.flatMap(({ name, condition }) => [
       ...Array.from(
@@ -94,7 +112,7 @@ export class Rulebook {
           `The rule ${name} has a comparison that cannot fire: the window ${window.name} includes the record itself, so ${window.field} never exceeds it. Give the window "only": "approved".`,
       ),
     ]);
-    this.rules = rules.map(({ condition, ...rule }) => rule);
+    this.rules = rules.map(({ condition, needsPlain, ...rule }) => rule);
     this.lists = Array.from(lists, ([name, { size, sha256 }]) => ({ name, entries: size, sha256 }));
     this.#byKind = Map.groupBy(rules, ({ kind }) => kind);
     this.vetoes = new Map(
@@ -108,11 +126,12 @@ export class Rulebook {
     );
   }
 
-  /** Throws `CONFIG_RULE`. */
+  /** Throws `CONFIG_RULE`, `MASK_READ`. */
   static async of(
     rules: readonly PolicyRule[],
     lists: ReadonlyMap<string, EntryList>,
     sets: readonly WindowSet[] = [],
+    masking?: Masking,
   ): Promise<Rulebook> {
     if (rules.length === 0) return Rulebook.EMPTY;
     const { Compiler } = await import('./conditions.ts');
@@ -122,10 +141,20 @@ export class Rulebook {
       const windows = sets.find(({ kind }) => kind === rule.kind)?.windows ?? [];
       const compiler = compilers.get(rule.kind) ?? new Compiler(lists, windows);
       compilers.set(rule.kind, compiler);
-      compiled.push({
-        ...rule,
-        condition: rule.when === OTHERWISE ? undefined : compiler.compile(rule.name, rule.when),
-      });
+      const { kind, name, when, verdict } = rule;
+      const schema = masking?.schemas.get(kind);
+      if (when === OTHERWISE) compiled.push({ ...rule, condition: undefined });
+      else if (schema?.mask === undefined) compiled.push({ ...rule, condition: compiler.compile(name, when) });
+      else {
+        // A program is bound to its lists, so a first compilation finds out which ones it needs.
+        const { reads } = new Compiler(lists, windows).compile(name, when);
+        const need = plainNeedOf(reads, verdict === 'approve', schema, windows);
+        const needsPlain = need !== undefined;
+        if (needsPlain && verdict !== 'veto')
+          throw new PqError('MASK_READ', `The rule ${name} ${need}.`, { kind, rule: name });
+        const own = needsPlain ? lists : await masking!.listsFor(schema.mask, reads.listed);
+        compiled.push({ ...rule, condition: compiler.compile(name, when, own), needsPlain });
+      }
       // A validator goes on voting during a reload.
       await nextTurn();
     }
@@ -138,6 +167,17 @@ export class Rulebook {
 
   judges(kind: string): boolean {
     return this.#byKind.has(kind);
+  }
+
+  /** True for a veto that reads values which a mask hides. */
+  needsPlain({ kind, name }: PolicyRule): boolean {
+    return this.#byKind.get(kind)?.find((rule) => rule.name === name)?.needsPlain === true;
+  }
+
+  /** The same rules for the plain rows of a table, on which {@link judge} computes every veto too. */
+  forPlainRecords(): Rulebook {
+    const rules = [...this.#byKind.values()].flat().map((rule) => ({ ...rule, needsPlain: false }));
+    return new Rulebook(rules, this.#lists, this.#compilers);
   }
 
   /** The fields that a rule reads. */
@@ -162,7 +202,7 @@ export class Rulebook {
     const fired: CompiledRule[] = [];
     const failed: { name: string; problem: string }[] = [];
     for (const rule of only ?? rules) {
-      if (rule.condition === undefined) continue;
+      if (rule.condition === undefined || (rule.needsPlain && only === undefined)) continue;
       const { program } = rule.condition;
       const strict = rule.verdict !== 'approve';
       let result: boolean | string | undefined = program.quick?.(record);
@@ -186,10 +226,12 @@ export class Rulebook {
     return { ...(verdict && { verdict }), fired: fired.map(({ name }) => name), ...(failed.length > 0 && { failed }) };
   }
 
-  /** A veto that fires on a record. If none does, a veto that cannot be computed, with its `problem`. */
+  /** A veto that fires on a record. If none does, a veto that cannot be computed, with its `problem`. Give an own record of a masked kind in its plain form. */
   vetoOn(item: ProposalData): { readonly rule: PolicyRule; readonly problem?: string } | undefined {
     if (!this.vetoes.has(item.kind)) return undefined;
-    const deciding = decidingVeto(this.#byKind.get(item.kind)!);
+    const deciding = decidingVeto(this.#byKind.get(item.kind)!).filter(
+      ({ needsPlain }) => !needsPlain || item.data[MASK_FIELD] === undefined,
+    );
     const { fired = [], failed = [] } = this.#outcomeOf(item, deciding) ?? {};
     const vetoes = deciding.filter(({ verdict }) => verdict === 'veto');
     const firing = vetoes.find(({ name }) => fired.includes(name));

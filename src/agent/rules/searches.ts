@@ -2,12 +2,12 @@
 import type { CelValue } from '@bufbuild/cel';
 import type { RE2JS } from '@bufbuild/re2';
 import { plainText } from '../records/values.ts';
-import type { EntryList } from './entry-list.ts';
+import type { Lookup } from './entry-list.ts';
 import { type Meter, stepsFor } from './meter.ts';
 
 export type Search = (value: CelValue, meter: Meter) => boolean;
 
-export function listSearch(list: EntryList): Search {
+export function listSearch(list: Lookup): Search {
   return (value, meter) => {
     meter.spend(stepsFor(value));
     return list.has(value) === true;

@@ -13,7 +13,7 @@ export function tryRules(book: Rulebook, old: readonly PolicyRule[], recent: rea
   return book.rules.flatMap((rule) => {
     const { kind, name, when } = rule;
     const items = recent.filter((item) => item.kind === kind);
-    if (items.length === 0) return [];
+    if (items.length === 0 || book.needsPlain(rule)) return [];
     const own = failures.filter((failure) => failure.name === name);
     const unseen = book
       .fieldsOf(rule)

@@ -1,13 +1,16 @@
 /** Loads and checks the policy that settings describe: for a start, a reload, the doctor, a rehearsal and a test network. */
+
 import type { Model } from '../../agent/model.ts';
 import { isAsked, type PolicyModule } from '../../agent/modules.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
 import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import type { PolicyReaders } from '../../agent/records/kind-readers.ts';
+import { requireOpenInputs } from '../../agent/records/mask-check.ts';
 import { checkPolicy } from '../../agent/records/policy-check.ts';
 import { Rulebook } from '../../agent/rules/rulebook.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { readWindowSets } from '../../agent/windows/window-set.ts';
+import { fieldsOf } from '../../node/features/learning/source-reader.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { openSchemas, type Secrets } from '../masks.ts';
 import { openRules, ruleWarnings } from '../rules.ts';
@@ -37,7 +40,7 @@ export async function loadPolicy(
   const schemas = await checks.run('fields of records', () => openSchemas(settings, secrets));
   const rules =
     (settings.rules ?? settings.lists) &&
-    (await checks.run('rules and lists', () => openRules(settings, decide, windows)));
+    (await checks.run('rules and lists', () => openRules(settings, decide, windows, schemas)));
   checks.warn('RULES_DOUBTFUL', 'rules', rules?.notes);
   const parts = { windows, rulebook: rules?.rulebook ?? Rulebook.EMPTY, schemas: schemas ?? new Map() };
 
@@ -50,6 +53,8 @@ export async function loadPolicy(
       'records',
       checkPolicy({ ...parts, models: singles }, otherKindsOf(settings, genesis, modules)),
     );
+    for (const { name, kind, features } of sharedModelsOf(genesis))
+      requireOpenInputs([{ name, kind, reader: { fields: fieldsOf(features) } }], parts);
     checks.warn('POLICY_DOUBTFUL', 'models', kindlessWarnings(parts, models));
     checks.warn(
       'RULES_DOUBTFUL',

@@ -2,6 +2,7 @@
 
 import { readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { requireOpenInputs } from '../../agent/records/mask-check.ts';
 import { requireKeptFor } from '../../agent/windows/window-set.ts';
 import { Access, type AccessOptions } from '../../api/access/access.ts';
 import { checkDoor } from '../../api/door.ts';
@@ -95,6 +96,8 @@ async function equipAgent({ home, settings, genesis, agent, log }: PreflightConf
   // A part that could not be loaded would look like a misfit.
   if (checks.errors > errors) return;
   await checks.run('fields of records', () => checkWith(agent.models(), agent.policy.modules));
+  for (const shadow of agent.shadowModels())
+    await checks.run('shadow models', () => requireOpenInputs([shadow], { schemas, windows }));
   if (windows.length > 0) await checks.run('windows', () => requireKeptFor(windows, keepMsOf(settings, genesis)));
   await checks.run('changes of the policy', () => {
     const last = lastPolicyIn(homePaths(home).policies);

@@ -1,4 +1,5 @@
 /** Gives a running validator the policy that its settings describe now. */
+
 import { basename } from 'node:path';
 import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
@@ -6,6 +7,7 @@ import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { doubtsOf, uncomparedNotes } from '../../agent/model-doubt.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { KindReaders } from '../../agent/records/kind-readers.ts';
+import { requireOpenInputs } from '../../agent/records/mask-check.ts';
 import { trySchemas } from '../../agent/records/policy-check.ts';
 import { tryRules } from '../../agent/rules/trial.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
@@ -77,9 +79,10 @@ export async function reload(
       rulebook,
       windows,
       schemas,
-      check: async (added) => {
+      check: async (added, shadows) => {
         const { modules } = agent.policy;
         policy.checkWith(added, modules);
+        for (const shadow of shadows) requireOpenInputs([shadow], policy);
         if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
         warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
         if (isForced) return;
@@ -91,7 +94,7 @@ export async function reload(
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
       warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
-    const trial = { atStart: review, recent: recent(windows), isForced };
+    const trial = { atStart: review, recent: recent(windows), isForced, policy };
     const reviews = await reloadReviews(reviewers, settings, trial);
     warnings.push(...reviews.notes);
     const lines = loaded.map(

@@ -1,0 +1,139 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { tryRules } from '../../src/agent/rules/trial.ts';
+import { loadPolicy } from '../../src/library/validator/policy.ts';
+import { recordData } from '../../src/node/drive/described.ts';
+
+const kind = 'masked.pay';
+const folder = mkdtempSync(join(tmpdir(), 'pq-masks-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function written(name, content) {
+  writeFileSync(join(folder, name), JSON.stringify(content));
+  return join(folder, name);
+}
+
+const text = { type: 'string' };
+const properties = {
+  amount: { type: 'number', minimum: 0 },
+  'fee rate': { type: 'number' },
+  income: { type: 'number', minimum: 0 },
+  name: text,
+  customer: text,
+  payer: text,
+  payee: text,
+  shop: { anyOf: [{ type: 'string', pattern: '^S[0-9]{4}$' }, { type: 'null' }] },
+};
+const schemas = { [kind]: written('schema.json', { type: 'object', properties }) };
+const masks = {
+  [kind]: {
+    open: ['amount', 'fee rate'],
+    own: ['customer'],
+    shared: ['payer', 'payee', 'shop'],
+    names: { account: ['payer', 'payee'] },
+  },
+};
+const known = ['DE89 3704', '0042', 'Mallory'];
+
+async function policyOf(settings, models = []) {
+  const policy = await loadPolicy({ schemas, masks, lists: { known }, ...settings }, undefined, undefined, 'throwaway');
+  policy.checkWith(models);
+  const masked = (data) => recordData(policy.schemas.get(kind).mask.apply({ kind, data }).record);
+  return { ...policy, masked };
+}
+const ruled = (when, verdict) => ({ rules: { [kind]: [{ when, verdict }] } });
+const codeOf = (loading) =>
+  loading.then(
+    () => 'no error',
+    ({ code }) => code,
+  );
+
+test.each([
+  ['amount > 5 && has(payee) && data["payee"] in known', 'reject', 'no error'],
+  ['amount > 5 ? payee in known : false', 'review', 'no error'],
+  ['!(payee in known)', 'approve', 'no error'],
+  ['shop in known', 'approve', 'no error'],
+  ['payee in known', 'approve', 'MASK_READ'],
+  ['!(amount < 5 || payee in known)', 'reject', 'MASK_READ'],
+  ['(payee in known) == false', 'reject', 'MASK_READ'],
+  ['payee in known ? false : true', 'review', 'MASK_READ'],
+  ['payee in known || payee.startsWith("DE")', 'reject', 'MASK_READ'],
+  ['payee in ["DE89"]', 'reject', 'MASK_READ'],
+  ['[payer, payee].exists(x, x in known)', 'reject', 'MASK_READ'],
+  ['customer in known', 'reject', 'MASK_READ'],
+  ['has(name)', 'reject', 'MASK_READ'],
+])('a rule on %s with the verdict %s gives %s', async (when, verdict, code) => {
+  expect(await codeOf(policyOf(ruled(when, verdict)))).toBe(code);
+});
+
+test.each([0, 500])(
+  'a list with %i further entries finds every spelling of a shared id, and keeps its hash',
+  async (length) => {
+    const lists = { known: [...known, ...Array.from({ length }, (_, i) => `X${i}`)] };
+    const settings = { ...ruled('payee in known || (has(shop) && shop in known)', 'veto'), lists };
+    const { rulebook, masked } = await policyOf(settings);
+    for (const data of [{ payee: 'de893704' }, { payee: '42' }, { payee: 'a', shop: 'Mallory' }]) {
+      expect(rulebook.judge(masked(data))).toMatchObject({ verdict: 'veto' });
+      expect(rulebook.vetoOn(recordData({ kind, data }))).toEqual({ rule: expect.anything() });
+    }
+    expect(rulebook.judge(masked({ payee: 'DE893705' }))).toBeUndefined();
+    expect(rulebook.judge((await policyOf({})).masked({ payee: '42' })).failed).toHaveLength(1);
+    expect(rulebook.lists).toEqual((await policyOf({ ...settings, masks: {} })).rulebook.lists);
+  },
+);
+
+test.each(['name in known', '!(payee in known)'])(
+  'a veto on %s stops a plain record, and casts no vote',
+  async (when) => {
+    const { rulebook, masked } = await policyOf(ruled(when, 'veto'));
+    const data = { name: 'Mallory', payee: 'de893704' };
+    expect(rulebook.vetoOn(recordData({ kind, data }))).toBeDefined();
+    expect(rulebook.vetoOn(masked(data))).toBeUndefined();
+    expect(rulebook.judge(masked(data))).toBeUndefined();
+    expect(tryRules(rulebook, [], [masked(data)])).toEqual([]);
+  },
+);
+
+test.each([
+  'int(name) > 1',
+  'uint(name) > 1u',
+  'double(name) > 1',
+  'bool(name)',
+  'timestamp(name) > timestamp(0)',
+  'duration(name) > duration("1s")',
+  'timestamp(0).getHours(name) > 1',
+  '{"a": true}[name]',
+  'name.substring(int(income)) == "a"',
+  '[true][int(income)]',
+])('a failure of the veto %s quotes no hidden value', async (when) => {
+  const { rulebook } = await policyOf(ruled(when, 'veto'));
+  const { problem } = rulebook.vetoOn(recordData({ kind, data: { name: 'Mallory', income: 4711 } }));
+  expect(problem).not.toMatch(/Mallory|4711/);
+});
+
+test.each([
+  [{ by: 'customer', value: 'distinct(payee)', where: 'amount > 5' }, 'no error'],
+  [{ by: 'payee', for: 'payer', value: 'sum(amount)' }, 'no error'],
+  [{ by: 'payee', for: 'shop' }, 'MASK_READ'],
+  [{ by: 'payee', for: 'customer' }, 'MASK_READ'],
+  [{ by: 'payee', where: 'payee == "DE89"' }, 'MASK_READ'],
+  [{ by: 'payee', value: 'sum(income)' }, 'MASK_READ'],
+  [{ by: 'payee', value: 'distinct(name)' }, 'MASK_READ'],
+  [{ by: 'name' }, 'MASK_READ'],
+])('the window %j gives %s', async (window, code) => {
+  const file = written('windows.json', { kind, windows: { seen: { over: '1h', value: 'count', ...window } } });
+  expect(await codeOf(policyOf({ ...ruled('seen > 3', 'reject'), windows: [file] }))).toBe(code);
+});
+
+test.each([
+  [kind, ['amount', 'fee_rate'], 'no error'],
+  [kind, ['income'], 'MASK_READ'],
+  [kind, ['payee'], 'MASK_READ'],
+  ['*', ['income'], 'MASK_READ'],
+  ['*', ['income', 'origin'], 'no error'],
+])('a model for %s that reads %j gives %s', async (judged, paths, code) => {
+  const fields = paths.map((path) => ({ path, wants: 'value', isOptional: false, spelling: 'withoutSpaces' }));
+  expect(await codeOf(policyOf({}, [{ name: 'model', kind: judged, reader: { fields } }]))).toBe(code);
+});
