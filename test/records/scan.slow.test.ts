@@ -37,6 +37,15 @@ test('a field that a record has under two names is read as the full reader reads
   expect(scanned.value(columnOf(field))).toEqual(new RecordReader([field]).of({ data }).value(columnOf(field)));
 });
 
+test('an empty category that is read as a number has the same problem in a scanned and in a parsed record', async () => {
+  const field = { ...AMOUNT, categories: [''] };
+  const schema = await schemaOf({ type: 'object', properties: { amount: { type: 'string' } } });
+  const { reading, readers } = readingOf({ fields: [field], schema });
+  const data = { amount: '' };
+  const parsed = readers.of('card').of({ data });
+  expect(reading.scan(proposalOf(data)).value(columnOf(field))).toEqual(parsed.value(columnOf(field)));
+});
+
 test('schemas as pq schema and Pydantic write them are checked in the row', async () => {
   const schema = await schemaOf({
     title: 'Payment',

@@ -60,7 +60,7 @@ export class ScannedRecord extends ReadRecord {
     }
     if (found !== '') return column.cellOf(found, this.#block.reader.declared);
     if (!column.knowsEmptyText) return undefined;
-    return column.steps.length === 1 ? column.cellOf(found) : this.#parsedValue(column);
+    return column.steps.length === 1 ? column.cellOf(found, this.reader.declared) : this.#parsedValue(column);
   }
 
   /** One of `TAG`. */
