@@ -10,7 +10,9 @@ import { jsonFile, minutesAgo } from '../records/policy-node.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
 const YES = { act: 'YES', verified: true };
-const card = (key: string, minutes = 0) => ({ kind: 'card', key, data: { card: 'A', time: minutesAgo(minutes) } });
+const card = (key: string, minutes = 0, items: unknown = 1) => {
+  return { kind: 'card', key, data: { card: 'A', time: minutesAgo(minutes), items } };
+};
 const released = (name: string, skip) => createRequire(releasedProgram('cb91f39a', skip))(`../${name}.js`);
 
 test('a connection falls back to single calls at a node of 0.3.0, and remembers that', async ({ skip }) => {
@@ -38,12 +40,12 @@ test('a connection falls back to single calls at a node of 0.3.0, and remembers 
 
 test('a lacking window is 503 and a late record 400, and no client fails over past the veto', async ({ skip }) => {
   const connects = [released('connect', skip).connect, connect];
-  const setOver = (over: string) => {
-    return { kind: 'card', time: 'time', late: '1h', windows: { uses: { by: 'card', over, value: 'count' } } };
+  const setOf = (value: string) => {
+    return { kind: 'card', time: 'time', late: '1h', windows: { uses: { by: 'card', over: '1d', value } } };
   };
   const agents = [new Agent(), new Agent()];
   for (const agent of agents) agent.addModule('all', () => ({ verdict: 'approve', weight: 1 }), ['card']);
-  const windows = [jsonFile(setOver('1d'))];
+  const windows = [jsonFile(setOf('count'))];
   const network = await startTestNetwork({ validators: 2, api: true, agent: (i) => agents[i], windows });
   onTestFinished(() => network.stop());
   const first = { url: network.urls[0] };
@@ -60,10 +62,9 @@ test('a lacking window is 503 and a late record 400, and no client fails over pa
   const late = await call(first, 'ProposeMany', { records: [card('late', 600)] });
   expect(late.json.results).toMatchObject([{ code: 'VETO_UNKNOWN', status: 400 }]);
 
-  const history = { kind: 'card', rows: [{ record: card('old', 120) }] };
-  await call(first, 'ImportWindows', history);
-  // A new window lacks the imported row.
-  agents[0].setWindows([parseWindowSet(setOver('2d'))]);
+  await call(first, 'ImportWindows', { kind: 'card', rows: [{ record: card('old', 120, 'many') }] });
+  // The new window cannot use the imported row, so it cannot fill itself.
+  agents[0].setWindows([parseWindowSet(setOf('sum(items)'))]);
   const records = [card('x'), card('y')];
   asked.clear();
   for (const client of clients) {
@@ -71,6 +72,6 @@ test('a lacking window is 503 and a late record 400, and no client fails over pa
     for (const refusal of refusals) expect(refusal).toMatchObject({ code: 'VETO_UNKNOWN', data: { status: 503 } });
   }
   expect([...asked]).toEqual([first.url]);
-  await call(first, 'ImportWindows', history);
+  agents[0].setWindows([parseWindowSet(setOf('count'))]);
   await expect.poll(() => clients[0].propose(records[0]), SOON).toMatchObject(YES);
 }, 240_000);
