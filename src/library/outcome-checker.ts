@@ -4,7 +4,15 @@ import type { Review } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
-import { type AnswerVerifier, provedOutcome, type Submission, type VerifiedAnswer } from './answer-verifier.ts';
+import { isArchiveProof } from '../protocol/proofs/seal.ts';
+import type { Fields } from './answer-fields.ts';
+import {
+  type AnswerVerifier,
+  cursorOf,
+  provedOutcome,
+  type Submission,
+  type VerifiedAnswer,
+} from './answer-verifier.ts';
 import { type EpochsFrom, FollowingVerifier } from './following-verifier.ts';
 import { fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
 
@@ -78,6 +86,39 @@ export class OutcomeChecker {
       ...(told.cursor && { cursor: told.cursor }),
       ...(told.proposer && { proposer: told.proposer }),
       ...(told.client && { client: told.client }),
+      ...(unchecked.length > 0 && { unchecked }),
+    };
+  }
+
+  /**
+   * The quick form of {@link check} for an approval. The caller must have computed `answer.id` from `record`, so that is not hashed again.
+   * Undefined if the answer says anything that needs the whole check.
+   */
+  async checkApproval(
+    node: AskedNode,
+    answer: JsonProposal,
+    { kind, key }: JsonRecord,
+    proof: Uint8Array | undefined,
+  ): Promise<Outcome | undefined> {
+    if (answer.act !== 'YES' || !proof?.length || isArchiveProof(proof)) return undefined;
+    const shown = await this.following.check((verifier) => verifier.verifyProof(proof, answer.id), epochsOf(node));
+    const proved = { ...provedOutcome(shown), act: 'YES', kind, ...(key && { key }), cursor: cursorOf(shown) } as const;
+    const expected: Fields = {
+      ...proved,
+      commit: String(proved.commit),
+      decideTime: Date.parse(answer.decideTime ?? '') === proved.decidedMs && answer.decideTime,
+      // The caller knows these two, and the outcome does not take them from the answer.
+      salt: answer.salt,
+      expireTime: answer.expireTime,
+    };
+    const unchecked = Object.keys(answer).filter((field) => answer[field as keyof JsonProposal] !== expected[field]);
+    if (!proved.accepted || unchecked.some((field) => field !== 'proposer' && field !== 'client')) return undefined;
+    const { proposer, client } = answer;
+    return {
+      ...proved,
+      verified: true,
+      ...(proposer && { proposer }),
+      ...(client && { client }),
       ...(unchecked.length > 0 && { unchecked }),
     };
   }

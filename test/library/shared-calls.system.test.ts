@@ -140,6 +140,7 @@ test.each([
     "another record's path",
     ({ results: [yes, no] }) => Object.assign(no, yes, { proposal: { ...yes.proposal, id: no.id } }),
   ],
+  ['a YES beside a true rejection', ({ results }) => Object.assign(results[1].proposal, { act: 'YES' })],
   ['a short path', ({ results }) => Object.assign(results[0], { path: 'AAAA' })],
   ['an unknown certificate', ({ results }) => Object.assign(results[0], { certificate: 'length' })],
   ['unreadable certificates', ({ certificates }) => certificates.fill('?')],
@@ -154,6 +155,23 @@ test.each([
   const outcomes = await Promise.all(records.map((record) => connection.propose(record)));
   expect(outcomes).toMatchObject([YES, { act: 'NO', verified: true }]);
 });
+
+test('an approval has the same fields from propose and from get', async () => {
+  const { connection } = await watched();
+  const { salt, expiryMs, ...proposed } = await connection.propose(order('same'));
+  expect(proposed).toEqual(await connection.get(proposed.id));
+});
+
+test.each([{ key: 'other' }, { commit: '999999' }, { decideTime: '2020-01-01T00:00:00Z' }, { confidence: 0.1 }])(
+  'an approval with the false field %j is refused',
+  async (forged) => {
+    const { connection } = await watched(async (method, send) =>
+      method === 'Propose' ? Response.json({ ...(await (await send()).json()), ...forged }) : send(),
+    );
+    const proposed = connection.propose(order(JSON.stringify(forged)));
+    await expect(proposed).rejects.toMatchObject({ code: 'PROOF_MISMATCH' });
+  },
+);
 
 test('records go alone through a gateway that allows only Propose', async () => {
   const { connection } = await watched(async (method, send) =>
