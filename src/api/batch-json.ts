@@ -1,10 +1,12 @@
 /**
- * Reads the usual JSON messages of `Propose` and `ProposeMany` directly. The library makes an object for each value of each record, which takes
+ * Reads the usual JSON messages of `Propose`, `ProposeMany` and `Mask` directly. The library makes an object for each value of each record, which takes
  * longer than parsing. Unusual and wrong messages are left to the library, so its results and errors stay.
  */
 
 import { fromJson, type JsonObject } from '@bufbuild/protobuf';
 import {
+  type MaskRequest,
+  type MaskRequestSchema,
   type ProposeManyRequest,
   ProposeManyRequestSchema,
   type ProposeRequest,
@@ -13,13 +15,16 @@ import {
 } from './gen/pq/v1/pq_pb.ts';
 
 /** The request that the library would read; undefined if the library must read it. Throws the library's errors for the other fields. */
-export function readBatch(json: unknown): ProposeManyRequest | undefined {
+export function readBatch(
+  json: unknown,
+  schema: typeof ProposeManyRequestSchema | typeof MaskRequestSchema = ProposeManyRequestSchema,
+): ProposeManyRequest | MaskRequest | undefined {
   if (!isObject(json)) return undefined;
   const { records, ...rest } = json;
   if (!Array.isArray(records)) return undefined;
   const messages = records.map(recordIn);
   if (!messages.every((message) => message !== undefined)) return undefined;
-  return { ...fromJson(ProposeManyRequestSchema, rest), records: messages };
+  return { ...fromJson(schema, rest), records: messages };
 }
 
 /** As {@link readBatch}, for `Propose`. */

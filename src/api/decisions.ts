@@ -40,6 +40,8 @@ import {
   type ListResponseSchema,
   type ListReviewsRequest,
   type ListReviewsResponseSchema,
+  type MaskRequest,
+  type MaskResponseSchema,
   type MemberVotesSchema,
   type ProposalSchema,
   type ProposeManyRequest,
@@ -130,6 +132,18 @@ export class DecisionsService {
     if (!request.proof || outcomes === undefined) return { results: messages };
     const { paths, certificates } = sharedProofsOf(service.proofs, outcomes);
     return { results: messages.map((message, i) => Object.assign(message, paths.get(outcomes[i]))), certificates };
+  }
+
+  async mask({ records }: MaskRequest, { caller }: CallContext): Promise<MessageInitShape<typeof MaskResponseSchema>> {
+    if (records.some(({ data }) => data !== undefined)) requireRole(caller, 'Propose');
+    const results = this.#service().masking.mask(records.map(recordOf), caller);
+    return {
+      results: results.map((result) =>
+        'code' in result
+          ? { code: result.code, message: escapeControls(result.message), status: statusOf(result) }
+          : { ...result, record: result.record as RecordMessage },
+      ),
+    };
   }
 
   async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {

@@ -3,7 +3,7 @@ import { type DescMessage, fromJson, type JsonValue, type Message } from '@bufbu
 import { PqError } from '../errors.ts';
 import { parseUserJson, RefusedJson } from '../json.ts';
 import { readBatch, readSingle } from './batch-json.ts';
-import { ProposeManyRequestSchema, ProposeRequestSchema } from './gen/pq/v1/pq_pb.ts';
+import { MaskRequestSchema, ProposeManyRequestSchema, ProposeRequestSchema } from './gen/pq/v1/pq_pb.ts';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
@@ -35,6 +35,7 @@ export function readJson(input: DescMessage, text: string): Message {
   try {
     const json = parseUserJson(text) as JsonValue;
     if (input === ProposeRequestSchema) return readSingle(json) ?? fromJson(input, json);
+    if (input === MaskRequestSchema) return readBatch(json, MaskRequestSchema) ?? fromJson(input, json);
     return (input === ProposeManyRequestSchema ? readBatch(json) : undefined) ?? fromJson(input, json);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

@@ -67,7 +67,7 @@ type Count = (caller: Caller | undefined, method: string, error?: ConnectError) 
 type Answer = MessageInitShape<DescMessage>;
 
 const METHODS = new Map(Decisions.methods.map((method) => [`/${Decisions.typeName}/${method.name}`, method]));
-const FREQUENT_CALLS = ['propose', 'proposeMany', 'get'];
+const FREQUENT_CALLS = ['propose', 'proposeMany', 'mask', 'get'];
 const CALLER = createContextKey<Caller | undefined>(undefined);
 /** The caller of each request that the door has admitted. */
 const callers = new WeakMap<object, Caller>();

@@ -1,7 +1,7 @@
 /** The public facts about masked records. This file needs no secret, and runs in a browser too. The consensus does not use it. */
 import { utf8 } from '../bytes.ts';
 import type { Kernels } from '../kernels/kernels.ts';
-import { type Json, type JsonObject, type JsonRecord, recordText } from './record-format.ts';
+import { type Json, type JsonObject, type JsonRecord, MASKED_PREFIX, recordText } from './record-format.ts';
 
 /** The field of `data` that has the digest and the box. */
 export const MASK_FIELD = '_mask';
@@ -16,7 +16,7 @@ export interface Plain {
 
 /** The name says it, so a client knows without asking any node. */
 export function isMaskedKind(kind: unknown): boolean {
-  return typeof kind === 'string' && kind.startsWith('masked.');
+  return typeof kind === 'string' && kind.startsWith(MASKED_PREFIX);
 }
 
 /** True for a plain record of a masked kind. */

@@ -26,6 +26,8 @@ export const RECORD_ENCODING = {
 const KEY_PREFIX = utf8('pq/record/key/1');
 /** The kind of the records that end reviews: see `ruling-format.ts`. */
 export const RULING_KIND = 'pq.ruling';
+/** The names of masked kinds begin with this: see `masked-format.ts`. */
+export const MASKED_PREFIX = 'masked.';
 const RULING_KEY = /^(?:[0-9a-f]{64}$|begin\/)/;
 /**
  * The keys of rulings have a hash of their own. A validator that knows no reviews finds such a record malformed, so none of its models can
@@ -82,7 +84,7 @@ export function recordText(record: JsonRecord): string {
     const message = 'The kind of a record has 1 to 32 characters of a-z 0-9 . _ - and begins with a letter.';
     throw new PqError('RECORD_KIND', message, { kind });
   }
-  if (key !== undefined) checkKey(key);
+  if (key !== undefined) checkKey(kind, key);
   if (typeof data !== 'object' || data === null || Array.isArray(data)) {
     throw new PqError('RECORD_VALUE', 'The data of a record must be a JSON object.', { path: 'data' });
   }
@@ -97,11 +99,12 @@ export function recordText(record: JsonRecord): string {
   return text;
 }
 
-function checkKey(key: unknown): void {
+function checkKey(kind: string, key: unknown): void {
   const isText = typeof key === 'string' && key !== '' && key.isWellFormed();
   if (isText && (MAX_UNIT_BYTES * key.length <= MAX_RECORD_KEY_BYTES || utf8(key).length <= MAX_RECORD_KEY_BYTES))
     return;
-  throw new PqError('RECORD_KEY', `The key of a record is text of 1 to ${MAX_RECORD_KEY_BYTES} bytes.`, { key });
+  const data = kind.startsWith(MASKED_PREFIX) ? {} : { key };
+  throw new PqError('RECORD_KEY', `The key of a record is text of 1 to ${MAX_RECORD_KEY_BYTES} bytes.`, data);
 }
 
 /** `steps`: the names and indexes that lead from `data` to the value. Recursion is bounded by {@link MAX_RECORD_DEPTH}. */

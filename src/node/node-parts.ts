@@ -63,6 +63,8 @@ export interface NodeParts {
   };
   /** Default: the node neither trains nor fetches forests. */
   readonly forests?: ((host: ForestHost) => Forests) | undefined;
+  /** The kinds named `masked.…` that this home used before there were masks. Default: none. */
+  readonly plainKinds?: ReadonlySet<string> | undefined;
   /** Further problems for the status. */
   readonly problems?: (() => readonly Problem[]) | undefined;
   /** Without it, the node gives no reasons. */

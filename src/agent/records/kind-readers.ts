@@ -7,6 +7,7 @@ import { ANY_KIND, judgesOf, KIND_NAME, type ProposalData } from '../proposals.t
 import type { Rulebook } from '../rules/rulebook.ts';
 import { sourcesOf, type WindowSet } from '../windows/window-set.ts';
 import { Column } from './column.ts';
+import type { Mask } from './mask.ts';
 import { ReadRecord, type RecordCheck, RecordReader } from './reader.ts';
 import { type ReadCounts, type RecordEncoding, RecordScanner } from './scanner.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
@@ -54,14 +55,17 @@ export function fieldUsersOf({ models, forests = [], rulebook, windows }: Policy
 
 export class KindReaders {
   readonly policy: PolicyReaders;
+  readonly hasMasks: boolean;
   readonly #readers = new BoundedMap<string, RecordReader>(MAX_KINDS);
 
+  readonly #plainReaders = new Map<string, RecordReader>();
   readonly #scanners = new Map<string, RecordScanner>();
   readonly #namedKinds: ReadonlySet<string>;
 
   constructor(policy: PolicyReaders) {
     const { models, forests = [], rulebook, windows, schemas } = policy;
     this.policy = policy;
+    this.hasMasks = schemas.values().some(({ mask }) => mask);
     this.#namedKinds = new Set([
       ...[...models, ...forests, ...windows].map(({ kind }) => kind),
       ...rulebook.kinds,
@@ -94,6 +98,25 @@ export class KindReaders {
       this.#readers.set(kind, reader);
     }
     return reader;
+  }
+
+  maskOf(kind: string): Mask | undefined {
+    return this.policy.schemas.get(kind)?.mask;
+  }
+
+  /** The key under which the network knows a client's key. */
+  keyOf(kind: string, key: string): string {
+    return this.maskOf(kind)?.keyOf(key) ?? key;
+  }
+
+  /** The plain form of a record, read by its plain schema. Undefined unless this member has masked the record. */
+  plainOf(masked: ProposalData): ReadRecord | undefined {
+    const { kind } = masked;
+    const plain = this.maskOf(kind)?.open(masked.text);
+    if (plain === undefined) return undefined;
+    if (!this.#plainReaders.has(kind))
+      this.#plainReaders.set(kind, kindReaderOf(this.#wantedOf(kind), this.policy.schemas.get(kind)!.plain));
+    return this.#plainReaders.get(kind)!.of(plain);
   }
 
   /** The quick path of a kind's reader. The first call for a kind decides on its kernel, encoding and counts. */

@@ -58,7 +58,7 @@ export interface AdmissionParts {
 /** Searches for the decisions on expired proposals. One takes up to two milliseconds in a long history. */
 const SEARCHES_PER_SECOND = 100;
 /** The burst that all clients together may submit after a pause, in seconds of the rate. */
-const BURST_SECONDS = 4;
+export const BURST_SECONDS = 4;
 
 /** Stands for the clients of proposals from before a restart, which are not known any more. */
 const EARLIER_CLIENTS: ClientName = { session: -1, host: 'before the restart' };

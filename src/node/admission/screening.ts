@@ -1,15 +1,16 @@
-/** Refuses the records of this member's clients that break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
+/** Refuses the records of this member's clients that lack its mask, break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
 import type { KindReaders } from '../../agent/records/kind-readers.ts';
 import type { ReadRecord } from '../../agent/records/reader.ts';
 import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import { type WindowValue, withWindows } from '../../agent/windows/window-values.ts';
-import { recordIn } from '../../app/record-format.ts';
+import { isMaskedKind } from '../../app/masked-format.ts';
+import { MASKED_PREFIX, recordIn } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
-import { type ClientName, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import { type ClientName, LABELS_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
@@ -18,9 +19,12 @@ import type { RecordReading } from '../drive/record-reading.ts';
 
 /** Time after which the screening lets other work of the process run, milliseconds. */
 const TURN_MS = 5;
+/** Every valid record of a masked kind has these bytes. One search in a payload costs less than a look at each kind. */
+const MASKED_MARK = Buffer.from(MASKED_PREFIX);
 
 export interface ScreeningParts {
   readonly readers: () => KindReaders;
+  readonly plainKinds?: ReadonlySet<string> | undefined;
   readonly reading: Pick<RecordReading, 'scan'>;
   readonly windows: {
     readonly isLeapHeld: boolean;
@@ -54,6 +58,24 @@ const AFTER_STOP: Refusal = {
   code: 'NODE_STARTING',
   message:
     'For ten minutes after a long stop, a veto of this member still counts the records from before it. Try again here. The operator can end the wait with pq clock confirm.',
+};
+
+export const NO_MASK: Refusal = {
+  code: 'RECORD_UNMASKED',
+  message:
+    'This member has no mask for the kind: check its spelling, and the setting masks. Do not send the record through another member.',
+};
+
+export const UNMASKED: Refusal = {
+  code: 'RECORD_UNMASKED',
+  message:
+    'This member has not masked this very record. Send the plain one without a salt over HTTP, or the unchanged result of Mask. Clients up to release 0.3.0 cannot call Mask.',
+};
+
+const UNDECLARED: Refusal = {
+  code: 'RECORD_UNMASKED',
+  message:
+    'All members would read this record. A validator with masks takes only kinds that have a schema: check the kind.',
 };
 
 function vetoRefusal({ rule: { name, reason = '' }, problem }: NonNullable<ReturnType<Rulebook['vetoOn']>>): Refusal {
@@ -95,9 +117,12 @@ export class Screening {
     const { windows } = this.#parts;
     const { isLeapHeld } = windows;
     // A review proposes only records that the members have decided on already.
-    if ((schemas.size + rulebook.vetoes.size === 0 && !isLeapHeld) || client === REVIEW_CLIENT) return undefined;
+    if (client === REVIEW_CLIENT) return undefined;
+    if (schemas.size + rulebook.vetoes.size === 0 && !isLeapHeld && !mayHaveMasked(payload)) return undefined;
+    const needsSchema = this.#parts.readers().hasMasks && client !== LABELS_CLIENT;
     const guarded = places.filter((i) => {
       const kind = kindAt(payload, i);
+      if (needsSchema ? kind !== '' : isMaskedKind(kind)) return true;
       return schemas.has(kind) || rulebook.vetoes.has(kind) || (isLeapHeld && windows.setOf(kind) !== undefined);
     });
     if (guarded.length === 0) return undefined;
@@ -123,12 +148,12 @@ export class Screening {
     if (decision === undefined || stated === undefined) return undefined;
     const [record, set] = [readers().one(recordData(stated)), windows.setOf(decision.kind)];
     const atVote = (set && windowsAtVote(decision, set)) ?? [];
-    const then = rulebook.vetoOn(withWindows(record, set, atVote));
+    const then = this.#vetoOn(record, set, atVote);
     if (then !== undefined && then.problem === undefined) return vetoRefusal(then);
     if (!this.#needsWindows(decision.kind)) return undefined;
     // This comes first, because it lets the windows read the newest decisions.
     const isLacking = this.lacksWindowsOf(decision.kind);
-    const now = rulebook.vetoOn(withWindows(record, set, windows.updated(decision, record, atVote)));
+    const now = this.#vetoOn(record, set, windows.updated(decision, record, atVote));
     if (now?.problem !== undefined && isLacking && windows.isCatchingUp)
       return { ...CATCHING_UP, code: 'VETO_UNKNOWN', isTemporary: true };
     if (now?.problem === undefined) return now && vetoRefusal(now);
@@ -156,7 +181,7 @@ export class Screening {
     const kind = statedKind(body);
     if (kind === undefined) return null;
     if (!rulebook.vetoes.has(kind)) return undefined;
-    const veto = rulebook.vetoOn(withWindows(this.#read(approved), windows.setOf(kind), []));
+    const veto = this.#vetoOn(this.#read(approved), windows.setOf(kind), []);
     return veto === undefined || veto.problem !== undefined ? undefined : vetoRefusal(veto).message;
   }
 
@@ -174,20 +199,40 @@ export class Screening {
 
   /** The refusal that a valid record would get now. It changes nothing. */
   refusalOf(proposal: IdentifiedProposal, record = this.#read(proposal)): Refusal | undefined {
-    const { readers, windows } = this.#parts;
-    if (record.ownBreach !== undefined)
+    const { readers, windows, plainKinds } = this.#parts;
+    const plain = readers().plainOf(record);
+    if (plain === undefined && isMaskedKind(record.kind) && !plainKinds?.has(record.kind))
+      return readers().maskOf(record.kind) ? UNMASKED : NO_MASK;
+    // A misspelt kind must not send plain records to all members.
+    if (readers().hasMasks && !readers().policy.schemas.has(record.kind)) return UNDECLARED;
+    const breach = plain?.ownBreach ?? record.ownBreach;
+    if (breach !== undefined)
       return {
         code: 'RECORD_SCHEMA',
-        message: `The record does not fit the schema of ${record.kind}: ${record.ownBreach}.`,
+        message: `The record does not fit the schema of ${record.kind}: ${breach}.`,
       };
     const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
-    const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));
+    const veto = this.#vetoOn(record, seen?.set, seen?.values ?? [], plain);
     if (veto?.problem !== undefined && windows.isCatchingUp && seen?.values.includes('unknown')) return CATCHING_UP;
     if (veto?.problem !== undefined && seen !== undefined && this.#readsUnknown(seen))
       return temporary(vetoRefusal(veto));
     const later = veto && seen && windows.peekAfterStop(proposal, record);
-    if (later && !readers().policy.rulebook.vetoOn(withWindows(record, later.set, later.values))) return AFTER_STOP;
+    if (later && !this.#vetoOn(record, later.set, later.values, plain)) return AFTER_STOP;
     return veto && vetoRefusal(veto);
+  }
+
+  /** Vetoes read the plain form of a record that this member has masked. */
+  #vetoOn(
+    record: ReadRecord,
+    set: SeenWindows['set'] | undefined,
+    values: readonly WindowValue[],
+    plain = this.#parts.readers().plainOf(record),
+  ): ReturnType<Rulebook['vetoOn']> {
+    const { rulebook } = this.#parts.readers().policy;
+    const veto = rulebook.vetoOn(withWindows(plain ?? record, set, values));
+    if (plain === undefined || veto?.problem === undefined) return veto;
+    // A list is in doubt about another spelling of an entry, but it finds the pseudonym.
+    return rulebook.vetoOn(withWindows(record, set, values)) ?? veto;
   }
 
   /** True if a veto reads a window for which this node lacks records. */
@@ -230,6 +275,10 @@ export class Screening {
     const read = this.#parts.readers().policy.rulebook.vetoes.get(kind);
     return read !== undefined && this.#parts.windows.setOf(kind)?.windows.some(({ name }) => read.has(name)) === true;
   }
+}
+
+function mayHaveMasked({ bytes, kinds }: Payload): boolean {
+  return kinds.some(isRecordKind) && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(MASKED_MARK);
 }
 
 /** Empty for a proposal that is no record. */

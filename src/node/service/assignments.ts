@@ -10,6 +10,7 @@ import type { Store } from '../../store/store.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Audit } from '../audit-log.ts';
 import { idOf } from '../features/review/rulings.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { Freshness } from './freshness.ts';
 import { type Lookup, parseId } from './lookup.ts';
 import { firstProposalOf, isOwnRecord, type OwnRecordParts, ownUnderKey } from './own-records.ts';
@@ -17,7 +18,7 @@ import { firstProposalOf, isOwnRecord, type OwnRecordParts, ownUnderKey } from '
 /** Ids in one entry of the audit log. */
 const AUDITED_AT_ONCE = 20;
 
-export interface AssignmentParts extends OwnRecordParts {
+export interface AssignmentParts extends OwnRecordParts, Pick<NodeParts, 'agent'> {
   readonly kernels: Kernels;
   readonly store: Pick<Store, 'owners'>;
   readonly lookup: Lookup;
@@ -72,10 +73,11 @@ export async function assignRecords(parts: AssignmentParts, client: Submitter, a
 }
 
 function find(parts: AssignmentParts, kind: string, name: string): ArchivedDecision {
-  const { kernels, lookup, freshness } = parts;
+  const { kernels, lookup, freshness, agent } = parts;
   if (kind !== '') recordText({ kind, key: name, data: {} });
   freshness.require(kind === '' ? 'this decision was made' : 'no other decision has this key');
-  const found = kind === '' ? lookup.byId(parseId(name)) : lookup.byKey(recordKey(kernels, kind, name));
+  const found =
+    kind === '' ? lookup.byId(parseId(name)) : lookup.byKey(recordKey(kernels, kind, agent.readers.keyOf(kind, name)));
   const decision = found?.state === 'decided' ? found.archived : undefined;
   if (decision !== undefined) return (kind !== '' && ownUnderKey(parts, decision, undefined)) || decision;
   freshness.require('no decision has this id');

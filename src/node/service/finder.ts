@@ -20,7 +20,7 @@ const AHEAD = 'This node has not reached the cursor: it is behind, or the cursor
 const DELETED = 'This node does not keep all earlier decisions, so the list may lack some: ask another node for those.';
 const NO_MEMBER = 'No member has had the name of this proposer: check its spelling.';
 
-export interface FinderParts extends Pick<SearchParts, 'standings'> {
+export interface FinderParts extends Pick<SearchParts, 'standings' | 'keyOf'> {
   readonly kernels: Kernels;
   readonly archive: ArchiveReader;
   /** Throws `NODE_STARTING` while the archive may have forged decisions. */
@@ -136,7 +136,7 @@ export class DecisionFinder {
         visibility: range.visibility,
       }),
       cursor: cursorText(cursor),
-      ...(key !== undefined && { key }),
+      ...(key !== undefined && { key: this.#parts.keyOf?.(query.kind ?? decision.kind, key) ?? key }),
     });
     try {
       return searchArchive({ ...this.#parts, outcomeOf }, { ...query, after: undefined, ...range });

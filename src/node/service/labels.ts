@@ -15,9 +15,11 @@ import type { Clock } from '../clock.ts';
 import type { GivenLabel, Labelled, Labeller, Labelling } from '../features/labels/labeller.ts';
 import type { Reported } from '../features/learning/private-labels.ts';
 import { type Visibility, visibleById } from '../features/owners/visibility.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { Freshness } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
 import { type Lookup, parseId, unknownProposal } from './lookup.ts';
+import { maskedRecordOf } from './masking.ts';
 import { firstProposalOf, type OwnRecordParts, ownUnderKey } from './own-records.ts';
 import type { RecordService } from './records.ts';
 import type { WaitingCalls } from './waiting-calls.ts';
@@ -31,7 +33,7 @@ const MAX_WAITING_WRITES = 12_000;
 const MAX_PAUSE_MS = 2000;
 const LOOK_MS = 10;
 
-export interface LabelServiceParts extends OwnRecordParts {
+export interface LabelServiceParts extends OwnRecordParts, Pick<NodeParts, 'agent' | 'plainKinds'> {
   readonly kernels: Kernels;
   readonly clock: Clock;
   readonly store: Pick<Store, 'stats'>;
@@ -86,7 +88,8 @@ export class LabelService {
       freshness.require('no decision has this id');
       throw unknownProposal(parseId(id), archive, options.visibility);
     }
-    const proposal = labelledOf(kernels, rules, this.#held(decision), options.publish, submission);
+    const proposed = submission && { ...submission, record: maskedRecordOf(this.#parts, submission.record) };
+    const proposal = labelledOf(kernels, rules, this.#held(decision), options.publish, proposed);
     const given = this.#given(decision, proposal, reject, options.visibility);
     labeller.requireUse(given, options.publish);
     const labelling = { ...this.#labelling(options), isEvidenceEnough: true };

@@ -18,9 +18,10 @@ import type { Visibility } from '../features/owners/visibility.ts';
 import { idOf, isUndecided } from '../features/review/rulings.ts';
 import type { Standing, Standings } from '../features/review/standing.ts';
 import type { Proofs } from '../history/proofs.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { Found } from './lookup.ts';
 
-export interface OutcomeParts {
+export interface OutcomeParts extends Pick<NodeParts, 'agent'> {
   readonly kernels: Kernels;
   readonly proofs: Proofs;
   readonly archivist: Archivist;
@@ -127,15 +128,19 @@ export class Outcomes {
       archived.client || (isOfClient ? this.#parts.owners.clientAt(archived.cursor, entry.decided.id) : '');
     const proposal = withVotes || entry.keyHash !== undefined ? archived.proposal()?.proposal : undefined;
     const record = proposal && readRecord(this.#parts.kernels, proposal);
+    const mask = this.#parts.agent.readers.maskOf(kind);
+    const plain = record && mask?.open(record);
     return {
       ...(kind !== '' && { kind }),
       ...(record?.key !== undefined && { key: record.key }),
+      ...(plain?.key !== undefined && { plainKey: plain.key }),
       decidedMs: entry.timeMs,
       cursor: cursorText(archived.cursor),
       ...(proposer !== '' && { proposer }),
       ...(client !== '' && { client }),
       ...(withVotes && { votes: isClaim ? archived.votes.map((vote) => ({ ...vote, model: '' })) : archived.votes }),
       ...(withVotes && record && { record, salt: saltIn(proposal), expiryMs: proposal.expiryMs }),
+      ...(withVotes && plain && { plain: mask!.disclosure(record, plain) }),
     };
   }
 

@@ -30,6 +30,7 @@ import type { TimeWatch } from '../time/time-watch.ts';
 import type { Freshness } from './freshness.ts';
 import type { LapsedService } from './lapsed.ts';
 import { type Found, type Lookup, MAX_SEARCHED_UNDER_KEY, parseId, unknownProposal } from './lookup.ts';
+import { maskedRecordOf } from './masking.ts';
 import type { OutcomeDetails, Outcomes } from './outcomes.ts';
 import type { PendingRecords } from './pending.ts';
 import { keyTakenOutsideScope, type Repeat, repeatOf, type Salting, saltingFor, saltOf } from './repeats.ts';
@@ -38,7 +39,7 @@ import type { WaitingCalls } from './waiting-calls.ts';
 
 const NO_DECISIONS = ([] as ArchivedDecision[]).values();
 
-export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | 'agent' | 'randomSalt'> {
+export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | 'agent' | 'randomSalt' | 'plainKinds'> {
   readonly rules: DecisionRules;
   readonly windows: Pick<Windows, 'setOf'>;
   readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'checkpoints'>;
@@ -163,7 +164,7 @@ export class RecordService {
           continue;
         }
         const options = { expiryMs: record?.key === undefined ? expiryMs : keyedExpiryMs, salt: salts[at], reconsider };
-        const made = this.#make(record, options, sender);
+        const made = this.#make(maskedRecordOf(this.#parts, record, options.salt !== undefined), options, sender);
         if ('id' in made) {
           results[at] = taken(at, made.id, made.proposal);
           repeated.push(made.id);
@@ -256,9 +257,10 @@ export class RecordService {
   }
 
   /** Throws `KEY_TAKEN` if the key was approved, and this node no longer has the decision. */
-  async #getByKey({ kind, key }: RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
+  async #getByKey({ kind, key: given }: RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
     const { kernels, lookup, freshness, waiting, outcomes, archivist } = this.#parts;
-    recordText({ kind, key: key ?? '', data: {} });
+    recordText({ kind, key: given ?? '', data: {} });
+    const key = this.#parts.agent.readers.keyOf(kind, given);
     const keyHash = recordKey(kernels, kind, key);
     const byKey = (): ReturnType<Lookup['byKey']> => lookup.byKey(keyHash, options.visibility);
     let found = byKey();
@@ -325,21 +327,26 @@ export class RecordService {
     if (key !== undefined) freshness.require('this key is free');
     requireNo(this.#parts.kindGate.refusalOf(record, sender.caller.host));
     this.#requireJudged(record);
-    if (key !== undefined) this.#requireTidyKeyFree(record.kind, key, proposal);
+    if (key !== undefined) this.#requireTidyKeyFree(record, key, proposal);
     if (key !== undefined) pending.add(proposal, sender.caller.owner);
     return repeat;
   }
 
   /** Keys are agreed as they are written. But an export can turn `7001` into `7001.0`, and that payment must not be approved twice. */
-  #requireTidyKeyFree(kind: string, key: string, proposal: Proposal): void {
-    const { kernels, archivist, pending, screening } = this.#parts;
-    const tidy = converted(key, 'id');
-    if (typeof tidy !== 'string' || tidy === key) return;
-    const hash = recordKey(kernels, kind, tidy);
+  #requireTidyKeyFree(record: JsonRecord, key: string, proposal: Proposal): void {
+    const { kernels, archivist, pending, screening, agent } = this.#parts;
+    const mask = agent.readers.maskOf(record.kind);
+    const written = mask?.open(record)?.key ?? key;
+    const tidy = converted(written, 'id');
+    if (typeof tidy !== 'string' || tidy === written) return;
+    const hash = recordKey(kernels, record.kind, mask?.keyOf(tidy) ?? tidy);
     const isApproved = archivist.keys.winner(hash) !== undefined;
     if (!isApproved && pending.under(hash).length === 0) return;
     requireNo(screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal))));
-    const message = `The key ${JSON.stringify(key)} is another spelling of ${JSON.stringify(tidy)}, under which a record ${isApproved ? 'was approved' : 'awaits its decision'}. For the same event, repeat the call with that key.`;
+    const spelling = mask
+      ? 'differs only by blanks, unusual characters or a final .0 from another one'
+      : `${JSON.stringify(key)} is another spelling of ${JSON.stringify(tidy)}`;
+    const message = `The key ${spelling}, under which a record ${isApproved ? 'was approved' : 'awaits its decision'}. For the same event, repeat the call with that key.`;
     throw new PqError('KEY_TAKEN', message);
   }
 
@@ -384,8 +391,8 @@ export class RecordService {
   /** True if a call surely repeats no earlier one. This costs much less than making its proposal. */
   #isNew({ kind, key }: JsonRecord, expiryMs: number | undefined): boolean {
     if (typeof key !== 'string') return key === undefined && expiryMs === undefined;
-    const { kernels, archivist, pending } = this.#parts;
-    const hash = recordKey(kernels, kind, key);
+    const { kernels, archivist, pending, agent } = this.#parts;
+    const hash = recordKey(kernels, kind, agent.readers.keyOf(kind, key));
     if (pending.under(hash).length > 0 || archivist.keys.winner(hash) !== undefined) return false;
     return archivist.reader.byKey(hash).next().done === true;
   }

@@ -22,6 +22,8 @@ const VALUE_BYTES = 20;
 export interface SearchParts {
   readonly kernels: Kernels;
   readonly archive: ArchiveReader;
+  /** The key under which the network knows a client's key. */
+  readonly keyOf?: ((kind: string, key: string) => string) | undefined;
   /** Absent where there are no reviews. */
   readonly standings?: Pick<Standings, 'of' | 'isRuling' | 'ruledBy' | 'answerOn'> | undefined;
   readonly outcomeOf: (row: Row) => FinalOutcome;
@@ -147,10 +149,10 @@ function* untilDeleted(
 }
 
 /** The decisions under the kind and key of a filter, and their rulings, the newest first. Undefined if the index cannot give them all. */
-function underKey({ kernels, archive, standings }: SearchParts, search: Search): ArchivedDecision[] | undefined {
+function underKey({ kernels, archive, standings, keyOf }: SearchParts, search: Search): ArchivedDecision[] | undefined {
   const { kind, key, attempts } = search;
   if (kind === undefined || key === undefined || !archive.isComplete) return undefined;
-  const found = [...archive.byKey(recordKey(kernels, kind, key)).take(MAX_INDEXED_DECISIONS + 1)];
+  const found = [...archive.byKey(recordKey(kernels, kind, keyOf?.(kind, key) ?? key)).take(MAX_INDEXED_DECISIONS + 1)];
   if (found.length > MAX_INDEXED_DECISIONS) return undefined;
   const rulings = attempts ? [] : found.flatMap((decision) => standings?.answerOn(decision)?.decision ?? []);
   return [...found, ...rulings].sort((a, b) => compareCursors(b.cursor, a.cursor));
@@ -158,12 +160,12 @@ function underKey({ kernels, archive, standings }: SearchParts, search: Search):
 
 /** Gives the row at the place of a decision; undefined if the search has none there. */
 function rowsOf(
-  { kernels, archive, standings }: SearchParts,
+  { kernels, archive, standings, keyOf }: SearchParts,
   search: Search,
   top: Cursor,
 ): (at: ArchivedDecision) => Row | undefined {
   const { kind, decision: asked, startMs = 0, attempts, rulings, isStream } = search;
-  const matches = matcherOf({ kernels, archive }, search);
+  const matches = matcherOf({ kernels, archive, keyOf }, search);
   return (at) => {
     if (at.entry.timeMs < startMs) return undefined;
     if (attempts !== true && kind === undefined && at.kind === LABELS_KIND) return undefined;
@@ -187,7 +189,7 @@ function rowsOf(
 
 /** Tests the kind, the key and the proposer. Keys are compared by their hashes, which stay when a body is deleted. */
 function matcherOf(
-  { kernels, archive }: Pick<SearchParts, 'kernels' | 'archive'>,
+  { kernels, archive, keyOf }: Pick<SearchParts, 'kernels' | 'archive' | 'keyOf'>,
   { kind, key, proposer }: DecisionFilter,
 ): (decision: ArchivedDecision) => boolean {
   const hashes = new Map<string, Uint8Array>();
@@ -198,7 +200,7 @@ function matcherOf(
   const hasKey = (found: ArchivedDecision): boolean => {
     if (found.entry.keyHash === undefined) return false;
     const named = kind ?? kindOf(found);
-    if (!hashes.has(named)) hashes.set(named, recordKey(kernels, named, key!));
+    if (!hashes.has(named)) hashes.set(named, recordKey(kernels, named, keyOf?.(named, key!) ?? key!));
     return equalBytes(found.entry.keyHash, hashes.get(named)!);
   };
   return (found) =>
@@ -221,8 +223,8 @@ function proofsIn({ proof, review, evidence }: FinalOutcome): Uint8Array[] {
 
 /** An upper estimate of an outcome's size, as JSON and as protobuf. */
 function bytesOf(outcome: FinalOutcome): number {
-  const { key, record, votes = [] } = outcome;
-  const text = JSON.stringify([key, record]);
+  const { key, record, plainKey, plain, votes = [] } = outcome;
+  const text = JSON.stringify([key, record, plain?.record ?? [], plainKey ?? []].flat());
   const values = text.split(/[,[{]/).length;
   const proofBytes = proofsIn(outcome).reduce((sum, { length }) => sum + Math.ceil((4 * length) / 3), 0);
   return FIELDS_BYTES + Buffer.byteLength(text) + values * VALUE_BYTES + votes.length * VOTE_BYTES + proofBytes;

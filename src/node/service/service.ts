@@ -52,6 +52,7 @@ import type { ReportedRecord } from './labelled.ts';
 import { LabelService } from './labels.ts';
 import { type LapsedParts, LapsedService } from './lapsed.ts';
 import { Lookup } from './lookup.ts';
+import { MaskService } from './masking.ts';
 import { Outcomes } from './outcomes.ts';
 import { isOwnRecord } from './own-records.ts';
 import { PendingRecords } from './pending.ts';
@@ -66,7 +67,10 @@ const INDEX_WAIT_MS = 3000;
 
 /** The parts of a node that the service answers from. */
 export interface ServiceParts
-  extends Pick<NodeParts, 'genesis' | 'identity' | 'store' | 'agent' | 'application' | 'randomSalt' | 'audit'>,
+  extends Pick<
+      NodeParts,
+      'genesis' | 'identity' | 'store' | 'agent' | 'application' | 'randomSalt' | 'audit' | 'plainKinds'
+    >,
     Omit<ProposalServiceParts, 'freshness' | 'store' | 'own' | 'owners' | 'proofs'>,
     Pick<LapsedParts, 'maxExpiryAt'>,
     Omit<FreshnessParts, 'archivist' | 'store'> {
@@ -97,6 +101,7 @@ export class NodeService {
   /** Resolves when the node begins to stop. The service still answers queries in that turn of the event loop. */
   readonly stopping: Promise<void>;
   readonly records: RecordService;
+  readonly masking: MaskService;
   readonly proposals: ProposalService;
   readonly proofs: Pick<Proofs, 'ofCommit'>;
   /** Lists and streams of decisions. */
@@ -182,6 +187,7 @@ export class NodeService {
     this.lapsed = new LapsedService({ ...parts, archive, freshness, lookup, outcomes, waiting, name });
     this.assign = (client, asked) =>
       assignRecords({ ...parts, archive, freshness, lookup, standings, name, own }, client, asked);
+    this.masking = new MaskService(parts);
     this.records = new RecordService({
       ...{ ...parts, freshness, pending, lookup, outcomes, waiting, own },
       lapsed: this.lapsed,
@@ -208,6 +214,7 @@ export class NodeService {
     });
     this.finder = new DecisionFinder({
       ...{ kernels, archive, standings },
+      keyOf: (kind, key) => parts.agent.readers.keyOf(kind, key),
       requireCheckpoint: () => freshness.require('this decision was made'),
       outcomeOf: (decision, details) => outcomes.of(lookup.of(decision), details) as FinalOutcome,
     });
@@ -294,10 +301,11 @@ export class NodeService {
       const set = this.windows.setOf(kind);
       const models = judges.map(({ fields }) => withSources(fields, set).filter(({ path }) => path !== WHOLE_RECORD));
       const ruled = rulebook.rules.flatMap((rule) => (rule.kind === kind ? rulebook.fieldsOf(rule) : []));
+      const schema = schemas.get(kind);
       const declared = {
         ...(rulebook.judges(kind) && { rules: withSources(ruled, set) }),
         ...(rulebook.vetoes.has(kind) && { vetoes: [...rulebook.vetoes.get(kind)!] }),
-        ...(schemas.has(kind) && { schema: schemas.get(kind)!.document }),
+        ...(schema && { schema: (schema.plain ?? schema).document }),
       };
       if (set === undefined) return { kind, fields: models.flat(), models, ...declared };
       // Rules and other members' records need these fields too.

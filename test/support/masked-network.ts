@@ -1,0 +1,103 @@
+/** Real validators in this process that mask card payments. Each has its own secret, an API and a log. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Agent } from '../../src/library/agent.ts';
+import { untilReviewing } from '../../src/library/review-models.ts';
+import { startNode } from '../../src/library/start-node.ts';
+import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
+import { initHome } from '../../src/node/home/home.ts';
+
+export const KIND = 'masked.card';
+export const CARD_MASK = { open: ['amount'], own: ['customer'], shared: ['terminal'] };
+export const CARD_SCHEMA = {
+  type: 'object',
+  additionalProperties: false,
+  required: ['amount', 'customer', 'terminal'],
+  properties: {
+    amount: { type: 'number', minimum: 0 },
+    customer: { type: 'string' },
+    terminal: { type: 'string' },
+    name: { type: 'string', maxLength: 50 },
+  },
+};
+const RULES = [{ when: 'amount > 1000', verdict: 'reject' }, { otherwise: 'approve' }];
+
+export function payment(key, data = {}, kind = KIND) {
+  return {
+    kind,
+    ...(key && { key }),
+    data: { amount: 50, customer: 'C-4711', terminal: 'T-42', name: 'Zoë Müller', ...data },
+  };
+}
+
+/**
+ * By default, payments above 1000 are rejected. `settings(index, write)` replaces options of `startNode`, and `write(name, content)` makes a
+ * file for them. Only the first `running` validators are started.
+ */
+export async function startMaskedNetwork({
+  validators = 4,
+  running = validators,
+  mask = CARD_MASK,
+  schema = CARD_SCHEMA,
+  settings = (_index, _write) => ({}),
+} = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'pq-masks-'));
+  const write = (name, content) => {
+    writeFileSync(join(folder, name), typeof content === 'string' ? content : JSON.stringify(content));
+    return join(folder, name);
+  };
+  const genesis = devnetGenesis(validators);
+  const homes = genesis.validators.map((_, index) => join(folder, `home-${index}`));
+  const logs = homes.map(() => []);
+  const nodes = [];
+  const urls = [];
+  const masksOf = (index) => ({
+    [KIND]: {
+      ...mask,
+      secret: write(`own-${index}.secret`, `0${index}`.repeat(32)),
+      sharedSecret: write('shared.secret', 'ff'.repeat(32)),
+    },
+  });
+  const restart = async (index, changes = {}) => {
+    await nodes[index]?.stop({ drain: false });
+    nodes[index] = await startNode({
+      agent: new Agent(),
+      home: homes[index],
+      seed: devnetSeed(index),
+      signer: 'wasm',
+      api: urls[index] ? Number(new URL(urls[index]).port) : 0,
+      peers: nodes.flatMap((node, other) => (other === index ? [] : node.address)),
+      log: (entry) => logs[index].push(entry),
+      schemas: { [KIND]: write('card.schema.json', schema) },
+      masks: masksOf(index),
+      rules: { [KIND]: RULES },
+      ...settings(index, write),
+      ...changes,
+    });
+    urls[index] = nodes[index].api;
+  };
+  const stop = async () => {
+    await Promise.all(nodes.map((node) => node.stop({ drain: false })));
+    rmSync(folder, { recursive: true, force: true });
+  };
+  /** The JSON of an answer or an error. */
+  const call = async (index, method, request) => {
+    const body = typeof request === 'string' ? request : JSON.stringify(request);
+    const headers = { 'content-type': 'application/json', connection: 'close' };
+    return (await fetch(`${urls[index]}/pq.v1.Decisions/${method}`, { method: 'POST', headers, body })).json();
+  };
+  try {
+    for (let index = 0; index < running; index++) {
+      mkdirSync(homes[index]);
+      await initHome(homes[index], { genesis, seed: devnetSeed(index) });
+      await restart(index);
+    }
+    await Promise.all(nodes.map((node) => node.ready({ timeout: 60_000 })));
+    for (const node of nodes) await untilReviewing(() => node.listReviews());
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return { genesis, nodes, urls, homes, logs, write, masksOf, call, restart, stop };
+}
