@@ -35,6 +35,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     review: async () => (await import('./commands/review.ts')).addReviewCommand,
     report: async () => (await import('./commands/report.ts')).addReportCommand,
     windows: async () => (await import('./commands/windows.ts')).addWindowsCommand,
+    mask: async () => (await import('./commands/mask.ts')).addMaskCommand,
     hallucinations: async () => (await import('./commands/hallucinations.ts')).addHallucinationsCommand,
   },
   'Run a validator:': {

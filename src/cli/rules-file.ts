@@ -7,25 +7,37 @@ import { fromYaml, withRulesFiles } from './own/settings.ts';
 
 export const RULES_OPTION = [
   '--rules <file|yaml>',
-  'config.yaml, or another YAML file with the settings rules, lists and schemas, or the rules themselves (docs/rules.md)',
+  'config.yaml, or another YAML file with the settings rules, lists, schemas and masks, or the rules themselves (docs/rules.md)',
 ] as const;
 
-/** The paths of its lists and schemas become absolute. Other settings are ignored. Throws `CONFIG_…` and the system's errors. */
-export function readRulesFile(given: string): RuleSettings & Pick<Settings, 'schemas'> {
+/**
+ * The paths of its lists and schemas become absolute. Other settings and the secrets of masks are ignored. The flag `schema` serves
+ * a mask whose schema the file lacks. Throws `CONFIG_…` and the system's errors.
+ */
+export function readRulesFile(
+  given: string,
+  flags: { readonly kind?: string; readonly schema?: string } = {},
+): RuleSettings & Pick<Settings, 'schemas' | 'masks'> {
   const value = existsSync(given) ? given : fromYaml(given, '--rules', 'CONFIG_VALUE');
   const {
     rules = {},
     lists = {},
     schemas = {},
+    masks = {},
   } = parseSettings(withRulesFiles([{ name: 'rules', values: [value], source: '--rules' }]));
   const absolute = Object.entries(lists).map(([name, list]) => {
     if (typeof list === 'string') return [name, resolve(list)];
     return [name, 'file' in list ? { ...list, file: resolve(list.file) } : list];
   });
   const files = Object.entries(schemas).map(([kind, file]) => [kind, resolve(file)]);
+  const [chosen, other] = Object.keys(masks).filter((kind) => kind === (flags.kind ?? kind));
+  if (flags.schema !== undefined && chosen !== undefined && other === undefined && !Object.hasOwn(schemas, chosen))
+    files.push([chosen, resolve(flags.schema)]);
+  const masked = Object.entries(masks).map(([kind, { secret, sharedSecret, ...fields }]) => [kind, fields]);
   return {
     rules,
     lists: Object.fromEntries(absolute),
     ...(files.length > 0 && { schemas: Object.fromEntries(files) }),
+    ...(masked.length > 0 && { masks: Object.fromEntries(masked) }),
   };
 }

@@ -12,7 +12,7 @@ import type { Settings } from './validator/settings.ts';
 /** `throwaway`: random secrets, for a check or a rehearsal that sends no record. */
 export type Secrets = 'files' | 'throwaway';
 
-const SECRET_BYTES = 32;
+export const SECRET_BYTES = 32;
 const SECRET = /^[0-9a-f]{64}$/i;
 const MAX_SECRET_FILE_BYTES = 1024;
 

@@ -7,7 +7,7 @@ import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
 import type { Model } from '../agent/model.ts';
 import { doubtsOf } from '../agent/model-doubt.ts';
 import { ANY_KIND, type ProposalData } from '../agent/proposals.ts';
-import type { PolicyReaders } from '../agent/records/kind-readers.ts';
+import type { MaskedPolicy } from '../agent/records/learnable.ts';
 import { requireOpenInputs } from '../agent/records/mask-check.ts';
 import { tryModels } from '../agent/trial.ts';
 import type { ReviewPage } from '../api/review.ts';
@@ -62,10 +62,8 @@ export async function openReviews(
   return options;
 }
 
-type Fields = Pick<PolicyReaders, 'schemas' | 'windows'>;
-
 /** Throws `CONFIG_VALUE` for a slow model of another kind, and `MASK_READ`. */
-function requireReviewerOf(kind: string, model: Model, policy: Fields): void {
+function requireReviewerOf(kind: string, model: Model, policy: MaskedPolicy): void {
   if (model.kind === kind || model.kind === ANY_KIND) {
     requireOpenInputs([{ name: model.name, kind, reader: model.reader }], policy);
     return;
@@ -92,7 +90,7 @@ export async function reloadReviews(
     recent,
     isForced,
     policy,
-  }: { atStart: Settings['review']; recent: readonly ProposalData[]; isForced: boolean; policy: Fields },
+  }: { atStart: Settings['review']; recent: readonly ProposalData[]; isForced: boolean; policy: MaskedPolicy },
 ): Promise<ReviewsReloaded> {
   const termsOf = (all: typeof review): object[] =>
     Object.keys(all)

@@ -1,6 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProposalData } from '../agent/proposals.ts';
+import type { MaskFields } from '../agent/records/mask.ts';
 import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
@@ -28,6 +29,7 @@ import type { LocalNode } from './local-node.ts';
 import { untilReviewing } from './review-models.ts';
 import { startNode } from './start-node.ts';
 import { temporaryHome } from './temporary-home.ts';
+import { withTestSecrets } from './test-secrets.ts';
 import type { SettingOptions } from './validator/settings.ts';
 
 /** The verdict of a {@link TestJudge}. */
@@ -59,6 +61,8 @@ export interface TestNetworkOptions {
   readonly windows?: SettingOptions['windows'];
   /** The setting `schemas` of every validator: a file for each kind. */
   readonly schemas?: SettingOptions['schemas'];
+  /** The setting `masks` of every validator. The network makes its own secrets. */
+  readonly masks?: Readonly<Record<string, MaskFields>>;
   /** The setting `forests` of every validator. Give each its records with `node(index).addTrainingData`. */
   readonly forests?: SettingOptions['forests'];
   /** Gives each validator an API, for tests of programs that use `connect` or HTTP: see `urls`. Default: false. */
@@ -213,6 +217,7 @@ export class TestNetwork implements Decisions {
       ...(this.#options.lists && { lists: this.#options.lists }),
       ...(this.#options.windows && { windows: this.#options.windows }),
       ...(this.#options.schemas && { schemas: this.#options.schemas }),
+      ...(this.#options.masks && { masks: withTestSecrets(this.#options.masks, this.#folder, index) }),
       ...(this.#options.forests && { forests: this.#options.forests }),
       peers: this.#nodes.flatMap((other) => (other === null ? [] : [other.address])),
       ...(this.#options.api === true && { api: this.#ports[index] ?? 0 }),

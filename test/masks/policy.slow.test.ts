@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { tryRules } from '../../src/agent/rules/trial.ts';
+import { specOf } from '../../src/cli/learning/columns.ts';
 import { loadPolicy } from '../../src/library/validator/policy.ts';
+import { devnetGenesis } from '../../src/node/devnet.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 
 const kind = 'masked.pay';
@@ -37,8 +39,8 @@ const masks = {
 };
 const known = ['DE89 3704', '0042', 'Mallory'];
 
-async function policyOf(settings, models = []) {
-  const policy = await loadPolicy({ schemas, masks, lists: { known }, ...settings }, undefined, undefined, 'throwaway');
+async function policyOf(settings, models = [], genesis = undefined) {
+  const policy = await loadPolicy({ schemas, masks, lists: { known }, ...settings }, genesis, undefined, 'throwaway');
   policy.checkWith(models);
   const masked = (data) => recordData(policy.schemas.get(kind).mask.apply({ kind, data }).record);
   return { ...policy, masked };
@@ -136,4 +138,13 @@ test.each([
 ])('a model for %s that reads %j gives %s', async (judged, paths, code) => {
   const fields = paths.map((path) => ({ path, wants: 'value', isOptional: false, spelling: 'withoutSpaces' }));
   expect(await codeOf(policyOf({}, [{ name: 'model', kind: judged, reader: { fields } }]))).toBe(code);
+});
+
+test.each([
+  ['amount', 'no error'],
+  ['income', 'MASK_READ'],
+])('a shared model that reads %s gives %s', async (path, code) => {
+  const items = Array.from({ length: 50 }, (_, i) => ({ kind, data: { [path]: i }, reject: i > 25 }));
+  const genesis = devnetGenesis(1, [specOf(items, [{ path, isText: false }])]);
+  expect(await codeOf(policyOf({}, [], genesis))).toBe(code);
 });

@@ -8,12 +8,23 @@ import { sourcesOf, type WindowSet } from './window-set.ts';
 const loosened = new WeakMap<RecordSchema, Promise<RecordSchema>>();
 
 /** A schema that checks only the fields which windows read. */
-export async function sourceSchemaOf(schema: RecordSchema, set: WindowSet): Promise<RecordSchema> {
+export function sourceSchemaOf(schema: RecordSchema, set: WindowSet): Promise<RecordSchema> {
+  const paths = sourcesOf(set).map(({ path }) => path);
+  return partSchemaOf(schema, paths, true);
+}
+
+/** A schema that checks only the fields at `paths`. Without `keepsRequired`, a record may lack each of them. */
+export async function partSchemaOf(
+  schema: RecordSchema,
+  paths: readonly string[],
+  keepsRequired: boolean,
+): Promise<RecordSchema> {
   if (!loosened.has(schema)) loosened.set(schema, schemaOf(withoutRequired(schema.document)));
   const { breachOf } = await loosened.get(schema)!;
-  const paths = sourcesOf(set).map(({ path }) => path);
   const isRead = (path: string): boolean => paths.some((each) => each === path || each.startsWith(`${path}.`));
-  const required = [...schema.fields].flatMap(([path, { isRequired }]) => (isRequired && isRead(path) ? path : []));
+  const required = [...schema.fields].flatMap(([path, { isRequired }]) =>
+    keepsRequired && isRequired && isRead(path) ? path : [],
+  );
   return {
     ...schema,
     breachOf(data) {

@@ -2,6 +2,7 @@ import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
+import { isMaskedKind } from '../../app/masked-format.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
@@ -44,6 +45,8 @@ const DEFAULT_MEMBERS = 4;
 /** Length of a learning round in a genesis document. On one machine rounds are shorter, to save time. */
 const OWN_NETWORK_MS = 2000;
 const MAX_ROUNDS = 10_000;
+const UNMASKED =
+  'The model may name values that a mask hides. Before other members get it, learn again with --rules config.yaml.';
 
 export function addLearnCommand(program: Command): void {
   addWindowOptions(addBudgetOptions(addTableOptions(addLabelOptions(program.command('learn')))))
@@ -52,6 +55,10 @@ export function addLearnCommand(program: Command): void {
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
     .option('--kind <name>', 'kind of the records, if they do not name it themselves', kindNamed)
     .option('--without <name>', 'leave out this column; may be given several times', collect(String), [])
+    .option(
+      '--rules <file>',
+      'config.yaml, or another file with masks and schemas: learn only from open fields and windows',
+    )
     .option('--by <name>', 'divide the records by this column, such as bank; default: every member gets the same kind')
     .option(
       '--members <n>',
@@ -144,6 +151,8 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
         replaceFile(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
       if (out !== undefined) terminal.line(terminal.paint('yellow', spentText(epsilon, rounds)));
+      if (out !== undefined && options.rules === undefined && isMaskedKind(task.spec.kind))
+        terminal.line(terminal.paint('yellow', UNMASKED));
       return new Set(learned.report.hashes).size === 1;
     } finally {
       terminal.clearStatus();

@@ -92,10 +92,12 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
   const { svg, json, out, falseAlarms, reviews } = options;
   for (const file of [svg, json, out]) if (typeof file === 'string') requireFolderOf(file);
   const genesis = await genesisFor(options);
-  const settings = options.rules === undefined ? {} : readRulesFile(options.rules);
+  const settings = options.rules === undefined ? {} : readRulesFile(options.rules, options);
   const checks = new Checks();
   const given = { ...settings, windows: options.windows === undefined ? [] : [options.windows] };
-  const { rulebook, windows, schemas } = await loadPolicy(given, genesis, checks);
+  const loaded = await loadPolicy(given, genesis, checks, 'throwaway');
+  const { windows, schemas } = loaded;
+  const rulebook = loaded.rulebook.forPlainRecords();
   const hasModels = options.member.length > 0;
   const memberFiles = genesis.validators.map((_, i) => options.member[i] ?? '');
   // Members with the same files share an agent, so that each model judges the table once.
@@ -133,7 +135,10 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
       options.pooled === true || genesis.application.decide?.[kind] === 'pooled' ? 'pooled' : 'quorum';
     const all = await judgeTable(path, { members, committee, ruleFor }, options, policy);
     printRemarks(all.notes);
-    if (options.rules !== undefined) requireRules(rulebook, all.kind, options.pooled === true);
+    // The file of --rules may have only the mask of this kind.
+    const isOnlyMask = hasModels && schemas.get(all.kind)?.mask !== undefined && !rulebook.judges(all.kind);
+    const hasRules = options.rules !== undefined && !isOnlyMask;
+    if (hasRules) requireRules(rulebook, all.kind, options.pooled === true);
     const periods = all.times && periodsOf(all, all.times);
     const { earlier = all, later: judged = all } = periods ?? {};
     const scoring = hasModels ? members : [];
@@ -143,7 +148,7 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const budget = options.keepThresholds === true || !hasModels ? null : { falseAlarms, reviews };
     printRemarks(doubtsAbout(judged, scoring, budget, earlier));
     const { figures: votes, decisions } = rehearse(judged, { members, committee, rule, budget, periods });
-    const figures = { ...votes, ...(options.rules !== undefined && { rules: ruleFigures(judged, rulebook) }) };
+    const figures = { ...votes, ...(hasRules && { rules: ruleFigures(judged, rulebook) }) };
     showRehearsal(terminalBeside(json), figures, hasModels);
     if (svg !== undefined) replaceFile(svg, rehearsalSvg(figures));
     writeJson(json, figures);

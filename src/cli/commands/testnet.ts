@@ -18,6 +18,8 @@ import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { untilReviewing } from '../../library/review-models.ts';
+import { withTestSecrets } from '../../library/test-secrets.ts';
+import { Checks } from '../../library/validator/checks.ts';
 import { loadPolicy } from '../../library/validator/policy.ts';
 import { historyOf, parseSettings, picked, type RetentionSettings } from '../../library/validator/settings.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
@@ -278,7 +280,8 @@ async function startNodes(terminal: Terminal, signal: AbortSignal): Promise<void
 
 /** Returns the line to print. Throws `TESTNET_START`. */
 function launchMember({ launch, process: running }: Member): string {
-  const child = launchNode(launch, { detached: true });
+  const masks = launch.masks && withTestSecrets(launch.masks, FOLDER, launch.node);
+  const child = launchNode({ ...launch, ...(masks && { masks }) }, { detached: true });
   if (child.pid === undefined)
     throw new PqError('TESTNET_START', `Node ${launch.node} could not be started.`, { node: launch.node });
   running.record(child.pid);
@@ -330,7 +333,7 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
     const message = 'The nodes run with other rules: stop them first (pq testnet stop), then start them with --rules.';
     throw new UsageError('TESTNET_RUNNING', message);
   }
-  await loadPolicy({ ...ruled, ...picked(layout, 'windows', 'schemas') }, genesisOf(layout));
+  await loadPolicy({ ...ruled, ...picked(layout, 'windows', 'schemas') }, genesisOf(layout), new Checks(), 'throwaway');
   if (!hasShippedModel(ruled)) terminal.line('Rules approve in this network, so it runs without the shipped models.');
   writeLayout({ ...layout, ruled, rulesFile });
 }

@@ -20,7 +20,7 @@ export function exampleRecord(policy: LaunchPolicy): { kind: string; data?: Json
   const kind = kinds.find((each) => each !== ANY_KIND) ?? DEFAULT_KIND;
   const judges = judgesOf(models, kind);
   const set = windows.find((each) => each.kind === kind);
-  const schema = schemas.get(kind);
+  const schema = schemas.get(kind)?.plain ?? schemas.get(kind);
   const fields = fieldUsersOf({ models, rulebook, windows, schemas }, kind)
     .flatMap((user) => user.fields)
     .filter(({ path }) => !set?.windows.some(({ name }) => name === path));
@@ -29,7 +29,7 @@ export function exampleRecord(policy: LaunchPolicy): { kind: string; data?: Json
   const data = schema === undefined ? wanted : (fittedTo(schema, wanted) as JsonObject);
   if (schema?.breachOf(data) !== undefined) return { kind };
   const item = withAnyWindows(recordData({ kind, data }), set);
-  const outcome = rulebook.judge(item);
+  const outcome = rulebook.forPlainRecords().judge(item);
   const isUnread = judges.some(({ reader }) => reader.missing(item).length > 0);
   return isUnread || outcome?.failed || outcome?.verdict === 'veto' ? { kind } : { kind, data };
 }

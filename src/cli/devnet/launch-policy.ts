@@ -23,9 +23,10 @@ export async function policyOfLaunch(launch: NodeLaunch, genesis: Genesis): Prom
   const checks = new Checks();
   const review = SETTINGS.review.read(launch.review ?? {}, 'review');
   const policy = await loadPolicy(
-    { ...picked(launch, 'rules', 'lists', 'windows', 'schemas'), review },
+    { ...picked(launch, 'rules', 'lists', 'windows', 'schemas', 'masks'), review },
     genesis,
     checks,
+    'throwaway',
   );
   const own = await Promise.all(files.map((file) => openModelFile(file, {})));
   const isNeeded = first !== NO_MODEL && (launch.rules ?? launch.windows ?? launch.schemas) !== undefined;

@@ -1,9 +1,12 @@
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { FieldReader } from '../../agent/features/fields.ts';
+import { learnableData, type MaskedPolicy, openTestOf } from '../../agent/records/learnable.ts';
 import { valueAt } from '../../agent/records/values.ts';
+import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { openSchemas } from '../../library/masks.ts';
 import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
 import { MIN_PRIVATE_ROWS } from '../../node/features/learning/private-gradients.ts';
 import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
@@ -12,6 +15,7 @@ import { KEPT } from '../../tables/limits.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { type ModelRecord, soundRecords } from '../model/records.ts';
+import { readRulesFile } from '../rules-file.ts';
 import type { TableFlags } from '../table-options.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
@@ -27,6 +31,8 @@ export interface FileOptions extends TableFlags, WindowFlags {
   /** Kind of the records that do not name theirs. */
   readonly kind?: string;
   readonly label?: string;
+  /** A file of settings with the mask of the records. */
+  readonly rules?: string;
   /** Columns that are left out. */
   readonly without: readonly string[];
   /** Column whose values divide the records among the members; default: all members get records of the same kind. */
@@ -51,6 +57,7 @@ export interface FileTask {
 
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
 export async function readTask(path: string, options: FileOptions): Promise<FileTask> {
+  const mask = options.rules === undefined ? undefined : await maskIn(options.rules, options);
   const table = await openWindowed(path, {
     ...options,
     limits: KEPT,
@@ -60,16 +67,23 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   const label = requireLabelColumn(table, options.label, tableNotes);
   const unused = [...options.without, ...(options.by === undefined ? [] : [options.by])];
   for (const name of unused) table.require(name);
-  const used = table.columns.filter(({ name, type }) => type !== 'other' && name !== label && !unused.includes(name));
+  const isOpen = mask && openTestOf(mask, mask.kind);
+  const isUsed = (name: string): boolean => !unused.includes(name) && isOpen?.(name) !== false;
+  const used = table.columns.filter(({ name, type }) => type !== 'other' && name !== label && isUsed(name));
   const texts = new Set(used.flatMap(({ name, type }) => (type === 'text' ? [name] : [])));
   const leftOut: string[] = [];
-  const reading = { ...options, label, needs: (name: string) => !unused.includes(name) };
+  const reading = { ...options, ...(mask && { kind: mask.kind }), label, needs: isUsed };
   const records = await Array.fromAsync(soundRecords(table, reading, leftOut));
   const withLabel = records.filter((record) => record.label !== null);
   const labelled = wellTyped(withLabel, used, leftOut);
   requireOneKind(labelled);
   requireTwoLabels(labelled, label);
-  const columns = columnsOf(labelled.map(itemOf), texts).filter((column) => !unused.includes(column.path));
+  const itemOf = ({ item: { kind, data }, label }: ModelRecord): TrainingItem => ({
+    kind,
+    data: mask === undefined ? data : learnableData({ kind: mask.kind, data }, mask)!,
+    reject: label === true,
+  });
+  const columns = columnsOf(labelled.map(itemOf), texts).filter((column) => isUsed(column.path));
   const { learning, heldOut } = divide(labelled);
   const members =
     options.by === undefined
@@ -89,8 +103,19 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   return { task, label, columns, unlabelled: records.length - withLabel.length, notes: tableNotes, leftOut };
 }
 
-function itemOf({ item, label }: ModelRecord): TrainingItem {
-  return { kind: item.kind, data: item.data, reject: label === true };
+/** Throws `USAGE_KIND`, and the errors of the settings. */
+async function maskIn(file: string, options: FileOptions): Promise<MaskedPolicy & { readonly kind: string }> {
+  const settings = readRulesFile(file, options);
+  const kinds = Object.keys(settings.masks ?? {});
+  const [kind, other] = kinds.filter((each) => each === (options.kind ?? each));
+  if (kind === undefined || other !== undefined)
+    throw new UsageError(
+      'USAGE_KIND',
+      `${file} has masks for ${kinds.join(', ') || 'no kind'}: choose one with --kind, or leave out --rules.`,
+    );
+  const schemas = await openSchemas(settings, 'throwaway');
+  const windows = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
+  return { kind, schemas, windows };
 }
 
 /** A model judges one kind of records. */

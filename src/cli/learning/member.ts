@@ -1,8 +1,10 @@
 /** A node of a development network that learns as a member: its options, its labels, and its reports to the process that started it. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { fieldText } from '../../agent/features/fields.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
+import { isMaskedKind } from '../../app/masked-format.ts';
 import type { Settings } from '../../library/validator/settings.ts';
 import type { LearningOptions } from '../../node/features/learning/learner.ts';
 import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
@@ -154,6 +156,7 @@ async function teachForests(
     leftOut.push(
       'There are forests for several kinds, so each record must name its kind, as in {"kind": "loan", "data": {…}, "label": 0}.',
     );
+  if (taken === 0 && forests.kinds.some(isMaskedKind)) leftOut.push('A masked kind also needs the setting masks.');
   return taken;
 }
 

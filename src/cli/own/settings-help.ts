@@ -28,6 +28,7 @@ export const SETTINGS_HELP: Readonly<Record<string, Readonly<Partial<Record<Sett
     models: 'file',
     shadowModels: 'file',
     schemas: 'yaml',
+    masks: 'yaml',
     windows: 'file',
     allowOperator: 'name',
     confidenceThreshold: 'p',

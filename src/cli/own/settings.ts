@@ -105,11 +105,12 @@ export function withRulesFiles(given: readonly Given[], config?: string): Given[
       { path },
     );
   const file = fromFile(path);
-  if (file.rules === undefined) {
+  // A validator must not lose the rules of its config.yaml to a file without any.
+  if (file.rules === undefined && (file.masks === undefined || config !== undefined)) {
     const message = `${path} has no setting rules: write rules: {card: [{when: amount > 100, verdict: reject}]}.`;
     throw new UsageError('CONFIG_FILE', message, { path });
   }
-  all.set('rules', { name: 'rules', values: [file.rules], source: path });
+  all.set('rules', { name: 'rules', values: [file.rules ?? {}], source: path });
   for (const name of ['lists', 'schemas', 'masks'] as const) {
     if (file[name] === undefined) continue;
     const { values = [], source: own = config } = all.get(name) ?? {};

@@ -23,7 +23,7 @@ interface PolicyFlags {
   readonly schema?: string;
 }
 
-/** Throws `MODEL_KINDS`, `WINDOWS_KIND` and `SCHEMA_…`. */
+/** Throws `MODEL_KINDS`, `WINDOWS_KIND`, `MASK_READ` and `SCHEMA_…`. */
 export async function rehearsedPolicy(
   agents: readonly Agent[],
   shared: Omit<PolicyReaders, 'models'>,
@@ -33,12 +33,15 @@ export async function rehearsedPolicy(
   const models = byMember.flat();
   const [set] = shared.windows;
   const named = flags.kind ?? kindOf(models.some(({ kind }) => kind !== ANY_KIND) ? models : shared.rulebook.rules);
-  const kind = named === ANY_KIND ? set?.kind : named;
+  const kind = named === ANY_KIND ? (set?.kind ?? onlyMaskedKind(shared)) : named;
   const rehearsed = kind ?? DEFAULT_KIND;
   // The schemas of other kinds cannot be checked, because their windows are not given.
-  const schema = flags.schema === undefined ? shared.schemas.get(rehearsed) : await readSchema(flags.schema);
+  const stated = shared.schemas.get(rehearsed);
+  const schema = flags.schema === undefined ? (stated?.plain ?? stated) : await readSchema(flags.schema);
   const policy = { ...shared, models, schemas: new Map(schema && [[rehearsed, schema]]) };
-  const notes = [...new Set(byMember.flatMap((own) => checkPolicy({ ...policy, models: own })))];
+  // The table is plain, but a validator checks its policy against the mask.
+  const schemas = stated?.mask ? new Map([[rehearsed, { ...stated, plain: schema! }]]) : policy.schemas;
+  const notes = [...new Set(byMember.flatMap((own) => checkPolicy({ ...policy, schemas, models: own })))];
   if (schema === undefined && shared.schemas.size > 0)
     notes.push(
       `No schema is for the kind ${rehearsed}. The schemas are for: ${[...shared.schemas.keys()].join(', ')}.`,
@@ -48,6 +51,10 @@ export async function rehearsedPolicy(
     notes.push(...assumptionsAbout(set));
   }
   return { kind, isAnyKind: named === ANY_KIND, readers: new KindReaders(policy), notes };
+}
+
+function onlyMaskedKind({ schemas }: Pick<PolicyReaders, 'schemas'>): string | undefined {
+  return schemas.size === 1 ? schemas.values().next().value!.mask?.kind : undefined;
 }
 
 /** The one kind that the models name; `*` if none does. Throws `MODEL_KINDS`. */

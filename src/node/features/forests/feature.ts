@@ -4,11 +4,12 @@ import type { Forests } from './forests.ts';
 
 /** `withholds`: true if this member has spent privacy budgets on its records. */
 export function createForests(core: FeatureHost, withholds: () => boolean): Forests | undefined {
-  const { forests, genesis, clock, log, store } = core.parts;
+  const { forests, genesis, clock, log, store, plainKinds } = core.parts;
   return forests?.({
     clock,
     log,
     store,
+    plainKinds,
     decide: genesis.application.decide,
     consensus: core.consensus,
     channel: core.sessions.channel,

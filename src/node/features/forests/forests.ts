@@ -7,6 +7,7 @@ import type { Agent } from '../../../agent/agent.ts';
 import { errorText } from '../../../agent/budget.ts';
 import { type Values, valuesOf } from '../../../agent/forest/columns.ts';
 import type { ProposalData } from '../../../agent/proposals.ts';
+import { learnableData } from '../../../agent/records/learnable.ts';
 import type { ForestStatus } from '../../../client/messages.ts';
 import type { Consensus } from '../../../consensus/consensus.ts';
 import type { Committee } from '../../../protocol/committee/committee.ts';
@@ -38,12 +39,13 @@ export interface ForestHost extends Omit<ExchangeParts, 'memberOf'> {
   readonly withholds: () => boolean;
   /** The decision rules of the genesis document. */
   readonly decide?: DecisionRules | undefined;
+  readonly plainKinds?: ReadonlySet<string> | undefined;
   readonly onAlarm: (problem: ForestProblem) => void;
 }
 
 export interface ForestParts extends ForestHost {
   readonly settings: ForestSettings;
-  readonly agent: Pick<Agent, 'usePanel' | 'policy'>;
+  readonly agent: Pick<Agent, 'usePanel' | 'policy'> & Partial<Pick<Agent, 'readers'>>;
   readonly disk: ArchiveDisk;
   readonly builders: Builders;
 }
@@ -104,11 +106,17 @@ export class Forests {
     this.#look();
   }
 
-  /** Takes a labelled record of a table or a program, until the node stops. Returns false if its kind has no forests. */
-  teach({ kind, data, reject }: TrainingItem): boolean {
-    const forests = this.#kinds.get(kind);
-    forests?.teach(data, reject);
-    return forests !== undefined;
+  /** Takes a labelled record of a table or a program, until the node stops. Returns false if its kind has no forests, or lacks its mask. */
+  teach(item: TrainingItem): boolean {
+    const forests = this.#kinds.get(item.kind);
+    const data = this.#learnable(item);
+    if (forests === undefined || data === undefined) return false;
+    forests.teach(data, item.reject);
+    return true;
+  }
+
+  #learnable(item: Pick<ProposalData, 'kind' | 'data'>): ProposalData['data'] | undefined {
+    return learnableData(item, this.#parts.agent.readers?.policy, this.#parts.plainKinds);
   }
 
   /** Nothing is trained or measured until `read` has ended, because the top of a table is no sample of it. */
@@ -135,7 +143,10 @@ export class Forests {
       return;
     }
     const missing = this.#windowsOf(kind).flatMap((name) => (item?.data[name] === undefined ? [[name, null]] : []));
-    const values = known?.values ?? { ...Object.fromEntries(missing), ...valuesOf(item!.data, forests.leftOut) };
+    const values = known?.values ?? {
+      ...Object.fromEntries(missing),
+      ...valuesOf(this.#learnable(item!) ?? item!.data, forests.leftOut),
+    };
     this.#reports.add({ id, kind, reject, values, atMs: this.#parts.clock.systemMs() });
     forests.add({ id, reject, values });
   }
@@ -159,11 +170,19 @@ export class Forests {
   }
 
   #problems(): ForestProblem[] {
-    const problems = [...this.#kinds.values()].flatMap((forests) => forests.problems());
+    const problems = [...this.#kinds.values()]
+      .flatMap((forests) => forests.problems())
+      .filter((problem) => !this.#isAboutHiddenField(problem));
     for (const [kind, reports] of this.#deleted) problems.push(deletedProblem(kind, reports));
     if (this.#storeFailure === undefined) return problems;
     const message = `This validator goes on voting, but it must train and fetch its forests again after a restart. ${this.#storeFailure}`;
     return [...problems, { code: 'FOREST_NOT_KEPT', message, data: { kind: '' } }];
+  }
+
+  /** `ignore` may name a field that the mask has removed already. */
+  #isAboutHiddenField({ code, data }: ForestProblem): boolean {
+    if (code !== 'FOREST_UNKNOWN_FIELD') return false;
+    return this.#parts.agent.readers?.policy.schemas.get(data.kind)?.plain?.fields.has(String(data.field)) === true;
   }
 
   async close(): Promise<void> {

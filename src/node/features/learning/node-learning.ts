@@ -1,3 +1,4 @@
+import { learnableData } from '../../../agent/records/learnable.ts';
 import type { SharedModel } from '../../../app/learning/shared-model.ts';
 import type { JsonRecord } from '../../../app/record-format.ts';
 import type { LearnedState, MemberVotes } from '../../../client/learning.ts';
@@ -105,7 +106,10 @@ export class NodeLearning {
     return this.learner.ruleOn(proposal);
   }
 
-  teach(item: TrainingItem): number {
+  teach(given: TrainingItem): number {
+    // The genesis document fixes the fields of a shared model, so a missing mask opens no further ones.
+    const data = learnableData(given, this.#parts.agent.readers?.policy) ?? given.data;
+    const item = { ...given, data };
     const { models, isHeldOut } = this.learner.teach(item);
     this.#parts.agent.noteLabel(recordData(item as JsonRecord), item.reject, isHeldOut);
     return models;

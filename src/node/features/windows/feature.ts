@@ -25,6 +25,7 @@ export function createWindows(core: FeatureHost): Windows {
     discard: parts.windows?.discard,
     isPending: (id) => core.isPending(id),
     readers: () => parts.agent.readers,
+    plainKinds: parts.plainKinds,
     keepMs: keepDecisions === 'all' ? keepBodiesMs : Math.min(keepBodiesMs, keepDecisions),
     name: () => consensus.committee.validators[consensus.self ?? -1]?.name,
   });

@@ -6,6 +6,7 @@
 import { errorText } from '../../../agent/budget.ts';
 import type { ProposalData } from '../../../agent/proposals.ts';
 import { fieldUsersOf, type KindReaders } from '../../../agent/records/kind-readers.ts';
+import type { Mask } from '../../../agent/records/mask.ts';
 import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
@@ -14,6 +15,7 @@ import { updatedValues } from '../../../agent/windows/updated-values.ts';
 import { requireKeptFor, type WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import { unusableIn } from '../../../agent/windows/window-values.ts';
+import { isMaskedKind } from '../../../app/masked-format.ts';
 import type { JsonRecord } from '../../../app/record-format.ts';
 import type { Refusal } from '../../../client/messages.ts';
 import { isPqError, PqError } from '../../../errors.ts';
@@ -32,6 +34,7 @@ import type { KindParts } from './kind-parts.ts';
 import { hiding, KindWindows, type Moment } from './kind-windows.ts';
 import { lackedImportsOf } from './lacked-imports.ts';
 import { LeapGuard } from './leap-guard.ts';
+import { maskedRows } from './masked-rows.ts';
 import { type Gap, RecordGaps } from './record-gaps.ts';
 import type { TableSpan } from './unfinished-imports.ts';
 import { Upkeep } from './upkeep.ts';
@@ -48,6 +51,7 @@ export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts,
   readonly open: () => Promise<WindowDatabase>;
   /** Deletes the closed database. Returns false if it must stay. */
   readonly discard?: (() => boolean) | undefined;
+  readonly plainKinds?: ReadonlySet<string> | undefined;
   readonly randomBytes: () => Uint8Array;
   /** The time for which this node keeps records, milliseconds; infinite for ever. */
   readonly keepMs: number;
@@ -387,16 +391,17 @@ export class Windows {
   }
 
   /** The values that a record would find, without counting itself. `timeMs`: default now. Throws `WINDOWS_NONE`, `WINDOWS_UNKNOWN`. */
-  show(kind: string, data: JsonRecord['data'], timeMs = this.#nowMs): SeenWindows {
+  show(kind: string, given: JsonRecord['data'], timeMs = this.#nowMs): SeenWindows {
     const windows = this.#require(kind);
     const { counter, inFlight } = windows;
+    const data = this.#maskOf(kind)?.outer({ kind, data: given }, true).data ?? given;
     const record = { ...counter.read(this.#parts.readers().of(kind).of({ kind, data })), timeMs, isOwn: false };
     const values = counter.valuesOf(record, { isQuery: true, more: inFlight, stop: this.#parts.time.doubtedStop });
     return { set: counter.set, values: hiding(values, this.#unknownOf(windows)) };
   }
 
   /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
-  async import(kind: string, records: readonly ImportedRecord[], run: number, table?: TableSpan): Promise<Imported> {
+  async import(kind: string, given: readonly ImportedRecord[], run: number, table?: TableSpan): Promise<Imported> {
     if (this.#parts.handOver?.isOpen('windows')) {
       const message =
         'This node still waits for the imported history of its previous home. Complete the hand-over as pq doctor says, and import again.';
@@ -404,10 +409,21 @@ export class Windows {
     }
     const { set } = this.#require(kind).counter;
     const { importer } = this.#state!;
+    const mask = this.#maskOf(kind);
+    const records = mask === undefined ? given : maskedRows(given, mask);
     await this.#requireFit(set, records);
     // A table that waited for prepared windows would count as unfinished.
     this.#prepared = [];
     return importer.import(() => this.#require(kind).imports, records, run, table);
+  }
+
+  /** Throws `RECORD_UNMASKED` if the kind needs a mask and has none. Plain values would match no record, and would be stored. */
+  #maskOf(kind: string): Mask | undefined {
+    const mask = this.#parts.readers().maskOf(kind);
+    if (mask !== undefined || !isMaskedKind(kind) || this.#parts.plainKinds?.has(kind)) return mask;
+    throw new PqError('RECORD_UNMASKED', `This member has no mask for ${kind}: add one to its setting masks.`, {
+      kind,
+    });
   }
 
   /** Throws `RECORD_SCHEMA` if a field that windows read breaks the schema. */
