@@ -70,6 +70,8 @@ export async function connectQzmq(
  *
  * `genesis`: the document of the network, which is needed where `application.decide` names the kind of the record.
  *
+ * For a masked kind, give the result of `Mask` at your own node's API. A node refuses the plain record with `RECORD_UNMASKED`, but has seen it then.
+ *
  * Throws `RECORD_KIND`, `RECORD_KEY`, `RECORD_VALUE`, `RECORD_DEPTH`, `RECORD_BIG`.
  */
 export function encodeRecord(

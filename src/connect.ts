@@ -72,6 +72,7 @@ export interface ConnectOptions extends OpenOptions {
   /**
    * With false, records go only to the first URL, so that they never pass its member's vetoes. Otherwise this holds only for the kinds for
    * which that node has reported a veto. Without this option, the first record that goes to another URL causes a warning on the console.
+   * Records and searches of a kind named `masked.…` go only to the first URL, whatever this option says.
    */
   readonly failover?: boolean;
 }

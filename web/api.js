@@ -26,6 +26,8 @@ import { parseJson } from './json.js';
  * @property {Review} [review]
  * @property {{ answer?: string }} [evidence]
  * @property {{ kind: string, key?: string, data: object }} [record]
+ * @property {string} [plainKey]
+ * @property {{ record: { kind: string, key?: string, data: object } }} [plain]
  * @property {{ validator: string, model?: string, verdict: string, confidence?: number }[]} [votes]
  */
 

@@ -1,10 +1,12 @@
 // The page of a node: messages come in, and every panel draws what has changed.
+
 import { jsonOf } from './api.js';
 import { Connection } from './connection.js';
 import { Minute } from './drawn/minute.js';
 import { Network } from './known/network.js';
 import { SILENT_MS } from './known/status.js';
 import { byId, html, put } from './markup.js';
+import { readableOf } from './pages/masks.js';
 import { searchAddress, showRoute } from './pages/routes.js';
 import { Decisions } from './panels/decisions.js';
 import { drawHeadline } from './panels/headline.js';
@@ -41,7 +43,7 @@ let drawnMs = 0;
 const proofs = new Proofs();
 const sheet = new Sheet(proofs);
 const titles = new Titles(
-  async (proposal) => (await proofs.check(proposal, { withRecord: true })).record,
+  async (proposal) => readableOf(await proofs.check(proposal, { withRecord: true })),
   () => {
     if (byId('live').hidden) return;
     lens.look();

@@ -4,6 +4,7 @@ import type { Outcome } from '../api/outcome.ts';
 /** The columns that show a field of an outcome, where they have other names than the field. */
 const COLUMNS_OF: Readonly<Record<string, readonly string[]>> = {
   review: ['review', 'ruling', 'case'],
+  plainKey: ['key'],
   'review.case': ['case'],
 };
 

@@ -17,6 +17,8 @@ export const DECISION_FIELDS = [
   'confidence',
   'execution',
   'record',
+  'plain',
+  'plainKey',
 ];
 /** The fields by which a decision is found. A proof covers some of them. */
 const INDEX_FIELDS = ['kind', 'key', 'decideTime', 'decidedMs', 'cursor', 'proposer'];
@@ -35,7 +37,7 @@ const CHECKED_NAMES = new Map(
 const EXACT_NAMES = new Set(CHECKED_NAMES.values());
 
 export function mismatch(field: string, proved: unknown): PqError {
-  const message = `The field "${field}" of the answer is not what the proof shows, which is ${field === 'key' ? 'another one' : (proved ?? 'none')}: do not use this answer.`;
+  const message = `The field "${field}" of the answer is not what the proof shows, which is ${/^(?:key|plain|plainKey)$/.test(field) ? 'another one' : (proved ?? 'none')}: do not use this answer.`;
   return new PqError('PROOF_MISMATCH', message, { field, proved });
 }
 

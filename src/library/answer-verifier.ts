@@ -3,6 +3,7 @@
 import type { Act, Outcome } from '../api/outcome.ts';
 import type { ReviewAnswer } from '../api/review.ts';
 import { RECEIPT, receiptName } from '../app/application.ts';
+import { isMaskedKind, isPlainOf, needsMask, type Plain } from '../app/masked-format.ts';
 import { type JsonRecord, recordKey, recordProposal, recordText } from '../app/record-format.ts';
 import { readRuling, rulingRecord } from '../app/ruling-format.ts';
 import { toHex, utf8 } from '../bytes.ts';
@@ -37,13 +38,13 @@ export interface Submission {
 export interface ExpectedAnswer {
   /** Its id, in hex. */
   readonly id?: string | undefined;
-  /** Its record. The answer must then have the salt and the expiry, as it does with the option `votes`. */
+  /** Its record. The answer must then have the salt and the expiry, as it does with the option `votes`. For a masked kind, it may be the plain record. */
   readonly record?: JsonRecord | undefined;
 }
 
 /** The result of a valid answer. */
 export interface VerifiedAnswer extends VerifiedDecision {
-  /** True if the proofs show the answer's `id`, `kind`, `key`, `act` and result. */
+  /** True if the proofs show the answer's `id`, `kind`, `key`, `plainKey`, `act` and result. */
   readonly verified: boolean;
   /** Whether a client may act on the record. Absent if no proof shows it, as for `NOT_YET`. */
   readonly act?: Exclude<Act, 'NOT_YET'>;
@@ -54,6 +55,8 @@ export interface VerifiedAnswer extends VerifiedDecision {
   readonly accepted: boolean;
   /** The record whose hash is the id. Absent if neither the answer nor the caller has named one. */
   readonly record?: JsonRecord;
+  /** The plain record to which a masked `record` commits. No proof shows that its pseudonyms were made from these values. */
+  readonly plain?: JsonRecord;
   /** The ruling on an undecided record, if the answer has one. Its own proof was checked too. */
   readonly ruling?: {
     readonly id: string;
@@ -83,6 +86,18 @@ interface Opened {
 export function idOf(kernels: Kernels, rules: DecisionRules, { record, salt, expiryMs }: Submission): string {
   const proposal = recordProposal(kernels, record, salt, expiryMs, rules);
   return toHex(identifyProposal(kernels, encodeProposal(proposal)).id);
+}
+
+/** As {@link isPlainOf}, for records that a node has sent in any form. */
+export function commitsTo(kernels: Kernels, masked: JsonRecord, plain: Plain): boolean {
+  const hasOthers = Object.keys(plain.record).some((name) => !['kind', 'key', 'data'].includes(name));
+  if (hasOthers || !isMaskedKind(masked.kind) || !masked.data) return false;
+  try {
+    return isPlainOf(kernels, masked, plain);
+  } catch (error) {
+    if (isPqError(error)) return false;
+    throw error;
+  }
 }
 
 /** A {@link Verifier} that also checks whole answers of a node. `openVerifier` makes it. */
@@ -119,7 +134,10 @@ export class AnswerVerifier extends Verifier {
     }
     const shown = await this.verifyProof(proof, expected.id);
     const outcome = provedOutcome(shown);
-    const record = this.recordOf(outcome.id, said, expected.record);
+    const expectsPlain = said.plain !== undefined && expected.record !== undefined && needsMask(expected.record);
+    const record = this.recordOf(outcome.id, said, expectsPlain ? undefined : expected.record);
+    const plain = this.#plainOf(record, said);
+    if (expectsPlain && recordText(plain!) !== recordText(expected.record!)) throw otherRecord(outcome.id);
     const [review, evidence] = [fieldsOf(said.review ?? {}), fieldsOf(said.evidence ?? {})];
     const opened = this.#open(shown, evidence.head, record && { record, salt: bytesOf(said.salt)! });
     const ruling = await this.#rulingOf(shown, review, evidence);
@@ -144,10 +162,12 @@ export class AnswerVerifier extends Verifier {
     const checked = [
       ...['proof', 'evidence', ...Object.keys(proved)],
       ...(record === undefined ? [] : SUBMISSION_FIELDS),
+      ...(plain === undefined ? [] : ['plain', 'plainKey']),
       ...(said.act === act ? ['act'] : []),
     ];
     const verified =
-      act !== undefined && ['act', 'kind', 'key'].every((field) => !(field in said) || checked.includes(field));
+      act !== undefined &&
+      ['act', 'kind', 'key', 'plainKey'].every((field) => !(field in said) || checked.includes(field));
     const unchecked = Object.keys(said).flatMap((field) => {
       if (field === 'votes' && shown.archived !== undefined) return uncheckedOfVotes(said.votes, shown.archived.votes);
       if (field === 'review' && ruling !== undefined) {
@@ -161,8 +181,20 @@ export class AnswerVerifier extends Verifier {
       ...{ ...shown, ...rival, verified, accepted: outcome.accepted, unchecked },
       ...(act && { act }),
       ...(record && { record }),
+      ...(plain && { plain }),
       ...(ruling && { ruling: { id: ruling.shown.decision.id, answer: ruling.answer, commit, timeMs } }),
     };
+  }
+
+  /** The plain record of an answer. Throws `PROOF_MISMATCH` unless the proved record commits to it. No error quotes it. */
+  #plainOf(masked: JsonRecord | undefined, said: Fields): JsonRecord | undefined {
+    if (said.plain === undefined) return undefined;
+    const plain = fieldsOf(said.plain as object);
+    const record = withoutEmpty(plain.record) as unknown as JsonRecord;
+    const salt = bytesOf(plain.salt);
+    if (!masked || !salt || !commitsTo(this.#kernels, masked, { record, salt })) throw mismatch('plain', undefined);
+    if ((said.plainKey ?? record.key) !== record.key) throw mismatch('plainKey', undefined);
+    return parseJson(recordText(record)) as JsonRecord;
   }
 
   /** The ruling that an answer gives evidence of. It must be about this undecided record, follow it, and have been carried out. */
@@ -241,11 +273,7 @@ export class AnswerVerifier extends Verifier {
         'The record of the answer, with its salt and expiry, is not the one that was decided: do not use this answer.';
       throw new PqError('PROOF_MISMATCH', message, { field: 'record' });
     }
-    if (expected !== undefined && !this.#hashesTo(id, expected, said)) {
-      throw new PqError('PROOF_ID', 'The node has not shown that its answer is about the record that was asked for.', {
-        id,
-      });
-    }
+    if (expected !== undefined && !this.#hashesTo(id, expected, said)) throw otherRecord(id);
     const record = expected ?? shown;
     // The text that was hashed, and nothing besides it.
     return record && (parseJson(recordText(record)) as JsonRecord);
@@ -307,6 +335,11 @@ function provedAct(
 
 export function cursorOf({ commit, position }: VerifiedDecision): string {
   return cursorText({ commit: commit.index, position });
+}
+
+function otherRecord(id: string): PqError {
+  const message = 'The node has not shown that its answer is about the record that was asked for.';
+  return new PqError('PROOF_ID', message, { id });
 }
 
 function refuseRuling(why: string): never {

@@ -7,7 +7,7 @@ import type {
   Reviewing,
   ReviewPage,
 } from '../api/review.ts';
-import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
+import { type JsonRecord, recordProposal, SALT_BYTES } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import type { NodeProblem, Topic } from '../client/messages.ts';
@@ -39,8 +39,10 @@ import { durationOf, fromBase64, type JsonProposal, outcomeOf } from './json-out
 import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from './json-review.ts';
 import { lapsedOf, lapsedSourceOf } from './lapsed.ts';
 import { listedOutcome } from './listed-outcome.ts';
+import { MaskCalls } from './mask-calls.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
 import { isOverload, pause, TRY_MS } from './overload.ts';
+import { fitsPlainKey, foundByPlainKey, withoutPlain } from './plain-keys.ts';
 import { RecordSender } from './record-sender.ts';
 import { VetoKinds } from './veto-kinds.ts';
 
@@ -92,6 +94,7 @@ export class Connection implements Decisions, Reviewing {
   /** The node that answered last. Calls begin with it. */
   #current = 0;
   readonly #vetoes: VetoKinds;
+  readonly #masks: MaskCalls;
   readonly #hasFailover: boolean;
   /** True until the first failover, unless the program has chosen one. */
   #mustWarn: boolean;
@@ -105,6 +108,7 @@ export class Connection implements Decisions, Reviewing {
     hasFailover?: boolean,
   ) {
     this.#vetoes = new VetoKinds(nodes[0]!);
+    this.#masks = new MaskCalls(nodes[0]!, kernels);
     this.#hasFailover = hasFailover ?? true;
     this.#mustWarn = hasFailover === undefined;
     this.#nodes = nodes;
@@ -117,11 +121,11 @@ export class Connection implements Decisions, Reviewing {
   }
 
   async submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
-    return (await this.#submit(record, { ...options, timeout: 0 })).id;
+    return (await this.propose(record, { ...options, timeout: 0 })).id;
   }
 
   propose(record: JsonRecord, options: ProposeOptions = {}): Promise<Outcome> {
-    return this.#submit(record, options);
+    return this.#masks.isDue(record) ? this.#submitMasked(record, options) : this.#submit(record, options);
   }
 
   get(which: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
@@ -133,13 +137,16 @@ export class Connection implements Decisions, Reviewing {
       const request = { id, wait: durationOf(waitMs), votes, proof, ...(sealed && { sealed }), checkpoint };
       const answer = await node.call<JsonProposal>('Get', request, waitMs, signal);
       requireAbout(id, answer);
-      return this.#checker?.check(node, answer, id, { signal, hasAskedVotes: votes }) ?? outcomeOf(answer);
+      const checked = await this.#checker?.check(node, answer, id, { signal, hasAskedVotes: votes });
+      return this.#seenAt(node, checked ?? outcomeOf(answer));
     });
   }
 
-  #getByKey({ kind, key }: RecordName, options: GetOptions): Promise<Outcome> {
+  async #getByKey({ kind, key }: RecordName, options: GetOptions): Promise<Outcome> {
     const { timeout = 0, signal } = options;
-    const ask: Ask = async (node, waitMs) => {
+    const staysHome = await this.#staysHome({ kind, key });
+    const ask: Ask = async (next, waitMs) => {
+      const node = staysHome === false ? next : this.#nodes[0]!;
       const request = {
         kind,
         key,
@@ -149,6 +156,8 @@ export class Connection implements Decisions, Reviewing {
         checkpoint: options.checkpoint,
       };
       const outcome = await this.#checked(node, await node.call<JsonProposal>('Get', request, waitMs, signal), options);
+      if (this.#isOwn(node) && outcome.kind === kind && fitsPlainKey(key, outcome, this.#checker))
+        return foundByPlainKey(outcome);
       requireUnder({ kind, key }, outcome);
       return outcome;
     };
@@ -160,7 +169,7 @@ export class Connection implements Decisions, Reviewing {
     // Throws for a wrong filter.
     requestOf(options);
     let first: string | undefined;
-    const sources = this.#sourcesFor(options, () => first);
+    const sources = await this.#sourcesFor(options, () => first);
     for await (const outcome of listNodes(sources, options, { witnesses: this.#checker === null ? [] : sources })) {
       first ??= outcome.cursor;
       yield outcome;
@@ -171,9 +180,9 @@ export class Connection implements Decisions, Reviewing {
    * See {@link Decisions.follow}. A node counts as lost after 45 seconds without an event, and when it reports a problem while it has nothing
    * to send. With a genesis document and two or more URLs, a second node confirms that nothing was left out.
    */
-  follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
-    const sources = this.#sourcesFor(options);
-    return followNodes(sources, options, { witnesses: this.#checker === null ? [] : sources });
+  async *follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const sources = await this.#sourcesFor(options);
+    yield* followNodes(sources, options, { witnesses: this.#checker === null ? [] : sources });
   }
 
   /** The proposals that these nodes accepted, and that expired before a commit held them. Every URL is asked. Throws `CURSOR_INVALID` and `CURSOR_PRUNED`. */
@@ -183,11 +192,35 @@ export class Connection implements Decisions, Reviewing {
   }
 
   /** One source for each URL, beginning with the current node. A URL that was given twice must not be its own witness. */
-  #sourcesFor(options: ListOptions, first?: () => string | undefined): HttpSource[] {
+  async #sourcesFor(options: ListOptions, first?: () => string | undefined): Promise<HttpSource[]> {
+    const staysHome = await this.#staysHome(options);
+    if (staysHome === undefined)
+      options.onWarning?.(
+        'The first URL does not list its kinds, so the others do not get the key. This search is slower, and may miss masked records: give the kind.',
+      );
     const nodes = [...this.#nodes.slice(this.#current), ...this.#nodes.slice(0, this.#current)];
     const query = { ...options, ...this.#detailsFor(options), first };
+    const foreign = staysHome === undefined ? { ...query, key: undefined, unsentKey: options.key } : query;
     const different = new Map(nodes.map((node) => [new URL(node.url).href, node])).values();
-    return Array.from(different, (node) => new HttpSource(node, query, (answer) => this.#final(node, answer, options)));
+    return Array.from(
+      staysHome ? this.#nodes.slice(0, 1) : different,
+      (node) =>
+        new HttpSource(node, this.#isOwn(node) ? query : foreign, (answer) => this.#final(node, answer, options)),
+    );
+  }
+
+  /** True if a search may be about a masked kind, so that only the first node gets it. Undefined if that node does not tell. */
+  async #staysHome({ kind, key }: ListOptions): Promise<boolean | undefined> {
+    if (this.#nodes.length === 1) return true;
+    return kind ? this.#masks.keepsAny([kind]) : Boolean(key) && this.#masks.hasMasks();
+  }
+
+  #isOwn(node: HttpNode): boolean {
+    return node.url === this.#nodes[0]!.url;
+  }
+
+  #seenAt(node: HttpNode, outcome: Outcome): Outcome {
+    return this.#isOwn(node) ? outcome : withoutPlain(outcome);
   }
 
   /** The checker needs the proof, and the record for kind and key. */
@@ -197,21 +230,25 @@ export class Connection implements Decisions, Reviewing {
 
   /** The outcome of an answer with {@link #detailsFor}. It has only the details that the caller asked for. */
   async #checked(node: HttpNode, answer: JsonProposal, options: ListOptions): Promise<Outcome> {
-    if (this.#checker === null) return outcomeOf(answer);
+    if (this.#checker === null) return this.#seenAt(node, outcomeOf(answer));
     const { votes: _, ...withoutVotes } = answer;
     const asked = { signal: options.signal, hasAskedVotes: true };
     const checked = await this.#checker.check(node, options.votes ? answer : withoutVotes, answer.id, asked);
     const unwanted = [
-      ...(options.votes ? [] : ['record', 'salt', 'expiryMs']),
+      ...(options.votes ? [] : ['record', 'plain', 'salt', 'expiryMs']),
       ...(options.proof ? [] : ['proof', 'evidence']),
     ];
     return Object.fromEntries(
-      Object.entries(checked).filter(([field]) => !unwanted.includes(field)),
+      Object.entries(this.#seenAt(node, checked)).filter(([field]) => !unwanted.includes(field)),
     ) as unknown as Outcome;
   }
 
   async #final(node: HttpNode, answer: JsonProposal, options: ListOptions): Promise<FinalOutcome> {
-    return listedOutcome(node.url, answer, await this.#checked(node, answer, options), options, this.#checker);
+    const outcome = await this.#checked(node, answer, options);
+    const isByPlainKey = this.#isOwn(node) && fitsPlainKey(options.key, outcome, this.#checker);
+    const query = isByPlainKey ? { ...options, key: outcome.key } : options;
+    const row = listedOutcome(node.url, answer, outcome, query, this.#checker);
+    return isByPlainKey ? foundByPlainKey(row) : row;
   }
 
   /**
@@ -283,6 +320,25 @@ export class Connection implements Decisions, Reviewing {
     );
   }
 
+  /** The id covers the masked record, so the first node must mask it before it is sent. */
+  async #submitMasked(record: JsonRecord, options: ProposeOptions): Promise<Outcome> {
+    const { timeout = DEFAULT_TIMEOUT_MS, signal } = options;
+    const untilMs = performance.now() + requireTimeout(timeout);
+    const patientUntilMs = performance.now() + Math.max(timeout, TRY_MS);
+    // This throws for an invalid record, which must not fail the call that it shares with others.
+    recordProposal(this.#kernels, record, new Uint8Array(SALT_BYTES), 0);
+    const masked = await this.#try({ untilMs, patientUntilMs }, signal, async () => {
+      const result = await this.#masks.mask(record, signal);
+      if (result instanceof PqError) throw result;
+      return result;
+    });
+    const outcome = await this.#submit(masked.record, {
+      ...options,
+      timeout: Math.max(0, untilMs - performance.now()),
+    });
+    return masked.plain && record.key ? { ...outcome, plainKey: record.key } : outcome;
+  }
+
   async #submit(record: JsonRecord, options: ProposeOptions): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS, reconsider, signal } = options;
     requireExpiry(options.expiryMs);
@@ -297,7 +353,7 @@ export class Connection implements Decisions, Reviewing {
     try {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
         // The first node may have got a veto since its last status, and may be unable to apply it now.
-        staysAtFirst ||= await this.#vetoes.has(record.kind, next !== first);
+        staysAtFirst ||= this.#masks.staysHome(record.kind) || (await this.#vetoes.has(record.kind, next !== first));
         const node = staysAtFirst ? first : next;
         if (node !== first) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
@@ -313,6 +369,7 @@ export class Connection implements Decisions, Reviewing {
         const { answer, proof } = await sent.catch((error: unknown) => {
           if (isOverload(error)) refusals += 1;
           if (node === first) this.#vetoes.refused(record.kind, error);
+          this.#masks.refused(record.kind, error);
           throw error;
         });
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;

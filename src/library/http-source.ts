@@ -18,6 +18,8 @@ interface JsonPage {
 }
 
 interface Query extends DecisionQuery {
+  /** A key that the node must not learn. The source gets the rows of all keys, and leaves out the others. */
+  readonly unsentKey?: string | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onWarning?: ((message: string) => void) | undefined;
   /** The cursor of the first row that the reader has got. */
@@ -91,7 +93,8 @@ export class HttpSource implements DecisionSource {
   /** False for an attempt that the reader has not asked for. Nodes of release 0.1.0-c send these, and no rows with the answers of rulings. */
   #isAsked(row: Row): boolean {
     const { kind = '', key, act, review } = { ...row } as Partial<JsonProposal>;
-    const { attempts, kind: asked, onWarning } = this.#query;
+    const { attempts, kind: asked, onWarning, unsentKey } = this.#query;
+    if (unsentKey !== undefined && key !== unsentKey) return false;
     if (attempts === true || asked === RULING_KIND) return true;
     if (act === undefined && review !== undefined && !this.#isWarned) {
       this.#isWarned = true;

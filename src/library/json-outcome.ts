@@ -19,6 +19,8 @@ export interface JsonProposal {
   readonly votes?: readonly Partial<OutcomeVote>[];
   readonly proof?: string;
   readonly record?: JsonRecord;
+  readonly plainKey?: string;
+  readonly plain?: { readonly record: JsonRecord; readonly salt?: string };
   readonly salt?: string;
   readonly expireTime?: string;
   readonly kind?: string;
@@ -78,6 +80,8 @@ export function outcomeOf(proposal: JsonProposal): Outcome {
     ...(votes && { votes: votes.map(voteOf) }),
     ...(proof && { proof: fromBase64(proof) }),
     ...(record && { record }),
+    ...(proposal.plainKey && { plainKey: proposal.plainKey }),
+    ...(proposal.plain && { plain: { record: proposal.plain.record, salt: fromBase64(proposal.plain.salt ?? '') } }),
     ...(salt && { salt: fromBase64(salt) }),
     ...(expireTime && { expiryMs: Date.parse(expireTime) }),
   };

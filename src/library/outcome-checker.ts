@@ -77,6 +77,8 @@ export class OutcomeChecker {
       ...{ ...provedOutcome(shown), act: result, verified },
       ...(answer.record && { record: shown.record!, salt: told.salt!, expiryMs: told.expiryMs! }),
       ...(answer.proof && { proof: told.proof!, ...(told.evidence && { evidence: told.evidence }) }),
+      ...(answer.plain && shown.plain && { plain: { record: shown.plain, salt: told.plain!.salt } }),
+      ...(shown.plain?.key && { plainKey: shown.plain.key }),
       ...(votes && { votes }),
       ...((shown.winner ?? winner) && { winner: (shown.winner ?? winner)! }),
       ...((shown.copyOf ?? copyOf) && { copyOf: (shown.copyOf ?? copyOf)! }),
@@ -138,8 +140,8 @@ export class OutcomeChecker {
     let said = answer;
     const get = async (request: object, waitMs = 0): Promise<void> => {
       const fresh = await node.call<JsonProposal>('Get', { id, proof: true, ...request }, waitMs, signal);
-      const { proof, act, winner, copyOf, review, evidence, record, salt, expireTime } = fresh;
-      const whole = said.record === undefined && record !== undefined && { record, salt, expireTime };
+      const { proof, act, winner, copyOf, review, evidence, record, plain, salt, expireTime } = fresh;
+      const whole = said.record === undefined && record !== undefined && { record, plain, salt, expireTime };
       // A case may have ended between the two answers.
       said = { ...said, ...whole, proof, act, winner, copyOf, review, evidence } as JsonProposal;
     };
@@ -158,7 +160,8 @@ export class OutcomeChecker {
       return verify();
     });
     const lacks = (...fields: string[]): boolean => fields.some((field) => shown.unchecked.includes(field));
-    if (lacks('kind', 'key', 'copyOf') && !hasAskedVotes && answer.record === undefined) {
+    const needsRecord = lacks('kind', 'key', 'copyOf') || (known === undefined && lacks('plainKey'));
+    if (needsRecord && !hasAskedVotes && answer.record === undefined) {
       // Only the role `read` gets the record.
       await get({ ...more, votes: true }, MAX_WAIT_MS).catch((error: unknown) => {
         if (!isPqError(error, 'CLIENT_DENIED')) throw error;

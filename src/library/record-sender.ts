@@ -9,7 +9,7 @@ import { requireAbout } from './outcome-checker.ts';
 import { SharedCalls } from './shared-calls.ts';
 
 /** So many of the largest records stay below 1 MiB, which is the default limit of nginx. */
-const MAX_SHARED_RECORDS = 100;
+export const MAX_SHARED_RECORDS = 100;
 /** A slow record holds up the others of its call for about this time. Milliseconds. */
 const LINGER_MS = 1000;
 /** Records share a call only if their waits differ by less than this. Milliseconds. */
@@ -128,8 +128,7 @@ export class RecordSender {
 
   /** Throws the error, unless an earlier release or a gateway has refused the form of the call. No record was taken then. */
   #fallBackAfter(error: unknown): void {
-    const isByGateway = isPqError(error, 'API_ANSWER') && [400, 403, 404, 405, 413].includes(Number(error.data.status));
-    if (!isByGateway && !isPqError(error, 'API_JSON')) throw error;
+    if (!isRefusedByGateway(error) && !isPqError(error, 'API_JSON')) throw error;
     this.#fallbackUntilMs = this.#now() + FALLBACK_MS;
   }
 
@@ -159,6 +158,10 @@ export class RecordSender {
     if (answer.copyOf !== undefined) return this.#sendAlone({ ...sending, waitMs: 0 });
     return sentOf({ ...answer, ...(salt && expireTime && { salt, expireTime }) });
   }
+}
+
+export function isRefusedByGateway(error: unknown): boolean {
+  return isPqError(error, 'API_ANSWER') && [400, 403, 404, 405, 413].includes(Number(error.data.status));
 }
 
 function sentOf({ proof, evidence: _, ...answer }: JsonProposal): Sent {

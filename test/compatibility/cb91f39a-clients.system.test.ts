@@ -75,3 +75,32 @@ test('a lacking window is 503 and a late record 400, and no client fails over pa
   agents[0].setWindows([parseWindowSet(setOf('count'))]);
   await expect.poll(() => clients[0].propose(records[0]), SOON).toMatchObject(YES);
 }, 240_000);
+
+test('a kind named masked.… stays plain at nodes of 0.3.0, and fails over unless its schema is a masked one', async ({
+  skip,
+}) => {
+  const schema = { type: 'object', required: ['_mask'], properties: { _mask: { type: 'string' } } };
+  const network = await released('testing', skip).startTestNetwork({
+    validators: 2,
+    api: true,
+    judge: () => 'approve',
+    schemas: { 'masked.card': jsonFile(schema) },
+  });
+  onTestFinished(() => network.stop());
+  let isDown = false;
+  const bodies = [];
+  const relay = async (url, init) => {
+    if (url.startsWith(network.urls[1])) bodies.push(init.body);
+    else if (isDown) throw new TypeError('fetch failed');
+    return fetch(url, init);
+  };
+  const connection = await connect(network.urls, { genesis: network.genesis, failover: true, fetch: relay });
+  const hidden = { ...card('secret'), kind: 'masked.card' };
+  expect(await connection.propose({ ...card('a'), kind: 'masked.ball' })).toMatchObject({ ...YES, key: 'a' });
+  await expect(connection.propose(hidden)).rejects.toMatchObject({ code: 'RECORD_SCHEMA' });
+  isDown = true;
+  expect(await connection.propose({ ...card('b'), kind: 'masked.ball' })).toMatchObject(YES);
+  expect(await connection.get({ kind: 'masked.ball', key: 'a' })).toMatchObject(YES);
+  await expect(connection.propose(hidden, { signal: AbortSignal.timeout(300) })).rejects.toThrow();
+  expect(bodies.join()).not.toContain('secret');
+}, 240_000);

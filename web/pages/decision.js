@@ -3,6 +3,7 @@
 import { ask, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { percent, REASONS, VERDICTS } from '../words.js';
+import { isMasked, modeOf, withoutBox } from './masks.js';
 import { actText, decisionTag, keyText, linkTo, one, RULING_KIND, timeText, visible } from './parts.js';
 import { drawReasons } from './reasons.js';
 import { drawReview } from './review.js';
@@ -99,12 +100,14 @@ function headOf(answer, proof) {
   const marked = (field, value) => value && html`${value}${isOpen(field) && ' (not checked)'}`;
   // A key that no proof shows must not name the page.
   const key = isOpen('key') ? undefined : answer.key;
+  const plainKey = isOpen('plainKey') ? undefined : answer.plainKey;
   const isClaim = answer.accepted && review?.state === 'RULED';
   const rule = /** @type {Record<string, string>} */ (REASONS)[reason] ?? reason;
   const why = isClaim ? 'a ruling has approved it, and no model' : rule;
   const facts = [
     ['Act on it', kind !== RULING_KIND && marked('act', html`<b>${actText(answer)}</b>`)],
     ['Kind', marked('kind', kind)],
+    ['Key at other members', plainKey && key],
     ['Decided', decideTime && `${timeText(decideTime)} UTC`],
     ['Proposer', proposer],
     ['Client', client],
@@ -114,7 +117,7 @@ function headOf(answer, proof) {
     ['Id', html`<span class="id">${id}</span>`],
   ].filter(([, value]) => value);
   return html`<header class="head">${BACK}
-    <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(key)}</bdi> ${decisionTag(answer)}</h1>
+    <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(plainKey ?? key)}</bdi> ${decisionTag(answer)}</h1>
     <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${review?.state === 'RULED' && !isClaim && 'A review has answered it since.'} <b>${checkText(answer, proof)}</b></p>
     <dl class="facts">${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></header>`;
 }
@@ -123,7 +126,7 @@ function headOf(answer, proof) {
 function checkText({ act }, proof) {
   if (proof instanceof Error) return 'This is only the word of the node.';
   if (proof.verified) return '✓ Verified by your browser.';
-  const names = ['kind', 'key'].filter((field) => proof.unchecked.includes(field));
+  const names = ['kind', 'key', 'plainKey'].filter((field) => proof.unchecked.includes(field));
   if (names.length > 0) return `Not verified: no proof shows its ${names.join(' and ')}.`;
   return act === 'NOT_YET'
     ? 'Not verified: it has no last answer yet.'
@@ -131,17 +134,33 @@ function checkText({ act }, proof) {
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
-function drawRecord(body, { answer: { record, kind } }) {
+function drawRecord(body, { answer: { record, plain, kind } }) {
   if (record === undefined) {
     const text = kind
       ? 'This node has deleted the content of the record.'
       : 'This node has no record for this proposal.';
     return put(body, html`<p>${text}</p>`);
   }
+  if (isMasked(record)) return put(body, maskedFields(record, plain?.record));
   const rows = fieldsIn(record.data, '').map(
     ([path, value]) => html`<tr><th><bdi>${visible(path)}</bdi></th><td><bdi>${visible(value)}</bdi></td></tr>`,
   );
   put(body, rows.length === 0 ? html`<p>The record has no fields.</p>` : html`<table class="pairs">${rows}</table>`);
+}
+
+/** @param {import('./masks.js').ShownRecord} record @param {import('./masks.js').ShownRecord | undefined} plain */
+function maskedFields(record, plain) {
+  const sent = new Map(fieldsIn(withoutBox(record).data, ''));
+  const rows = (plain === undefined ? [...sent] : fieldsIn(plain.data, '')).map(
+    ([path, value]) => html`<tr><th><bdi>${visible(path)}</bdi></th>
+      <td><bdi>${visible(value)}</bdi> <span class="tag v-E">${modeOf(sent.get(path))}</span></td></tr>`,
+  );
+  const rest = html`<tr><th>other fields</th><td><span class="tag v-E">hidden</span></td></tr>`;
+  const note =
+    plain === undefined
+      ? 'Only the member that has masked this record can read all of it.'
+      : 'Your member has masked this record. The marks say how the other members get each field.';
+  return html`<table class="pairs">${rows}${plain === undefined && rest}</table><p>${note}</p>`;
 }
 
 /** The values of a record by path. They stay JSON, because the text "5" is not the number 5. @param {object} data @param {string} prefix @returns {[string, string][]} */
@@ -179,7 +198,8 @@ function drawProof(body, { answer, proof, signal }) {
   const download =
     answer.proof !== undefined &&
     html`<div class="actions"><a class="primary" href="${url}" download="${file}">Download proof</a></div>
-    <p>Check the file anywhere, with your own genesis document: <code>pq verify FILE --genesis genesis.json</code></p>`;
+    <p>Check the file anywhere, with your own genesis document: <code>pq verify FILE --genesis genesis.json</code></p>
+    ${answer.plain && html`<p><b>The file has the hidden values.</b> Remove <code>plain</code> and <code>plainKey</code> before you give it to another member.</p>`}`;
   if (proof instanceof Error) return put(body, html`<p><b>Not checked.</b> ${proof.message}</p>${download}`);
   const { commit, signers, chainId, unchecked } = proof;
   const words = unchecked

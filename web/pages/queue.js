@@ -37,8 +37,8 @@ function queueOf({ cases = [], next, open = 0, unanswered = 0, kinds = [], waiti
       <p>This validator reviews nothing. Give it the setting <code>review</code>, or run <code>pq testnet start --review</code>.</p></header>`;
   }
   const rows = cases.map(
-    ({ proposal: { id, key, kind, review }, finding }) => html`<tr><td>due ${timeText(review?.deadline)}</td>
-      <td><a href="#/decisions/${id}"><bdi>${key === undefined ? `${id.slice(0, 12)}…` : keyText(key)}</bdi></a>${review?.earlier && ' (reconsidered)'}</td>
+    ({ proposal: { id, key, plainKey, kind, review }, finding }) => html`<tr><td>due ${timeText(review?.deadline)}</td>
+      <td><a href="#/decisions/${id}"><bdi>${key === undefined ? `${id.slice(0, 12)}…` : keyText(plainKey ?? key)}</bdi></a>${review?.earlier && ' (reconsidered)'}</td>
       <td>${kind}</td><td>${findingText(finding, false)}</td></tr>`,
   );
   const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Key or id</th><th>Kind</th><th>Finding here</th></tr></thead>

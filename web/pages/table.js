@@ -115,10 +115,10 @@ function filterOf(query) {
 
 /** @param {Proposal} proposal */
 function rowOf(proposal) {
-  const { id, key, kind, decideTime, proposer, review, copyOf } = proposal;
+  const { id, key, plainKey, kind, decideTime, proposer, review, copyOf } = proposal;
   // A ruled record stands at the place of its ruling. Its copy stays where it was decided.
   const time = (copyOf === undefined && !proposal.accepted && review?.ruleTime) || decideTime;
-  const name = key === undefined ? html`<span class="id">${id.slice(0, 12)}…</span>` : keyText(key);
+  const name = key === undefined ? html`<span class="id">${id.slice(0, 12)}…</span>` : keyText(plainKey ?? key);
   return html`<tr><td>${timeText(time)}</td><td><a href="#/decisions/${id}"><bdi>${name}</bdi></a></td>
     <td>${kind ?? '–'}</td><td>${decisionTag(proposal)}</td><td>${proposer ?? '–'}</td><td>${actText(proposal)}</td></tr>`;
 }

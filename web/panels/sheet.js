@@ -1,7 +1,9 @@
 // The sheet at the side. It explains parts of the page, single decisions, blocks and seconds.
+
 import { has } from '../known/network.js';
 import { tell } from '../known/story.js';
 import { byId, html, put } from '../markup.js';
+import { isMasked, readableOf } from '../pages/masks.js';
 import { duration, percent, REASONS, sentence, tag, VERDICTS } from '../words.js';
 import { EXPLANATIONS } from './explain.js';
 import { provedText, refusedText } from './proof.js';
@@ -48,7 +50,9 @@ export class Sheet {
     await this.proofs.check(proposal, { withRecord: true }).then(
       (shown) => {
         put(proved, provedText(shown));
-        if (shown.record !== undefined) put(held, recordText(shown.record));
+        if (shown.record === undefined) return;
+        const isHidden = isMasked(shown.record) && shown.plain === undefined;
+        put(held, html`${recordText(readableOf(shown))}${isHidden && html`<p>Its other fields are hidden.</p>`}`);
       },
       (error) => put(proved, refusedText(error)),
     );

@@ -8,6 +8,7 @@ import type { Client } from '../../client/client.ts';
 import { NO_COMMIT } from '../../client/messages.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
+import { withoutPlain } from '../../library/plain-keys.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
@@ -75,7 +76,7 @@ export async function saveProof(
 function fileOf(terminal: Terminal, outcome: Outcome, file: string): Uint8Array | null {
   if (outcome.reason !== 'SPLIT' || outcome.proof === undefined) return outcome.proof ?? null;
   if (file.endsWith('.json'))
-    return utf8(`${toJsonString(ProposalSchema, create(ProposalSchema, proposalOf(outcome)))}\n`);
+    return utf8(`${toJsonString(ProposalSchema, create(ProposalSchema, proposalOf(withoutPlain(outcome))))}\n`);
   if (outcome.review !== undefined)
     terminal.line('This file lacks the proofs of the review: give it a name that ends in .json.');
   return outcome.proof;

@@ -125,14 +125,17 @@ async function print(text: string): Promise<void> {
 function jsonLine({ decidedMs, expiryMs, salt, ...outcome }: FinalOutcome): string {
   const decideTime = new Date(decidedMs).toISOString();
   const made = salt && { salt: Buffer.from(salt).toString('base64'), expireTime: new Date(expiryMs!).toISOString() };
-  return `${escapeControls(JSON.stringify({ ...outcome, decideTime, ...made }))}\n`;
+  const plain = outcome.plain && { ...outcome.plain, salt: Buffer.from(outcome.plain.salt).toString('base64') };
+  return `${escapeControls(JSON.stringify({ ...outcome, plain, decideTime, ...made }))}\n`;
 }
 
 /** Control characters are written as in JSON, because a file or a pipe may end at a terminal too. */
 function cellsOf(outcome: FinalOutcome, columns: readonly string[]): Record<string, string> {
-  const { decidedMs, record, votes: _, ...fields } = outcome;
+  const { decidedMs, record, plain, votes: _, ...fields } = outcome;
   const time = new Date(decidedMs).toISOString();
-  const cells = { ...fields, ...answerCells(outcome, columns), time, data: JSON.stringify(record?.data) };
+  const key = outcome.plainKey ?? outcome.key;
+  const data = JSON.stringify((plain?.record ?? record)?.data);
+  const cells = { ...fields, ...answerCells(outcome, columns), time, key, data };
   return Object.fromEntries(Object.entries(cells).map(([name, value]) => [name, escapeControls(String(value ?? ''))]));
 }
 

@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
+import { isMaskedKind } from '../../app/masked-format.ts';
 import { isPqError } from '../../errors.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { labelColumnOf } from '../../tables/labels.ts';
@@ -32,8 +33,8 @@ import { proposeAll, type RunReport } from '../propose/run.ts';
 import {
   addTargetOptions,
   findTarget,
-  keepingVetoes,
   type Network,
+  networkFor,
   reachTarget,
   type TargetOptions,
 } from '../propose/target.ts';
@@ -97,7 +98,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const records = await readRecords(file, options, { models, nodes: told.nodes, terms: told.terms }, say);
   await out?.recover();
   await out?.requireOf(records);
-  const network = keepingVetoes(await reachTarget(target), records.kinds, say);
+  const network = await networkFor(await reachTarget(target), records.kinds, say);
   if (told.error !== undefined) {
     if (!willNotTell(told.error)) throw told.error;
     if (models.length === 0)
@@ -203,7 +204,7 @@ async function readRecords(
   const unsent = label === false ? undefined : label;
   const likelyLabel =
     options.label === undefined && !table.has(DEFAULT_LABEL) ? labelColumnOf(table, undefined) : undefined;
-  if (likelyLabel !== undefined && !table.asideNames.includes(likelyLabel))
+  if (likelyLabel !== undefined && !isMaskedKind(kind) && !table.asideNames.includes(likelyLabel))
     say(
       `The column ${likelyLabel} is sent to all members. If it holds known answers, --label ${likelyLabel} leaves it out.`,
     );

@@ -157,7 +157,7 @@ export async function verifyWithGenesis(
 
 /** Nodes that say `act` prove every key that they name, so such an answer with an unproved key is refused. */
 function incomplete(shown: VerifiedAnswer, { fields, bytes }: Content): IncompleteReport | RefusedReport {
-  const unproved = ['kind', 'key', 'act'].filter(
+  const unproved = ['kind', 'key', 'plainKey', 'act'].filter(
     (field) => shown.unchecked.includes(field) || (field === 'act' && shown.act === undefined),
   );
   if ('act' in fields && unproved.includes('key')) {
@@ -165,8 +165,10 @@ function incomplete(shown: VerifiedAnswer, { fields, bytes }: Content): Incomple
     return { verified: false, code: 'PROOF_INCOMPLETE', reason };
   }
   const remedies = [
-    unproved.some((field) => field !== 'act') &&
+    unproved.some((field) => field === 'kind' || field === 'key') &&
       'The record shows kind and key: get it with pq proof ID --votes, or with "votes": true in Get. If it is deleted, ask by kind and key.',
+    unproved.includes('plainKey') &&
+      'The field "plain" shows the plain key: call Get with "votes": true at the member that has masked the record.',
     unproved.includes('act') &&
       (shown.act === undefined
         ? 'Only a ruling or a winner proves whether to act on an undecided record: call Get with "proof": true after its review.'
@@ -354,6 +356,7 @@ function printDecision(terminal: Terminal, answer: VerifiedAnswer): void {
       ? 'not in the file: compare the id with that of your record'
       : escapeControls(recordText(record));
   terminal.line(`  record      ${text}`);
+  if (answer.plain !== undefined) terminal.line(`  plain       ${escapeControls(recordText(answer.plain))}`);
   if (ruling !== undefined)
     terminal.line(`  ruling      ${ruling.answer}, final in commit ${ruling.commit}: ${ruling.id}`);
   if (winner !== undefined)

@@ -1,5 +1,7 @@
 /** A window with `only` counts decisions. So a row gets the values of a rehearsal only if the earlier rows of its groups are decided. */
 import { Column } from '../../agent/records/column.ts';
+import { looseForm } from '../../agent/records/loose-form.ts';
+import { isMaskedKind } from '../../app/masked-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import type { KindTerms } from './readings.ts';
 
@@ -22,7 +24,13 @@ export class Dependencies {
     const read = terms.reader.of(record);
     const groupOf = (by: readonly string[], paths = by): string => {
       const ids = paths.map((path) => read.value(new Column(path, 'id')));
-      return ids.includes(undefined) ? '' : JSON.stringify([record.kind, by, ids]);
+      if (ids.includes(undefined)) return '';
+      // A shared pseudonym joins the spellings of an id.
+      return JSON.stringify([
+        record.kind,
+        by,
+        isMaskedKind(record.kind) ? ids.map((id) => looseForm(String(id))) : ids,
+      ]);
     };
     const waits =
       this.#open.size >= MAX_GROUPS || terms.only.some((each) => this.#open.has(groupOf(each.by, each.for)));

@@ -2,6 +2,7 @@
  * Gets a decision on each row, however busy the nodes are. Every record has a key, so the network approves it at most once, and any step may
  * be repeated at any node.
  */
+import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { DEFAULT_EXPIRY_MS } from '../../api/limits.ts';
 import type { Outcome } from '../../api/outcome.ts';
@@ -13,7 +14,7 @@ import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../librar
 import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../library/outcome-checker.ts';
 import { hasLostKey, hasTimedOut, type Row, type RowAnswer } from './row.ts';
 import type { Network } from './target.ts';
-import { Window } from './window.ts';
+import { BATCH_RECORDS, Window } from './window.ts';
 
 /** How long one node is asked to wait for a decision. Milliseconds. */
 const WAIT_MS = 10_000;
@@ -58,6 +59,7 @@ export interface ProposerOptions {
 export class Proposer {
   readonly #nodes: readonly HttpNode[];
   readonly #checker: OutcomeChecker | null;
+  readonly #masks: Network['masks'];
   readonly #options: ProposerOptions;
   readonly #window = new Window();
   readonly #running = new Set<AbortController>();
@@ -70,9 +72,10 @@ export class Proposer {
   #lastProblem = '';
   #stopped: { readonly reason: unknown } | undefined;
 
-  constructor({ nodes, verifier }: Network, options: ProposerOptions) {
+  constructor({ nodes, verifier, masks }: Network, options: ProposerOptions) {
     this.#nodes = nodes;
     this.#checker = verifier && new OutcomeChecker(verifier);
+    this.#masks = masks;
     this.#options = options;
   }
 
@@ -128,6 +131,10 @@ export class Proposer {
     this.#running.add(running);
     const attempt = { node: this.#nodes[index]!, signal: running.signal, isOverloaded: false };
     try {
+      await this.#mask(
+        attempt,
+        rows.filter(({ step }) => step === 'mask'),
+      );
       await this.#send(
         attempt,
         rows.filter(({ step }) => step === 'send'),
@@ -155,6 +162,21 @@ export class Proposer {
       this.#running.delete(running);
     }
     return attempt.isOverloaded;
+  }
+
+  async #mask({ signal }: Attempt, rows: readonly Row[]): Promise<void> {
+    setMaxListeners(BATCH_RECORDS, signal);
+    const results = await Promise.all(rows.map(({ record }) => this.#masks.mask(record, signal)));
+    for (const [i, row] of rows.entries()) {
+      const result = results[i]!;
+      if (result instanceof PqError) {
+        // Later rows must not overtake this one.
+        if (isRetried(result.code, 'call')) throw result;
+        row.refuse(result.code, result.message);
+        this.#progressMs = performance.now();
+        this.#options.onEnded(row);
+      } else row.begin(result);
+    }
   }
 
   /** A proposal that may be on its way is sent again as it is, so that the record is not judged twice. */

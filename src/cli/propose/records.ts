@@ -1,6 +1,7 @@
 /** Makes a record with a key of each row of a table. This folder has the parts of `pq propose`. */
 
 import { createHash } from 'node:crypto';
+import { isMaskedKind } from '../../app/masked-format.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { ProblemSummary, quoted, type RowProblem } from '../../tables/problem.ts';
@@ -77,7 +78,7 @@ export class TableRecords {
     for await (const row of this.#table.rows()) {
       const { line } = row;
       const record = this.#recordOf(row, ++counts.rows);
-      if (this.kinds.size < MAX_KINDS) this.kinds.add(record.kind);
+      if (this.kinds.size < MAX_KINDS || isMaskedKind(record.kind)) this.kinds.add(record.kind);
       const { counted = [], vetoed = [], schema = this.#options.schema } = terms?.get(record.kind) ?? {};
       if (schema === undefined) {
         absences.add(row, counted, 'window');

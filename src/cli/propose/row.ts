@@ -1,9 +1,11 @@
 /** One row on its way to a decision. */
 import { randomBytes } from 'node:crypto';
 import type { Outcome } from '../../api/outcome.ts';
+import type { Plain } from '../../app/masked-format.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
 import type { JsonProposal } from '../../library/json-outcome.ts';
+import type { Masked } from '../../library/mask-calls.ts';
 import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
 import { answerCells } from '../answer-cells.ts';
 import { type Cells, COLUMNS } from './output.ts';
@@ -27,17 +29,21 @@ export interface RowAnswer {
 
 export class Row {
   readonly line: number;
-  readonly record: KeyedRecord;
+  /** After the step `mask`, it is the record that the network gets. */
+  record: KeyedRecord;
+  plain: Plain | undefined;
+  /** The row with this key in the output of an earlier run. */
+  readonly #written: Cells;
   readonly #idOf: Network['idOf'];
   /** The proposal that an earlier run saw approved under this key. Its id must not get lost, whatever a node says now. */
   readonly #winner: string;
   /** The row of an earlier run, if it is about the same record. */
-  readonly earlier: Cells | undefined;
-  readonly #earlierProposal: RowProposal | undefined;
+  earlier: Cells | undefined;
+  #earlierProposal: RowProposal | undefined;
   #result: Cells = { decision: 'NOT_SENT' };
   #proposal: RowProposal | undefined;
-  /** `send`: to be submitted. `find`: a node may have the proposal. `wait`: the node has it. `ended`: nothing more to do in this run. */
-  step: 'send' | 'find' | 'wait' | 'ended' = 'send';
+  /** `mask`: to be masked. `send`: to be submitted. `find`: a node may have the proposal. `wait`: the node has it. `ended`: nothing more to do in this run. */
+  step: 'mask' | 'send' | 'find' | 'wait' | 'ended' = 'send';
   /** The number of its proposals that ended without a result. */
   repetitions = 0;
   /** The newest final answer in this run. */
@@ -46,17 +52,32 @@ export class Row {
   problem: { readonly code: string; readonly message: string } | undefined;
 
   /** `earlier`: the row with this key in the output of an earlier run. */
-  constructor(line: number, record: KeyedRecord, idOf: Network['idOf'], earlier: Cells = {}) {
+  constructor(line: number, record: KeyedRecord, { idOf, masks }: Network, earlier: Cells = {}) {
     this.line = line;
     this.record = record;
     this.#idOf = idOf;
+    this.#written = earlier;
     const { id, salt = '', expireTime = '', accepted, winner } = earlier;
     this.#winner = (accepted === 'true' ? id : winner) ?? '';
+    if (masks.isDue(record)) {
+      this.step = 'mask';
+      // Only the masked record shows whether the earlier result is about this row. Its id must outlast a stop before that.
+      if (id) this.#result = { decision: 'PENDING', id, salt, expireTime };
+    } else this.begin({ record });
+  }
+
+  /** Takes the record that the network gets, and continues its proposal of an earlier run. */
+  begin({ record, plain }: Masked): void {
+    this.record = record as KeyedRecord;
+    this.plain = plain;
+    this.step = 'send';
+    this.#result = { decision: 'NOT_SENT' };
+    const { id, salt = '', expireTime = '' } = this.#written;
     const expiryMs = Date.parse(expireTime);
     const isReadable = /^[0-9a-f]+$/.test(salt) && salt.length === 2 * SALT_BYTES && expiryMs >= 0;
     const proposal = isReadable ? this.proposalWith(fromHex(salt), expiryMs) : undefined;
     if (proposal !== undefined && proposal.id === id) {
-      this.earlier = earlier;
+      this.earlier = this.#written;
       this.#earlierProposal = proposal;
       this.follow(proposal, 'find');
     }
@@ -76,7 +97,7 @@ export class Row {
       ...this.#result,
       ...made,
       winner: this.#result.accepted === 'true' ? '' : this.#result.winner || this.#winner,
-      key: this.record.key,
+      key: this.plain?.record.key ?? this.record.key,
       line: String(this.line),
     };
   }

@@ -112,7 +112,7 @@ export async function proposeAll(records: TableRecords, network: Network, option
     const dependencies = new Dependencies(options.terms);
     let [read, turn] = [0, 0];
     for await (const { line, record } of records.all()) {
-      unsent.set(read++, new Row(line, record, network.idOf, (await earlier?.next())?.value));
+      unsent.set(read++, new Row(line, record, network, (await earlier?.next())?.value));
       while (records.placeOf(turn) < read) {
         if (dependencies.mustWait(unsent.get(records.placeOf(turn))!.record)) {
           send(due.splice(0));
@@ -140,7 +140,8 @@ export async function proposeAll(records: TableRecords, network: Network, option
 }
 
 /** Writes the answer with its record, as `pq verify` reads it. */
-function saveProof(folder: string, { record, proposal, cells }: Row, answer: JsonProposal): void {
-  const whole = { ...answer, record, salt: toBase64(proposal!.salt), expireTime: cells.expireTime };
+function saveProof(folder: string, { record, plain, proposal, cells }: Row, answer: JsonProposal): void {
+  const disclosure = plain && { record: plain.record, salt: toBase64(plain.salt) };
+  const whole = { ...answer, record, plain: disclosure, salt: toBase64(proposal!.salt), expireTime: cells.expireTime };
   replaceFile(join(folder, `${proposal!.id}.json`), `${JSON.stringify(whole)}\n`, { isDurable: false });
 }

@@ -9,6 +9,7 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
+import { MaskCalls } from '../../library/mask-calls.ts';
 import { parseSettings } from '../../library/validator/settings.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
@@ -51,6 +52,8 @@ export interface Network {
   /** The kinds for which the first node has a veto. Undefined if that node has not answered. */
   readonly vetoKinds?: readonly string[] | undefined;
   readonly nodes: readonly HttpNode[];
+  /** The calls of `Mask` at the first node. */
+  readonly masks: MaskCalls;
   /** The id that a record gets in this network. */
   readonly idOf: (submission: Submission) => string;
   /** Null without a genesis document. */
@@ -170,12 +173,21 @@ export async function reachTarget({ nodes, genesis: file }: Target): Promise<Net
   const told: DecisionRules = Object.fromEntries((first.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
   const rules = genesis === undefined ? told : (genesis.application.decide ?? {});
   const vetoKinds = asked[0]!.status === 'fulfilled' ? (first.vetoKinds ?? []) : undefined;
-  return { nodes, verifier, vetoKinds, idOf: (submission) => idOf(kernels, rules, submission) };
+  const masks = new MaskCalls(nodes[0]!, kernels);
+  return { nodes, verifier, vetoKinds, masks, idOf: (submission) => idOf(kernels, rules, submission) };
 }
 
-/** Leaves out the other nodes if the first one has a veto on these kinds, because they would not apply it. */
-export function keepingVetoes(network: Network, kinds: ReadonlySet<string>, say: (text: string) => void): Network {
-  const { nodes, vetoKinds } = network;
+/** Leaves out the other nodes if the first one has a mask or a veto for these kinds, because they would not apply it. */
+export async function networkFor(
+  network: Network,
+  kinds: ReadonlySet<string>,
+  say: (text: string) => void,
+): Promise<Network> {
+  const { nodes, vetoKinds, masks } = network;
+  if (await masks.keepsAny(kinds)) {
+    if (nodes.length > 1) say(`The rows go only to ${nodes[0]!.url}, which masks them.`);
+    return { ...network, nodes: nodes.slice(0, 1) };
+  }
   if (vetoKinds === undefined)
     say(`${nodes[0]!.url} does not answer. Other nodes do not apply its schemas and vetoes.`);
   if (nodes.length === 1 || !vetoKinds?.some((kind) => kinds.has(kind))) return network;

@@ -1,6 +1,7 @@
 /** The cases of undecided records, for people. */
 import { escapeControls } from '../../api/escape.ts';
 import type { FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../api/review.ts';
+import { isMaskedKind, needsMask, withoutBox } from '../../app/masked-format.ts';
 import { answerLines, timeOf } from './answer.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
 
@@ -27,9 +28,7 @@ export function showQueue(
   }
   for (const each of cases) {
     say(each.id);
-    say(
-      `  ${nameOf(each)}  ${each.record === undefined ? 'deleted' : shorten(JSON.stringify(each.record.data), MAX_LISTED_LENGTH)}`,
-    );
+    say(`  ${nameOf(each)}  ${shorten(dataOf(each), MAX_LISTED_LENGTH)}`);
     say(`  due ${timeOf(each.review.deadlineMs)}, finding: ${findingOf(each)}`);
     if (each.review.earlier !== undefined)
       say(`  reconsidered: the ruling ${each.review.earlier} has rejected it before`);
@@ -41,12 +40,12 @@ export function showQueue(
 }
 
 export function showCase(terminal: Terminal, shown: ReviewCase): void {
-  const { id, record, votes = [], review, findings = [] } = shown;
+  const { id, votes = [], review, findings = [] } = shown;
   const say = (name: string, text: string): void => terminal.line(`${name.padEnd(9)} ${harmless(text)}`);
   say('case', `${review.case ?? id}  ${review.state}`);
   if ((review.case ?? id) !== id) say('id', id);
   say('record', `${nameOf(shown)}, ${shown.accepted ? 'approved at' : 'undecided since'} ${timeOf(shown.decidedMs)}`);
-  say('data', record === undefined ? 'deleted' : escapeControls(JSON.stringify(record.data)));
+  say('data', escapeControls(dataOf(shown)));
   say('votes', votes.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', '));
   if (review.state === 'OPEN') {
     say('due', timeOf(review.deadlineMs));
@@ -62,8 +61,15 @@ function givenText({ answer, by, atMs, note, case: on }: GivenFinding, present: 
   return `${answer} by ${by || 'a client without a name'}${when}${where}${note === undefined ? '' : `: ${JSON.stringify(note)}`}`;
 }
 
-function nameOf({ kind = 'a record', key }: ReviewCase): string {
-  return key === undefined ? kind : `${kind} ${JSON.stringify(key)}`;
+function nameOf({ kind = 'a record', key, plainKey }: ReviewCase): string {
+  return key === undefined ? kind : `${kind} ${JSON.stringify(plainKey ?? key)}`;
+}
+
+function dataOf({ record, plain }: ReviewCase): string {
+  if (record === undefined) return 'deleted';
+  if (plain !== undefined) return JSON.stringify(plain.record.data);
+  if (!isMaskedKind(record.kind) || needsMask(record)) return JSON.stringify(record.data);
+  return `${JSON.stringify(withoutBox(record).data)} and hidden fields`;
 }
 
 function findingOf({ finding }: ReviewCase): string {
