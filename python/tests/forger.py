@@ -113,3 +113,11 @@ def ruled(record, result=()):
     ruling = certified({"kind": "pq.ruling", "key": answer["id"], "data": data}, result, index=6)
     evidence = {"proof": ruling["proof"], **VALUES}
     return answer | {"review": {"state": "RULED", "answer": "APPROVE", "ruling": ruling["id"], "evidence": evidence}}
+
+
+def disclosed(outer, plain):
+    """An approved masked record that commits to `plain`, whatever its open values are."""
+    salt = bytes(32)
+    digest = text(sha3(salt + rfc8785.dumps(outer) + rfc8785.dumps(plain)))
+    masked = outer | {"data": outer["data"] | {"_mask": digest}}
+    return certified(masked) | {"plain": {"record": plain, "salt": text(salt)}}

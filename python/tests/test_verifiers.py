@@ -14,7 +14,7 @@ from pathlib import Path
 import forger
 import pytest
 from conftest import ROOT
-from forger import certified, ruled, sealed, text
+from forger import certified, disclosed, ruled, sealed, text
 from validator import NODE
 
 from photon_quasar import PqError, Verifier
@@ -174,6 +174,39 @@ def test_real_signatures_prove_only_what_a_quorum_has_approved_in_its_epoch(wron
         case("second ruling", ruled(keyless, not_executed), "REFUSED PROOF_MISMATCH"),
     ]
     assert wrong_results((forger.GENESIS, forger.epochs()), cases) == {}
+
+
+def masked_cases(vector):
+    name = vector["name"]
+    plain = vector["plain"]
+    other = plain | {"data": plain["data"] | {"name": "Eve"}}
+    bare = certified(vector["masked"])
+    answer = bare | {"plain": {"record": plain, "salt": vector["salt"]}}
+    yield case(name, answer, "YES", record=plain)
+    yield case(f"{name}, masked form", answer, "YES", record=vector["masked"])
+    yield case(f"{name}, at another member", bare, "YES")
+    yield case(f"{name}, undisclosed", bare, "REFUSED", record=plain)
+    yield case(f"{name}, other record", answer, "REFUSED", record=other)
+    yield case(f"{name}, other key", answer | {"plainKey": "other"}, "REFUSED PROOF_MISMATCH")
+    yield case(f"{name}, key alone", bare | {"plainKey": "other"}, "INCOMPLETE", "REFUSED PROOF_INCOMPLETE")
+    yield case(f"{name}, no record", answer | {"record": None}, "REFUSED PROOF_MISMATCH")
+    edited = answer | {"plain": answer["plain"] | {"record": other}}
+    yield case(f"{name}, edited", edited, "REFUSED PROOF_MISMATCH")
+    for seed in range(SEEDS):
+        changed = changed_fields(edited, [answer], random.Random(f"{name} {seed}"))
+        yield case(f"{name}, fields {seed}", changed, "REFUSED", record=other)
+
+
+def test_a_masked_record_proves_only_its_own_plain_record(wrong_results):
+    vectors = json.loads((ROOT / "test/masks/mask-vectors.json").read_bytes())["records"]
+    cases = [each for vector in vectors for each in masked_cases(vector)]
+    outer = {"kind": "masked.card", "data": {"amount": 1, "items": [{"a": 1}], "card": "own-" + "A" * 22}}
+    cases.append(case("same open values", disclosed(outer, outer), "YES"))
+    lies = [{"amount": 9}, {"amount": True}, {"items": [{"a": 1, "b": 2}]}, {"items": [{"a": 1}, 2]}, {"card": None}]
+    for lie in [{"key": "A"}, {"kind": "masked.loan"}, *({"data": outer["data"] | data} for data in lies)]:
+        cases.append(case(str(lie), disclosed(outer, outer | lie), "REFUSED PROOF_MISMATCH"))
+    cases.append(case("plain kind", disclosed(forger.RECORD, forger.RECORD), "REFUSED PROOF_MISMATCH"))
+    assert wrong_results((forger.GENESIS, b""), cases) == {}
 
 
 def test_a_remembered_certificate_ends_with_its_epoch():

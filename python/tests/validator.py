@@ -55,7 +55,7 @@ class Validator:
         return response.json() if response.is_success else (response.status_code, response.headers["pq-code"])
 
     @contextmanager
-    def proxy(self, propose):
+    def proxy(self, propose, methods="Propose"):
         """Gives a URL at which `propose(method, request)` answers proposals: with JSON, (status, code) or None."""
         call = self.call
 
@@ -63,7 +63,7 @@ class Validator:
             def do_POST(self):
                 method = self.path.split("/")[-1]
                 request = json.loads(self.rfile.read(int(self.headers["content-length"])))
-                reply = propose(method, request) if method.startswith("Propose") else call(method, **request)
+                reply = propose(method, request) if method.startswith(methods) else call(method, **request)
                 if reply is None:
                     return
                 status, code = reply if isinstance(reply, tuple) else (200, "")

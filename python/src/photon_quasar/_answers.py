@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ._errors import reading
+from ._masks import is_plain_of, needs_mask
 from ._proofs import Chain, Decision, require, sha3
 from ._records import Json, canonical, plain_record
 
@@ -27,6 +28,7 @@ class Answer:
     """The outcome of a proposal. Test `act`, which is YES, NO or NOT_YET.
 
     `verified` says that proofs show `act`. `raw` is the node's whole answer, also with fields that no proof covers.
+    For a masked kind, `key` and `record` are masked. Their owner also gets `plain_key` and the record `plain`.
     """
 
     id: str
@@ -39,11 +41,18 @@ class Answer:
     cursor: str | None
     record: Json | None
     raw: Json = field(repr=False)
+    plain_key: str | None = field(default=None, repr=False)
+    plain: Json | None = field(default=None, repr=False)
+
+
+def shown_in(raw: Json) -> Json:
+    plain = raw.get("plain", {}).get("record")
+    plain_key = plain.get("key") if plain else raw.get("plainKey")
+    return {name: raw.get(name) for name in SHOWN} | {"plain": plain, "plain_key": plain_key}
 
 
 def unverified(raw: Json) -> Answer:
-    shown = {name: raw.get(name) for name in SHOWN}
-    return Answer(raw["id"], raw["act"], verified=False, raw=raw, **shown)
+    return Answer(raw["id"], raw["act"], verified=False, raw=raw, **shown_in(raw))
 
 
 def match(holds: object, name: str) -> None:
@@ -79,6 +88,21 @@ def sender_of(decision: Decision, head: str | None) -> Any:
     match(sha3(b"\0", data) == decision.id, "evidence")
     _, kind, _, start, end, _ = HEAD.unpack_from(data)
     return data[start:end] if kind in (QUORUM_RECORD, POOLED_RECORD) else None
+
+
+def decided_record(answer: Json, expected: Json | None) -> Json | None:
+    """The record that must hash to the id. A masked one is held against the plain values of the answer."""
+    if "plain" not in answer:
+        require("plainKey" not in answer, "PROOF_INCOMPLETE", 'Without the field "plain", no proof shows the plain key')
+        return expected or answer.get("record")
+    plain = answer["plain"]["record"]
+    if expected and needs_mask(expected):
+        match(canonical(plain) == canonical(expected), "plain")
+        expected = None
+    masked = expected or answer.get("record")
+    match(masked and is_plain_of(masked, answer["plain"]), "plain")
+    match(answer.get("plainKey", plain.get("key")) == plain.get("key"), "plainKey")
+    return masked
 
 
 class Verifier:
@@ -126,7 +150,7 @@ class Verifier:
             match(milliseconds(answer["decideTime"]) == decision.time_ms, "decideTime")
 
         sender = sender_of(decision, answer.get("evidence", {}).get("head"))
-        record = answer.get("record") if record is None else plain_record(record)
+        record = decided_record(answer, None if record is None else plain_record(record))
         if record is not None:
             match(self.record_id(record, answer) == decision.id, "record")
             sender = key_hash(record["kind"], record.get("key"))
@@ -145,7 +169,7 @@ class Verifier:
             shown["cursor"] = cursor_of(ruling)
         if record is None and "key" not in answer:
             shown["kind"] = None
-        return Answer(shown["id"], act, act == proved, raw=answer, **{name: shown.get(name) for name in SHOWN})
+        return Answer(shown["id"], act, act == proved, raw=answer, **shown_in(shown))
 
     def _act(self, answer: Json, decision: Decision, sender: bytes | None) -> tuple[str | None, Decision | None]:
         """The act that the proofs show, and the ruling that gave a YES."""

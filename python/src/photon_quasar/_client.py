@@ -16,6 +16,7 @@ import httpx
 
 from ._answers import Answer, Verifier, unverified
 from ._errors import PqError, reading
+from ._masks import is_masked_kind, is_plain_of, is_pseudonym, needs_mask
 from ._proofs import PROOF_FIXED_BYTES, require
 from ._records import Json, plain_record
 
@@ -47,6 +48,19 @@ def check_status(response: httpx.Response) -> None:
     code = response.headers.get("pq-code")
     message = json.loads(response.read())["message"] if code else f"HTTP {response.status_code}: check the address."
     raise refusal(code or "API_ANSWER", message, response.status_code)
+
+
+@reading("API_ANSWER", NO_NODE)
+def masked_result(reply: Json, row: int, record: Json) -> Json | PqError:
+    result = reply["results"][row]
+    if result.get("code") == "MASK_UNUSED":
+        return {"record": record}
+    if "code" in result:
+        return refusal(result["code"], result["message"], result.get("status"))
+    plain = {"record": record, "salt": result["salt"]}
+    if is_plain_of(result["record"], plain):
+        return {"record": result["record"], "plain": plain}
+    return PqError("MASK_ANSWER", "The node has masked another record than the one it got: check this node.")
 
 
 def needs_repeat(result: Answer | PqError, has_key: bool) -> bool:
@@ -115,7 +129,15 @@ class Connection:
         """The outcome of a proposal by its id, or by kind and key. Waits `wait` seconds for a final decision."""
         name = {"id": id} if id else {"kind": kind, "key": key}
         with reading("API_ANSWER", NO_NODE):
-            return self._checked(self._get(name, time.monotonic() + wait) | ({} if id else name), id=id)
+            raw = self._with_plain(self._get(name, time.monotonic() + wait))
+            if id:
+                return self._checked(raw, id=id)
+            if not is_masked_kind(kind) or is_pseudonym(key) or not is_pseudonym(raw.get("key")):
+                return self._checked(raw | name)
+            if self._verifier and "proof" in raw and "plain" not in raw:
+                message = f"The record is deleted or another member's. Only the node says that its key is {raw['key']}"
+                raise PqError("PROOF_INCOMPLETE", f"{message}: ask by that key, or by the id.")
+            return self._checked(raw | {"kind": kind, "plainKey": key})
 
     def follow(self, *, after: str | None = None, kind: str | None = None) -> Iterator[Answer]:
         """The final decisions after a cursor, in order and for ever. "0" is the beginning, and the default is now."""
@@ -149,20 +171,27 @@ class Connection:
     def _decide(self, batch: dict[int, Json], has_key: bool, reconsider: bool) -> Iterator[tuple[int, Any]]:
         """Yields the place and the last result of each record."""
         deadline = time.monotonic() + self._timeout
+        known = {place: {"record": record} for place, record in batch.items()}
+        for place, masked in self._masked(batch, deadline):
+            if isinstance(masked, PqError):
+                del batch[place]
+                yield place, masked
+            else:
+                known[place] = masked
         # Without a key, only the same salt and expiry make a repeated call the same proposal.
         salts = {} if has_key else {place: b64encode(os.urandom(16)).decode() for place in batch}
         expiry = (datetime.now(UTC) + EXPIRY).isoformat(timespec="milliseconds")
         while batch:
-            request: Json = {"records": list(batch.values()), "reconsider": reconsider}
+            request: Json = {"records": [known[place]["record"] for place in batch], "reconsider": reconsider}
             if not has_key:
                 request |= {"salts": [salts[place] for place in batch], "expireTime": expiry}
             reply = self._send(request, deadline)
             with reading("API_ANSWER", NO_NODE):
                 reply["certificates"] = [b64decode(each) for each in reply.get("certificates", [])]
-            for row, (place, record) in enumerate(list(batch.items())):
+            for row, place in enumerate(list(batch)):
                 own = {} if has_key else {"salt": salts[place], "expireTime": expiry}
                 try:
-                    result: Answer | PqError = self._result(reply, row, record, own, deadline)
+                    result: Answer | PqError = self._result(reply, row, own | known[place], deadline)
                 except PqError as error:
                     result = error
                 if not needs_repeat(result, has_key) or time.monotonic() + PAUSE_SECONDS >= deadline:
@@ -170,6 +199,36 @@ class Connection:
                     yield place, result
             if batch:
                 pause(deadline)
+
+    def _masked(self, batch: dict[int, Json], deadline: float) -> Iterator[tuple[int, Json | PqError]]:
+        """Yields the place of each record that the node masks, and its fields `record` and `plain` or its refusal."""
+        due = {place: record for place, record in batch.items() if needs_mask(record)}
+        while due:
+            try:
+                reply = self._call("Mask", {"records": list(due.values())}, deadline)
+            except PqError as error:
+                # Nodes up to release 0.3.0 have no masks.
+                if error.code == "API_PATH":
+                    return
+                raise
+            for row, place in enumerate(list(due)):
+                result = masked_result(reply, row, due[place])
+                if not isinstance(result, PassingError) or time.monotonic() + PAUSE_SECONDS >= deadline:
+                    del due[place]
+                    yield place, result
+            if due:
+                pause(deadline)
+
+    def _with_plain(self, raw: Json) -> Json:
+        """Adds the plain record, which proves the plain key. Without the role `read`, that key is left out."""
+        if not self._verifier or "plainKey" not in raw:
+            return raw
+        try:
+            return self._get({"id": raw["id"], "votes": True}, 0)
+        except PqError as error:
+            if error.code != "CLIENT_DENIED":
+                raise
+        return {name: value for name, value in raw.items() if name != "plainKey"}
 
     def _send(self, request: Json, deadline: float) -> Json:
         if not self._asks_for_proofs:
@@ -185,7 +244,7 @@ class Connection:
         return reply
 
     @reading("API_ANSWER", NO_NODE)
-    def _result(self, reply: Json, row: int, record: Json, own: Json, deadline: float) -> Answer:
+    def _result(self, reply: Json, row: int, own: Json, deadline: float) -> Answer:
         result = reply["results"][row]
         if "code" in result:
             raise refusal(result["code"], result["message"], result.get("status"))
@@ -205,7 +264,9 @@ class Connection:
                 break
         # The caller's values come last, so the node cannot answer with the proof of another record.
         given = {name: result[name] for name in ("salt", "expireTime") if name in result}
-        return self._checked(given | raw | own | {"record": record}, proof=proof)
+        if "plain" not in own:
+            raw.pop("plainKey", None)
+        return self._checked(given | raw | own, proof=proof)
 
     def _get(self, name: Json, wait_until: float, deadline: float | None = None) -> Json:
         return self._call("Get", name | {"proof": bool(self._verifier), "rulings": True}, deadline, wait_until)
@@ -217,7 +278,7 @@ class Connection:
             if error.code not in ("PROOF_MISMATCH", "PROOF_INCOMPLETE") or raw["act"] == "YES":
                 raise
         # A lying member can propose a body that does not fit its head. Its rejection must not end the stream.
-        return self._checked({name: raw[name] for name in raw.keys() - {"record", "kind", "key"}})
+        return self._checked({name: raw[name] for name in raw.keys() - {"record", "kind", "key", "plain", "plainKey"}})
 
     def _checked(self, raw: Json, id: str | None = None, proof: bytes = b"") -> Answer:
         if not self._verifier:
