@@ -73,7 +73,10 @@ function stepsAfter(after: string, network: Connection, kind: string): PassThrou
 }
 
 function messagesOf(outcome: FinalOutcome, kind: string): TextMessage[] {
-  const { id, key, act, verified, decision, reason, cursor, record, winner } = outcome;
+  const { id, act, verified, decision, reason, cursor, winner } = outcome;
+  // For a masked kind, `key` and `record` are those that the other members got.
+  const key = outcome.plainKey ?? outcome.key;
+  const record = outcome.plain?.record ?? outcome.record;
   if (act !== 'YES' && (act === 'NOT_YET' || winner !== undefined || isUnjudged(outcome))) return [];
   const value = JSON.stringify({ id, act, verified, decision, reason, cursor, data: record?.data });
   return [{ topic: `${kind}.decisions`, ...(key !== undefined && { key }), value }];

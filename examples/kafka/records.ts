@@ -31,7 +31,7 @@ export async function proposeRecords(network: Connection, kafka: BaseOptions, ki
 
   async function handle(message: Message): Promise<void> {
     try {
-      await proposeUntilDone(network, recordOf(message, kind));
+      await proposeUntilDone(network, recordOf(message, kind), message);
     } catch (error) {
       if (!isPqError(error) || !REFUSALS.test(error.code)) throw error;
       const { key, partition, offset } = message;
@@ -62,7 +62,11 @@ function recordOf({ key, value }: Message, kind: string): JsonRecord {
 }
 
 /** An open review counts as done, because its answer comes with the stream of decisions. */
-async function proposeUntilDone(network: Connection, record: JsonRecord): Promise<void> {
+async function proposeUntilDone(
+  network: Connection,
+  record: JsonRecord,
+  { partition, offset }: Message,
+): Promise<void> {
   for (;;) {
     let retryMs: number | undefined;
     let cause: string;
@@ -75,7 +79,7 @@ async function proposeUntilDone(network: Connection, record: JsonRecord): Promis
       if (!isPqError(error) || !isPassing(error)) throw error;
       cause = error.code;
     }
-    console.error(`${JSON.stringify(record.key)} will be sent again after ${cause}.`);
+    console.error(`Offset ${offset} of partition ${partition} will be sent again after ${cause}.`);
     await sleep(Math.min(Math.max((retryMs ?? 0) - Date.now(), PAUSE_MS), MAX_PAUSE_MS));
   }
 }
