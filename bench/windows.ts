@@ -1,16 +1,20 @@
 /** `npm run bench:windows`: what windows gain on simulated card payments, and what they cost. Run `npm run build` first. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { Cards, WINDOW_OPTIONS } from './windows/cards.ts';
+import { Cards, MASKED_KIND, WINDOW_OPTIONS } from './windows/cards.ts';
 import { rates, tableSeconds } from './windows/cost.ts';
+import { maskCosts } from './windows/masks.ts';
 import { replay } from './windows/replay.ts';
 import { type Scale, scales } from './windows/scale.ts';
 
 const { values: options } = parseArgs({
   options: {
-    filter: { type: 'string', default: 'quality,network,table,rate,memory' },
+    filter: { type: 'string', default: 'quality,network,masked,mask-cost,table,rate,memory' },
+    /** The row mask-cost then takes too few records for a figure. */
+    quick: { type: 'boolean', default: false },
     data: { type: 'string', default: '../shared/data/cards.csv.gz' },
     /** It needs the packages lightgbm, pandas and scikit-learn. */
     python: { type: 'string', default: 'python3' },
@@ -35,6 +39,19 @@ async function quality(cards: Cards): Promise<void> {
     const figures = `average precision ${precision.toFixed(3)}, ${percent(caught)} caught at 1 % false alarms`;
     show(`model that sees "${sees}"`, figures, sees === 'shared' ? goal : undefined);
   }
+}
+
+/** `plain`: the share of the fraud that validators catch on plain records. */
+async function masked(plain: number): Promise<void> {
+  const cards = new Cards(options.data, mkdtempSync(join(folder, 'masked-')), MASKED_KIND);
+  await cards.run(['model', 'features', 'cards.csv', ...WINDOW_OPTIONS], 'training.csv');
+  await cards.train(options.python);
+  const { equal, caught } = await replay(cards);
+  show('masked decisions that equal the rehearsal', percent(equal), { text: 'at least 99.5 %', isMet: equal >= 0.995 });
+  show('fraud caught with the customer hidden', `${percent(caught)}, against ${percent(plain)} on plain records`, {
+    text: 'at most 3 points less',
+    isMet: caught >= plain - 0.03,
+  });
 }
 
 async function scale(customers: number): Promise<void> {
@@ -63,9 +80,9 @@ async function scale(customers: number): Promise<void> {
 
 const folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
 try {
-  const cards = wants('quality', 'network', 'table') ? new Cards(options.data, folder) : undefined;
-  if (wants('quality', 'network')) await quality(cards!);
-  if (wants('network')) {
+  const cards = wants('quality', 'network', 'masked', 'table') ? new Cards(options.data, folder) : undefined;
+  if (wants('quality', 'network', 'masked')) await quality(cards!);
+  if (wants('network', 'masked')) {
     const { equal, caught, rehearsedCaught, undecided } = await replay(cards!);
     show('decisions that equal the rehearsal', percent(equal), { text: 'at least 99.5 %', isMet: equal >= 0.995 });
     const goal = {
@@ -82,6 +99,15 @@ try {
         isMet: shuffled - sorted <= 0.01,
       },
     );
+    if (wants('masked')) await masked(caught);
+  }
+  if (wants('mask-cost')) {
+    const [maskedUs = 0, plainUs = 0] = await maskCosts(folder, options.quick);
+    const figures = `${(maskedUs / plainUs).toFixed(2)} (${Math.round(maskedUs)} against ${Math.round(plainUs)} µs)`;
+    show("a validator's processor time for a masked record, against a plain one", figures, {
+      text: 'at most 1.4',
+      isMet: maskedUs <= 1.4 * plainUs,
+    });
   }
   if (wants('table')) {
     const [large, small] = await tableSeconds(cards!, 10);

@@ -7,6 +7,9 @@ import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 
 export const PQ = join(import.meta.dirname, '../../build/cli/pq.js');
+export const MASKED_KIND = 'masked.card';
+const MEAN_MS = 30 * 86_400_000;
+const CENT = 0.01;
 export const WINDOW_OPTIONS = ['--windows', 'windows.json', '--label', 'fraud', '--label-delay', '7d'];
 
 /** `over`: three spans for each of the two fields. */
@@ -30,21 +33,52 @@ export function twelveWindows(
   );
 }
 
+export const CARD_WINDOWS = twelveWindows(
+  { customer: 'customer', terminal: 'terminal' },
+  { customer: ['1d', '7d', '30d'], terminal: ['8d', '14d', '37d'] },
+);
+const TERMINAL_WINDOWS = Object.fromEntries(
+  Object.entries(CARD_WINDOWS).filter(([name]) => name.startsWith('terminal')),
+);
+
+/**
+ * Adds the ratio that a bank sends in place of its customer: the amount divided by the mean of that customer's earlier payments of 30 days,
+ * rounded to a power of √2. It is 1 if there are none.
+ */
+function withRatios(lines: readonly string[]): string[] {
+  const histories = new Map<string, { readonly timeMs: number; readonly amount: number }[]>();
+  return lines.map((line) => {
+    const cells = line.split(',');
+    const timeMs = Date.parse(`${cells[1]}Z`);
+    const customer = cells[2]!;
+    const amount = Math.max(CENT, Number(cells[4]));
+    const earlier = histories.get(customer)?.filter((each) => each.timeMs > timeMs - MEAN_MS) ?? [];
+    const mean = earlier.length === 0 ? amount : earlier.reduce((sum, each) => sum + each.amount, 0) / earlier.length;
+    const ratio = 2 ** (Math.round(2 * Math.log2(amount / mean)) / 2);
+    histories.set(customer, [...earlier, { timeMs, amount }]);
+    return cells.toSpliced(-1, 0, ratio.toFixed(4)).join();
+  });
+}
+
 export class Cards {
+  readonly kind: string;
   readonly folder: string;
   readonly header: string;
-  /** In the order of time: ref, time, customer, terminal, amount, fraud. */
+  /** In the order of time: ref, time, customer, terminal, amount, ratio (only for the masked kind), fraud. */
   readonly lines: readonly string[];
 
   /** Writes `cards.csv` and `windows.json` into the folder. */
-  constructor(file: string, folder: string) {
+  constructor(file: string, folder: string, kind = 'card') {
     const text = gunzipSync(readFileSync(file)).toString();
     const [header = '', ...lines] = text.trimEnd().split('\n');
-    [this.folder, this.header, this.lines] = [folder, header, lines];
-    const over = { customer: ['1d', '7d', '30d'], terminal: ['8d', '14d', '37d'] };
-    const windows = twelveWindows({ customer: 'customer', terminal: 'terminal' }, over);
-    writeFileSync(join(folder, 'cards.csv'), text);
-    writeFileSync(join(folder, 'windows.json'), JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows }));
+    const isMasked = kind === MASKED_KIND;
+    this.kind = kind;
+    this.folder = folder;
+    this.header = isMasked ? header.replace(',fraud', ',ratio,fraud') : header;
+    this.lines = isMasked ? withRatios(lines) : lines;
+    const windows = isMasked ? TERMINAL_WINDOWS : CARD_WINDOWS;
+    this.write('cards.csv', () => true);
+    writeFileSync(join(folder, 'windows.json'), JSON.stringify({ kind, time: 'time', late: 'any', windows }));
   }
 
   /** Writes the rows whose day, such as 2018-08-01, is wanted. `isEarly`: their labels are empty. Returns the file's name. */

@@ -1,15 +1,20 @@
 /** Four validators decide two weeks of the card payments day by day, and publish each day's labels a week later. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RecordsNetwork } from '../consensus/records/network.ts';
-import { type Cards, PQ, WINDOW_OPTIONS } from './cards.ts';
+import { type Cards, MASKED_KIND, PQ, WINDOW_OPTIONS } from './cards.ts';
 import { undecidedShare } from './disorder.ts';
+import { maskSettings } from './masks.ts';
 
 const [FIRST_DAY, DAYS, DELAY_DAYS] = ['2018-08-01', 14, 7];
 const BANKS = 4;
 const DISORDER_MS = 10_000;
 /** The table's times name no zone. */
 const ZONE = ['--zone', 'UTC'];
+
+/** The customer is hidden. */
+const MASK = { open: ['time', 'amount', 'ratio'], shared: ['terminal'] };
 
 const dayAt = (offset: number): string =>
   new Date(Date.parse(FIRST_DAY) + offset * 86_400_000).toISOString().slice(0, 10);
@@ -19,12 +24,13 @@ export interface Replayed {
   readonly equal: number;
   readonly caught: number;
   readonly rehearsedCaught: number;
-  /** Shares of the last day that stay undecided when it is sent again: sorted, and shuffled within ten seconds. */
+  /** Shares of the last day that stay undecided when it is sent again: sorted, and shuffled within ten seconds. Empty for the masked kind. */
   readonly undecided: readonly number[];
 }
 
 export async function replay(cards: Cards): Promise<Replayed> {
-  const { folder } = cards;
+  const { folder, kind } = cards;
+  const isMasked = kind === MASKED_KIND;
   const rowsOf = (name: string): string[][] =>
     readFileSync(join(folder, name), 'utf8')
       .trimEnd()
@@ -54,12 +60,13 @@ export async function replay(cards: Cards): Promise<Replayed> {
     rowsOf('rehearsed.csv').map(([line, ...cells]) => [cards.lines[Number(line) - 2]!.split(',')[0]!, cells]),
   );
   const decided = new Map<string, string>();
-  const settings = ['--windows', join(folder, 'windows.json'), '--schemas', JSON.stringify({ card: schema })];
+  const settings = ['--windows', join(folder, 'windows.json'), '--schemas', JSON.stringify({ [kind]: schema })];
   const options = {
     pq: PQ,
     validators: BANKS,
     model: join(folder, 'model.txt'),
     settings,
+    ...(isMasked && { settingsOf: maskSettings(folder, MASK) }),
     genesis: ['--keep-records', '40d'],
   };
   await RecordsNetwork.run(options, async ({ ports }) => {
@@ -91,10 +98,12 @@ export async function replay(cards: Cards): Promise<Replayed> {
       await cards.run(['propose', payments, '--key', 'ref', ...ZONE, ...labelled, ...apiOf(offset)], 'decided.csv');
       for (const [key, , , decision] of rowsOf('decided.csv')) decided.set(key!, decision!);
     }
+    if (isMasked) return;
     for (const [i, disorderMs] of [0, DISORDER_MS].entries())
       undecided.push(await undecidedShare(ports[0]!, rowsOf('day.csv'), i + 1, disorderMs));
   });
   const test = rowsOf('test.csv') as [ref: string, fraud: string][];
+  if (!test.every(([ref]) => decided.has(ref))) throw new Error('Some payments of the test week have no decision.');
   const frauds = test.filter(([, fraud]) => fraud === '1');
   const share = (rows: typeof test, holds: (ref: string) => boolean): number =>
     rows.filter(([ref]) => holds(ref)).length / rows.length;

@@ -78,9 +78,14 @@ export function writeWindows(file: string): string[] {
   return Object.keys(windows);
 }
 
-/** Writes such trees as LightGBM saves them, and their card. They read the twelve fields and these windows. */
-export function writeNativeTrees(file: string, trees: number, windows: readonly string[]): void {
-  const names = [...FIELDS, ...windows];
+/** Writes such trees as LightGBM saves them, and their card. They read `fields` and these windows. */
+export function writeNativeTrees(
+  file: string,
+  trees: number,
+  windows: readonly string[],
+  { kind = KIND, fields = FIELDS } = {},
+): void {
+  const names = [...fields, ...windows];
   const branches = 2 ** TREE_DEPTH - 1;
   const line = (name: string, length: number, at: (i: number) => number | string): string =>
     `${name}=${Array.from({ length }, (_, i) => at(i)).join(' ')}\n`;
@@ -103,7 +108,7 @@ export function writeNativeTrees(file: string, trees: number, windows: readonly 
     ].join('');
   }
   writeFileSync(file, `${text}\nend of trees\n`);
-  writeFileSync(`${file}.json`, JSON.stringify({ kind: KIND }));
+  writeFileSync(`${file}.json`, JSON.stringify({ kind }));
 }
 
 /** Options of `pq start` for three rules and for reviews. No rule fires on the records of {@link recordJson}. */
