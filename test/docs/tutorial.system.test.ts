@@ -6,29 +6,30 @@ import { SOON } from '../cli/members.ts';
 import { PATIENCE } from '../cli/running.ts';
 import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
 
-const PAGE = readFileSync(new URL('../../docs/tutorial.md', import.meta.url), 'utf8');
+const read = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8');
+const [DEFINE_PQ] = stepsOf(read('tutorial.md'));
 const PORTS = ['6101', '6102', '6103', '6104', '8201', '8202', '8203', '8204'];
-/** The commands that the page tells its reader to repeat. */
-const REPEATED = /^grep REVIEWS_BEGUN|--proofs/;
 
-test('every command of the tutorial prints what the page shows', PATIENCE, async () => {
+/** Runs the commands of a page. `repeated` matches those that the page tells its reader to repeat. */
+async function follow(page, repeated) {
   const free = await freePorts(PORTS.length);
   const withFreePorts = (text) => text.replace(/\b\d{4}\b/g, (port) => free[PORTS.indexOf(port)] ?? port);
   const clone = freshClone();
   for (const file of globSync(join(clone, 'examples/tutorial/*.yaml'))) {
     writeFileSync(file, withFreePorts(readFileSync(file, 'utf8')));
   }
-  const steps = stepsOf(withFreePorts(PAGE));
-  expect(steps).toHaveLength(PAGE.match(/^\$ /gm).length);
+  const steps = stepsOf(withFreePorts(page));
+  expect(steps).toHaveLength(page.match(/^\$ /gm).length);
 
   const enter = openShell(clone);
+  await enter(DEFINE_PQ.command);
   const outputs = [];
   for (const { command, shown } of steps) {
     const expected = {
       code: shown.startsWith('REFUSED') ? 1 : 0,
       output: expect.stringMatching(wholePatternOf(shown)),
     };
-    if (REPEATED.test(command)) {
+    if (repeated.test(command)) {
       await expect.poll(() => enter(command), { ...SOON, message: command }).toEqual(expected);
     } else {
       const result = await enter(command);
@@ -36,7 +37,16 @@ test('every command of the tutorial prints what the page shows', PATIENCE, async
       outputs.push(result.output);
     }
   }
+  return { clone, outputs };
+}
 
+test('every command of docs/masks.md prints what the page shows', PATIENCE, async () => {
+  const { outputs } = await follow(read('masks.md'), /^pq status/);
+  expect(outputs.find((output) => output.includes(',masked.card,own-'))).not.toContain('Lovelace');
+});
+
+test('every command of the tutorial prints what the page shows', PATIENCE, async () => {
+  const { clone, outputs } = await follow(read('tutorial.md'), /^grep REVIEWS_BEGUN|--proofs/);
   // The page shows only Alice's settings, but says that all banks have the thresholds of the rehearsal.
   const rehearsed = [...outputs.join('').matchAll(/# member \d: (\w+)\.txt\n +(thresholds: .*)/g)];
   expect(rehearsed).toHaveLength(4);

@@ -13,25 +13,21 @@ const programsOf = (name: string): string[] => {
     .filter((code) => /console\.log\(.*\); \/\/ /.test(code));
 };
 
-test.each(['library.md', 'security.md'])(
-  'every program of docs/%s runs and prints what it says',
-  { timeout: MAX_RUN_MS },
-  async (name) => {
-    const network = await startTestNetwork({ validators: 2, api: true });
-    onTestFinished(() => network.stop());
-    const folder = temporaryDirectory();
-    writeFileSync(join(folder, 'genesis.json'), JSON.stringify(network.genesis));
-    const programs = programsOf(name);
-    expect(programs.length).toBeGreaterThan(0);
-    for (const [i, code] of programs.entries()) {
-      const [first = '', second = ''] = network.urls;
-      const here = code
-        .replace('127.0.0.1:5001', network.node(0).address)
-        .replace('http://127.0.0.1:8101', first)
-        .replace('http://127.0.0.1:8102', second);
-      writeFileSync(join(folder, `${i}.mjs`), here);
-      const said = [...code.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map((match) => match[1]);
-      expect((await runScript(`${i}.mjs`, folder)).trimEnd().split('\n')).toEqual(said);
-    }
-  },
-);
+test('every program of docs/library.md runs and prints what it says', { timeout: MAX_RUN_MS }, async () => {
+  const network = await startTestNetwork({ validators: 2, api: true });
+  onTestFinished(() => network.stop());
+  const folder = temporaryDirectory();
+  writeFileSync(join(folder, 'genesis.json'), JSON.stringify(network.genesis));
+  const programs = programsOf('library.md');
+  expect(programs.length).toBeGreaterThan(0);
+  for (const [i, code] of programs.entries()) {
+    const [first = '', second = ''] = network.urls;
+    const here = code
+      .replace('127.0.0.1:5001', network.node(0).address)
+      .replace('http://127.0.0.1:8101', first)
+      .replace('http://127.0.0.1:8102', second);
+    writeFileSync(join(folder, `${i}.mjs`), here);
+    const said = [...code.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map((match) => match[1]);
+    expect((await runScript(`${i}.mjs`, folder)).trimEnd().split('\n')).toEqual(said);
+  }
+});
