@@ -109,9 +109,10 @@ export class OutcomeChecker {
       ...proved,
       commit: String(proved.commit),
       decideTime: Date.parse(answer.decideTime ?? '') === proved.decidedMs && answer.decideTime,
-      // The caller knows these two, and the outcome does not take them from the answer.
+      // The caller knows these three, and the outcome does not take them from the answer.
       salt: answer.salt,
       expireTime: answer.expireTime,
+      plainKey: answer.plainKey,
     };
     const unchecked = Object.keys(answer).filter((field) => answer[field as keyof JsonProposal] !== expected[field]);
     if (!proved.accepted || unchecked.some((field) => field !== 'proposer' && field !== 'client')) return undefined;
