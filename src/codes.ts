@@ -142,6 +142,7 @@ export const CODES = {
     PART_LOST: ['a part of its home has lost data', 'fill it from a backup, or accept the loss: see pq doctor'],
     MASK_READ: ['a model, rule or window reads a field that the mask hides', 'open the field, or read it in a veto'],
     MASK_CHANGED: ['a mask has another secret, mode or name than before', 'restore it, or agree on a new kind'],
+    MASK_FILE: ['masks.json in its home is damaged', 'restore the file from a backup'],
     MASK_ANSWER: ['its masked record does not belong to the plain one', 'check the address of the node, and its proxy'],
     POLICY_CHANGED: ['files of its policy have changed since it read them', 'run pq model reload'],
   }),

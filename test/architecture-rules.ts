@@ -62,6 +62,9 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
 /** Single files that may import more. A model's sample is a user's table of records, and there is only one reader of tables. */
 const FILE_ARROWS: Readonly<Record<string, readonly string[]>> = { 'agent/sample.ts': ['tables', 'app'] };
 
+/** The agent masks records, so it may import their formats. */
+const RECORD_FORMATS: readonly string[] = ['app/record-format.ts', 'app/masked-format.ts'];
+
 /** `import type` from these is allowed too: a type binds nothing at run time. */
 const TYPE_ARROWS: Readonly<Record<string, readonly string[]>> = {
   store: ['protocol'],
@@ -255,6 +258,7 @@ function checkImport(path: string, found: Import, report: (rule: Breach['rule'],
   if (targetFolder === folder && folder !== '') return;
   if (GROUND.includes(target) || (folder === '' && !GROUND.includes(path))) return;
   if (CONSTANTS.includes(target) && TYPE_ARROWS[folder]?.includes(targetFolder)) return;
+  if (folder === 'agent' && RECORD_FORMATS.includes(target)) return;
   const allowed = [
     ...(ARROWS[folder] ?? []),
     ...(FILE_ARROWS[path] ?? []),

@@ -89,7 +89,7 @@ export function recordText(record: JsonRecord): string {
     throw new PqError('RECORD_VALUE', 'The data of a record must be a JSON object.', { path: 'data' });
   }
   const named = key === undefined ? '' : `"key":${JSON.stringify(key)},`;
-  const text = `{"data":${canonical(data, [])},${named}"kind":"${kind}"}`;
+  const text = `{"data":${kind.startsWith(MASKED_PREFIX) ? discreetText(data) : canonical(data, [])},${named}"kind":"${kind}"}`;
   if (MAX_UNIT_BYTES * text.length <= MAX_RECORD_BYTES) return text;
   const bytes = utf8(text).length;
   if (bytes > MAX_RECORD_BYTES) {
@@ -97,6 +97,18 @@ export function recordText(record: JsonRecord): string {
     throw new PqError('RECORD_BIG', message, { bytes, limit: MAX_RECORD_BYTES });
   }
   return text;
+}
+
+/** Its errors name only the outermost field, because the keys of a hidden map may be ids. */
+function discreetText(data: JsonObject): string {
+  try {
+    return canonical(data, []);
+  } catch (error) {
+    if (!(error instanceof PqError)) throw error;
+    const whole = String(error.data.path);
+    const path = whole.replace(/^(data\.[^.]*\.).*/s, '$1*');
+    throw new PqError(error.code, path + error.message.slice(whole.length), { ...error.data, path });
+  }
 }
 
 function checkKey(kind: string, key: unknown): void {

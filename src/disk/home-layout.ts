@@ -15,6 +15,7 @@ export const HOME_LAYOUT = {
   nextKeysAgreed: 'next-keys/agreed.json',
   approvals: 'approvals.txt',
   clients: 'clients.json',
+  masks: 'masks.json',
   previousHome: 'previous-home.json',
   losses: 'lost-parts.json',
   /** A note for the operator. The validator warns while it exists. */

@@ -1,7 +1,11 @@
 /** Real validators in this process that mask card payments. Each has its own secret, an API and a log. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect } from '../../src/index.ts';
 import { Agent } from '../../src/library/agent.ts';
 import { untilReviewing } from '../../src/library/review-models.ts';
 import { startNode } from '../../src/library/start-node.ts';
@@ -31,13 +35,40 @@ export function payment(key, data = {}, kind = KIND) {
   };
 }
 
+/** It needs a process of its own, because two copies of LMDB's module in one process read each other's buffer. */
+async function startReleased(program, { log, ...options }) {
+  const script = `
+    const { startNode, Agent } = require(${JSON.stringify(join(program, '../../index.js'))});
+    process.once('message', async (options) => {
+      const node = await startNode({ ...options, agent: new Agent(), log: (entry) => console.log(JSON.stringify(entry)) });
+      process.once('disconnect', () => node.stop({ drain: false }).then(() => process.exit()));
+      await node.ready({ timeout: 60_000 });
+      process.send({ api: node.api, address: node.address });
+    });`;
+  const file = join(options.home, '../released.cjs');
+  writeFileSync(file, script);
+  const child = spawn(process.execPath, [file], {
+    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+    serialization: 'advanced',
+  });
+  const exited = once(child, 'exit');
+  child.stdout.on('data', (lines) => log(String(lines)));
+  child.send(options);
+  const [addresses] = await Promise.race([once(child, 'message'), exited]);
+  const stop = async () => {
+    if (child.connected) child.disconnect();
+    await exited;
+  };
+  return Object.assign(await connect(addresses.api), addresses, { stop });
+}
+
 /**
  * By default, payments above 1000 are rejected. `settings(index, write)` replaces options of `startNode`, and `write(name, content)` makes a
- * file for them. Only the first `running` validators are started.
+ * file for them. `program(index)` may give the `pq` of another release.
  */
 export async function startMaskedNetwork({
   validators = 4,
-  running = validators,
+  program = (_index) => undefined,
   mask = CARD_MASK,
   schema = CARD_SCHEMA,
   settings = (_index, _write) => ({}),
@@ -61,8 +92,7 @@ export async function startMaskedNetwork({
   });
   const restart = async (index, changes = {}) => {
     await nodes[index]?.stop({ drain: false });
-    nodes[index] = await startNode({
-      agent: new Agent(),
+    const options = {
       home: homes[index],
       seed: devnetSeed(index),
       signer: 'wasm',
@@ -74,7 +104,10 @@ export async function startMaskedNetwork({
       rules: { [KIND]: RULES },
       ...settings(index, write),
       ...changes,
-    });
+    };
+    nodes[index] = await (program(index)
+      ? startReleased(program(index), options)
+      : startNode({ agent: new Agent(), ...options }));
     urls[index] = nodes[index].api;
   };
   const stop = async () => {
@@ -88,12 +121,12 @@ export async function startMaskedNetwork({
     return (await fetch(`${urls[index]}/pq.v1.Decisions/${method}`, { method: 'POST', headers, body })).json();
   };
   try {
-    for (let index = 0; index < running; index++) {
+    for (let index = 0; index < validators; index++) {
       mkdirSync(homes[index]);
       await initHome(homes[index], { genesis, seed: devnetSeed(index) });
       await restart(index);
     }
-    await Promise.all(nodes.map((node) => node.ready({ timeout: 60_000 })));
+    await Promise.all(nodes.map((node) => node.ready?.({ timeout: 60_000 })));
     for (const node of nodes) await untilReviewing(() => node.listReviews());
   } catch (error) {
     await stop();

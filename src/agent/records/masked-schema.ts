@@ -35,7 +35,20 @@ export async function maskedSchemaOf(plain: RecordSchema, mask: Mask): Promise<R
   const masked = await schemaOf(withReferredParts(root, plain.document));
   const breachOf: RecordSchema['breachOf'] = (data) =>
     masked.breachOf(data)?.replace(/must match pattern "\^\(all-(\w+)-.*/, 'is not masked with the shared secret $1');
-  return { ...masked, breachOf, mask, plain };
+  const plainBreachOf: RecordSchema['breachOf'] = (data) =>
+    plain.breachOf(data)?.replace(/^"(?:\\.|[^"\\])*"|^\S+/, (path) => withoutMapKeys(plain, path));
+  return { ...masked, breachOf, mask, plain: { ...plain, breachOf: plainBreachOf } };
+}
+
+/** Ends the path of a breach at the key of an inner map, which may be a hidden id. The path may be in quotes. */
+function withoutMapKeys({ fields }: RecordSchema, path: string): string {
+  const steps = path.replace(/^"|"$/g, '').split('.');
+  let field = fields.get(steps[0]!);
+  for (let i = 1; i < steps.length && !(field?.isClosed && !field.inner.has(steps[i]!)); i++) {
+    field = field?.types.includes('object') ? field.inner.get(steps[i]!) : field?.rest;
+    if (field === undefined) return `${steps.slice(0, i).join('.')}.*`;
+  }
+  return path;
 }
 
 function leafOf({ document, fields }: RecordSchema, mask: Mask, path: string): unknown {

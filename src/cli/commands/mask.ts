@@ -9,6 +9,7 @@ import { recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { openSchemas } from '../../library/masks.ts';
 import { parseSettings } from '../../library/validator/settings.ts';
+import { checkMasks } from '../../node/home/mask-notes.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { listed, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
 import { keyOf, kindIn, valueIn } from '../../tables/row.ts';
@@ -58,6 +59,7 @@ async function schemaFor({ home, kind }: MaskOptions): Promise<RecordSchema> {
   if (chosen === undefined || other !== undefined)
     throw new UsageError('USAGE_KIND', `This home has masks for ${kinds.join(', ')}: choose with --kind.`);
   const schemas = await openSchemas(settings);
+  checkMasks(home, schemas);
   return schemas.get(chosen)!;
 }
 

@@ -14,6 +14,7 @@ import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { lastPolicyIn } from '../../node/features/policies/periods.ts';
+import { checkMasks } from '../../node/home/mask-notes.ts';
 import type { Log } from '../../node/log.ts';
 import type { NodeOptions } from '../../node/node.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
@@ -91,6 +92,7 @@ async function equipAgent({ home, settings, genesis, agent, log }: PreflightConf
   agent.setWindows(windows);
   agent.useRules(rulebook);
   agent.useSchemas(schemas);
+  if (agent.readers.hasMasks) await checks.run('masks', () => checkMasks(home, schemas));
   if (rulebook.rules.length > 0)
     log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
   // A part that could not be loaded would look like a misfit.

@@ -16,6 +16,7 @@ import type { WindowSet } from '../../agent/windows/window-set.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
+import { checkMasks, keepMasks } from '../../node/home/mask-notes.ts';
 import { reloadReviews } from '../review-models.ts';
 import { rulesText } from '../rules.ts';
 import { Checks } from './checks.ts';
@@ -40,9 +41,9 @@ export interface ReloadResult {
   readonly isReplaced: boolean;
 }
 
-/** Models, shadow models, thresholds, rules, lists, windows, schemas and the settings of forests change together, or not at all. */
+/** Models, shadow models, thresholds, rules, lists, windows, schemas, masks and the settings of forests change together, or not at all. */
 export async function reload(
-  { agent, genesis, settings: atStart }: ValidatorConfig,
+  { agent, home, genesis, settings: atStart }: ValidatorConfig,
   readSettings: () => Settings,
   { node: { service }, reviewers }: Validator,
   isForced: boolean,
@@ -65,6 +66,7 @@ export async function reload(
     // Reviews and privacy change only with a restart.
     const policy = await loadPolicy({ ...settings, ...picked(atStart, 'privacy'), review }, genesis, checks);
     const { windows, schemas, rulebook } = policy;
+    if (settings.masks) checkMasks(home, schemas);
     service.windows.check(windows);
     const hadRules = agent.policy.rules !== undefined;
     const warnings = [
@@ -85,11 +87,13 @@ export async function reload(
         for (const shadow of shadows) requireOpenInputs([shadow], policy);
         if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
         warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
-        if (isForced) return;
-        requireWholeLists(agent.policy, rulebook, settings);
-        const isJudged = otherKindsOf(atStart, genesis, modules);
-        requireApprovals(agent.readers.policy, { ...policy, models: added }, recent([]), isJudged);
-        await service.windows.prepare(new KindReaders({ ...policy, models: added, forests: agent.forestReaders() }));
+        if (!isForced) {
+          requireWholeLists(agent.policy, rulebook, settings);
+          const isJudged = otherKindsOf(atStart, genesis, modules);
+          requireApprovals(agent.readers.policy, { ...policy, models: added }, recent([]), isJudged);
+          await service.windows.prepare(new KindReaders({ ...policy, models: added, forests: agent.forestReaders() }));
+        }
+        if (settings.masks) keepMasks(home, schemas);
       },
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))

@@ -201,8 +201,10 @@ export class Screening {
   refusalOf(proposal: IdentifiedProposal, record = this.#read(proposal)): Refusal | undefined {
     const { readers, windows, plainKinds } = this.#parts;
     const plain = readers().plainOf(record);
-    if (plain === undefined && isMaskedKind(record.kind) && !plainKinds?.has(record.kind))
-      return readers().maskOf(record.kind) ? UNMASKED : NO_MASK;
+    if (plain === undefined && isMaskedKind(record.kind)) {
+      if (readers().maskOf(record.kind) !== undefined) return UNMASKED;
+      if (!plainKinds?.has(record.kind)) return NO_MASK;
+    }
     // A misspelt kind must not send plain records to all members.
     if (readers().hasMasks && !readers().policy.schemas.has(record.kind)) return UNDECLARED;
     const breach = plain?.ownBreach ?? record.ownBreach;
@@ -228,11 +230,7 @@ export class Screening {
     values: readonly WindowValue[],
     plain = this.#parts.readers().plainOf(record),
   ): ReturnType<Rulebook['vetoOn']> {
-    const { rulebook } = this.#parts.readers().policy;
-    const veto = rulebook.vetoOn(withWindows(plain ?? record, set, values));
-    if (plain === undefined || veto?.problem === undefined) return veto;
-    // A list is in doubt about another spelling of an entry, but it finds the pseudonym.
-    return rulebook.vetoOn(withWindows(record, set, values)) ?? veto;
+    return this.#parts.readers().policy.rulebook.vetoOn(withWindows(plain ?? record, set, values));
   }
 
   /** True if a veto reads a window for which this node lacks records. */

@@ -83,7 +83,7 @@ export function compareCursors(a: Cursor, b: Cursor): number {
 }
 
 /** An erased body ends with a zero, and the text of a record ends with a brace. */
-function isErased(stored: Uint8Array): boolean {
+export function isErased(stored: Uint8Array): boolean {
   return stored.at(-1) === 0;
 }
 

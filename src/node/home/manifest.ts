@@ -20,6 +20,7 @@ import {
   checkSettings,
 } from './file-checks.ts';
 import { checkArchiveFiles, checkStoreFiles } from './history-checks.ts';
+import { MASKS_PART } from './mask-notes.ts';
 import { carriersOf, type HomePart, type PartSettings } from './part.ts';
 import { highest, storedValues } from './stored-values.ts';
 
@@ -51,6 +52,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     travel: [{ ...plainFiles(AT.config, AT.approvals), isBackupOnly: true }, plainFiles(AT.unmovedSettings)],
     paths: [AT.config, AT.approvals, AT.unmovedSettings],
   },
+  MASKS_PART,
   {
     name: 'network',
     what: 'genesis, later committees, and addresses',

@@ -23,8 +23,9 @@ const UNUSED: Refusal = {
 
 /** The record as the network knows it. `hasId`: the caller has computed the id of the given record. Throws `RECORD_…`. */
 export function maskedRecordOf({ agent, plainKinds }: MaskingParts, record: JsonRecord, hasId = false): JsonRecord {
-  if (!needsMask(record) || plainKinds?.has(record.kind)) return record;
+  if (!needsMask(record)) return record;
   const mask = agent.readers.maskOf(record.kind);
+  if (mask === undefined && plainKinds?.has(record.kind)) return record;
   if (mask !== undefined && !hasId) return mask.apply(record).record;
   const { code, message } = mask === undefined ? NO_MASK : UNMASKED;
   throw new PqError(code, message);

@@ -36,16 +36,17 @@ test('a file or a stored name outside the manifest is found', async () => {
   expect(await unlistedIn(home)).toEqual(['data/windows-2', 'reviews/1']);
 });
 
-test('files of the settings travel from inside a home, and are found after a rename; a backup gets no secret', async () => {
+test('files of the settings travel from inside a home, and are found after a rename; a backup gets no password', async () => {
   const folder = temporaryDirectory();
   const [home, copy, moved] = ['a', 'copy', 'moved'].map((name) => join(folder, name));
   mkdirSync(join(home, 'lists'), { recursive: true });
-  const files = ['lists/blocked.csv', 'slow.json', 'trees.json', 'trees.txt'];
+  const files = ['lists/blocked.csv', 'own.secret', 'slow.json', 'trees.json', 'trees.txt'];
   for (const file of [...files, 'password', 'unnamed', '../outside.csv']) writeFileSync(join(home, file), 'text');
   const lines = [
     `models: [${home}/trees.txt]`,
     'lists: {blocked: {file: lists/blocked.csv}, words: [unnamed]}',
     'review: {loan: {models: [a/slow.json]}}',
+    'masks: {masked.card: {secret: a/own.secret}}',
     'learn: outside.csv',
     'passwordFile: a/password',
     'advertise: home:5001',
@@ -59,6 +60,7 @@ test('files of the settings travel from inside a home, and are found after a ren
     models: [join(moved, 'trees.txt')],
     lists: { blocked: { file: join(moved, 'lists/blocked.csv') }, words: ['unnamed'] },
     review: { loan: { models: [join(moved, 'slow.json')] } },
+    masks: { 'masked.card': { secret: join(moved, 'own.secret') } },
     advertise: 'home:5001',
   });
   // A new home may be a folder that exists, such as a volume.

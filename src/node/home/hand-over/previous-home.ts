@@ -200,7 +200,7 @@ export function refuseRetired(home: string): void {
 }
 
 /** Undefined if the file cannot be read. */
-function jsonIn(path: string): Readonly<Record<string, unknown>> | undefined {
+export function jsonIn(path: string): Readonly<Record<string, unknown>> | undefined {
   try {
     return parseJson(decodeText(readFileSync(path), path)) as Readonly<Record<string, unknown>>;
   } catch {
