@@ -1,8 +1,9 @@
 /** The secrets of a test network. It never uses those of a real validator. */
 import { randomBytes } from 'node:crypto';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { MaskFields } from '../agent/records/mask.ts';
+import { replaceFile } from '../disk/replace-file.ts';
 import { SECRET_BYTES } from './masks.ts';
 import type { Settings } from './validator/settings.ts';
 
@@ -15,6 +16,6 @@ export function withTestSecrets(
   const secret = resolve(folder, `own-${validator}.secret`);
   const sharedSecret = resolve(folder, 'shared.secret');
   for (const file of [secret, sharedSecret])
-    if (!existsSync(file)) writeFileSync(file, randomBytes(SECRET_BYTES).toString('hex'), { mode: 0o600 });
+    if (!existsSync(file)) replaceFile(file, randomBytes(SECRET_BYTES).toString('hex'), { mode: 0o600 });
   return Object.fromEntries(Object.entries(masks).map(([kind, fields]) => [kind, { ...fields, secret, sharedSecret }]));
 }

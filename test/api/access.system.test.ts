@@ -25,8 +25,9 @@ const LOAN = { kind: 'loan', data: { amount: 5000 } };
 const ANY_CLIENT = ['Status', 'Epochs', 'queryStatus', 'queryEpochs'];
 const OUTCOMES = ['Get', 'Checkpoint', 'queryDecision', 'queryProof'];
 const ALLOWED = {
-  propose: ['Propose', 'ProposeMany', 'submit', '/v1/kinds', ...OUTCOMES],
+  propose: ['Mask', 'Propose', 'ProposeMany', 'submit', '/v1/kinds', ...OUTCOMES],
   read: [
+    'Mask',
     ...[...OUTCOMES, 'List', 'ListLapsed', 'Watch', 'SharedModel', '/events'],
     ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence', 'queryVotes'],
     ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/kinds', '/v1/learned', '/v1/proof', '/v1/record'],

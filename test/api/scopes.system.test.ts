@@ -209,6 +209,7 @@ const OTHERS = {
     const proved = await client.call('List', { proof: true, rulings: true });
     return textOf([proved, await Promise.all(queries.map((query) => listed(client, query)))]);
   },
+  Mask: (client, of) => answerOf(client, 'Mask', { records: [of.records[0].record] }),
   ListReviews: (client) => answerOf(client, 'ListReviews', {}),
   Status: (client) => answerOf(client, 'Status', { votes: true }),
   ...Object.fromEntries(
@@ -399,6 +400,9 @@ describe('a scope', () => {
     const lease = { kind: 'lease', data: { amount: 1 } };
     const { results } = await leasing.call('ProposeMany', { records: [loan('free'), lease], wait: '30s' });
     expect(results).toMatchObject([{ code: 'CLIENT_DENIED' }, { proposal: { act: 'YES' } }]);
+    expect((await leasing.call('Mask', { records: [loan('free')] })).results).toMatchObject([
+      { code: 'CLIENT_DENIED' },
+    ]);
     const [refused, taken] = (await qzmq(leasing)).submit([encodeRecord(loan('free')), encodeRecord(lease)]);
     await expect(refused.certified).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
     await taken.certified;

@@ -42,7 +42,7 @@ const MAY_PASS: readonly [RegExp, readonly Noise[]][] = [
   [/^approvals/, ['empty']],
   // The commands have checks of their own for the keys and the last-signed record.
   [/^(?:keystore|validator)\.json|last-signed/, ['missing']],
-  [/members\.json|state\.copy|snapshots/, ['missing']],
+  [/members\.json|masks\.json|state\.copy|snapshots/, ['missing']],
 ];
 const mayPass = (file: string, noise: Noise) =>
   UNREAD.test(file) || MAY_PASS.some(([name, noises]) => name.test(file) && noises.includes(noise));

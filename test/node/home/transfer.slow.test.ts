@@ -83,7 +83,7 @@ test("a new home in the old one's place finds it by its key, takes its later dat
   renameSync(a2, a);
   expect((await start(a)).codes).toEqual(['HANDED_OVER']);
   expect(await held(a)).toEqual(everywhere(1, 2));
-  expect(readdirSync(a).sort()).toEqual(['audit', 'clients.json', 'data', 'labels', 'validator.json']);
+  expect(readdirSync(a).sort()).toEqual(['audit', 'clients.json', 'data', 'labels', 'masks.json', 'validator.json']);
   expect(() => refuseRetired(`${a}.old`)).toThrow(coded('HOME_RETIRED'));
 });
 
