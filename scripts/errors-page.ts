@@ -1,5 +1,5 @@
 /**
- * All error codes with their messages, as the source has them: `npm run errors:doc` writes docs/errors.md. A test says when the page is old.
+ * All error codes with their messages, as the source has them: `npm run errors:doc` writes docs/reference/errors.md. A test says when the page is old.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { CODES } from '../src/codes.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-export const ERRORS_PAGE = join(ROOT, 'docs/errors.md');
+export const ERRORS_PAGE = join(ROOT, 'docs/reference/errors.md');
 
 /** A code, and after it a message or the name of one: `new PqError('CODE', 'message'`, `refuse('CODE', message`, `{ code: 'CODE', message: …`. */
 const CODE = /'([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)',\s*(?:message:\s*)?(?=['"`]|([a-z]\w*)\s*[,;)}])/g;

@@ -137,7 +137,7 @@ function prose(doc: string, page: string): string {
   const paragraphs = words!.trim().replace(/\n(?!\n|- )(?<!\n\n)/g, ' ');
   const text = paragraphs
     .replace(/\{@link ([\w.]+)\}/g, (_, name: string) => linked(name, page))
-    .replace(/`?docs\/([\w-]+\.md)`?/g, '[$1](../$1)');
+    .replace(/`?docs\/([\w/-]+\.md)`?/g, '[$1](../$1)');
   return [text, ...examples.map((code) => `\`\`\`ts\n${code.trim()}\n\`\`\``)].join('\n\n');
 }
 
@@ -266,7 +266,7 @@ ${rows.join('')}`;
 function settingsPage(): string {
   const rows = SETTING_NAMES.map((name) => {
     const { what, example } = SETTINGS[name];
-    return `| \`${name}\` | \`${example}\` | ${what.replace(/docs\/([\w-]+\.md)/g, '[$1](../$1)')} |\n`;
+    return `| \`${name}\` | \`${example}\` | ${what.replace(/docs\/([\w/-]+\.md)/g, '[$1](../$1)')} |\n`;
   });
   return `# Settings of a validator
 

@@ -1,7 +1,7 @@
 /** The one error type of the project. Any folder may import this file; it imports nothing. */
 
 /**
- * Every error that this package throws. Compare the `code`, which stays the same in later versions: docs/errors.md lists all of them. The
+ * Every error that this package throws. Compare the `code`, which stays the same in later versions: docs/reference/errors.md lists all of them. The
  * `message` says what to do, and `data` has the details for programs.
  */
 export class PqError<Code extends string = string> extends Error {

@@ -199,7 +199,7 @@ export type DecisionAnswer =
   | { readonly state: 'unknown' | 'pending' }
   | { readonly state: 'decided' | 'certified'; readonly index: number; readonly decided: DecidedProposal };
 
-/** Why a node cannot have proposals decided now. docs/errors.md explains the codes. */
+/** Why a node cannot have proposals decided now. docs/reference/errors.md explains the codes. */
 export type NodeProblem =
   | 'NODE_STOPPED'
   | 'NODE_NO_QUORUM'
@@ -219,7 +219,7 @@ export type NodeProblem =
 
 /** A lasting problem of a validator. */
 export interface StatusProblem {
-  /** docs/errors.md describes it. */
+  /** docs/reference/errors.md describes it. */
   readonly code: string;
   /** `error`: a part does not work. `warn`: all parts work, but an operator should act. */
   readonly level: 'warn' | 'error';

@@ -1891,7 +1891,7 @@ export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
  */
 export type StatusProblem = Message<"pq.v1.StatusProblem"> & {
   /**
-   * docs/errors.md describes it.
+   * docs/reference/errors.md describes it.
    *
    * @generated from field: string code = 1;
    */
