@@ -54,6 +54,7 @@ const wrongSettings = (port: number, api: number) => [
   { models: ['home:loan.json', 'home:loan.json'] },
   { shadowModels: Array(5).fill('home:loan.json') },
   { schemas: { loan: 'home:other.schema.json' } },
+  { masks: { 'masked.loan': { open: ['amount'], secret: 'home:junk' } } },
   { windows: ['home:long.json'], keepDecisions: '2d' },
   { allowOperator: [{}] },
   { confidenceThreshold: 2 },

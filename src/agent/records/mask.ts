@@ -32,7 +32,8 @@ export interface MaskFields extends Partial<Record<Mode, readonly string[]>> {
 
 /** Makes the pseudonyms of one field. A thread can get it. */
 export interface PseudonymKey {
-  readonly secret: KeyObject;
+  /** A `KeyObject`. The package's types must not need those of Node.js. */
+  readonly secret: object;
   readonly prefix: string;
   readonly name: string;
   readonly isLoose: boolean;
@@ -201,7 +202,7 @@ export class Mask {
 }
 
 export function pseudonymOf({ secret, prefix, name, isLoose }: PseudonymKey, id: string): string {
-  const mac = createHmac('sha256', secret).update(`${name}\0${isLoose ? looseForm(id) : id}`);
+  const mac = createHmac('sha256', secret as KeyObject).update(`${name}\0${isLoose ? looseForm(id) : id}`);
   return prefix + mac.digest().toString('base64url', 0, 16);
 }
 
