@@ -100,13 +100,24 @@ test('a field of a union may fit any choice that declares it', async () => {
 test('a breach names the id of the shared secret, and no key of a hidden map', async () => {
   const { schema, breachOf } = await checkOf(MASK, CARD);
   expect(schema.breachOf({ terminal: `all-00000000-${'A'.repeat(22)}`, _mask: '' })).toBe(
-    `terminal is not masked with the shared secret ${schema.mask.ids.shared}`,
+    `terminal is not masked with the shared secret ${schema.mask.ids.shared}, or has other names`,
   );
   for (const account of ['DE89', 'DE89 "3704"'])
     expect(schema.plain.breachOf({ balances: { [account]: 'x' } })).toBe('balances.* must be a number');
   expect(schema.plain.breachOf({ shop: { id: 1 } })).toBe('shop.id must be text');
   expect(() => breachOf({ balances: { DE89: 2 ** 60 } })).toThrow(/^data\.balances\.\* is a whole number/);
 });
+
+test.each([{}, { shop: ['terminal'] }])(
+  'a member with the names %j cannot pass the lists of the others',
+  async (names) => {
+    const { schema, breachOf } = await checkOf({ ...MASK, names: { place: ['terminal'] } }, CARD);
+    const other = await checkOf({ ...MASK, names }, CARD);
+    const { record } = other.schema.mask.apply({ kind: KIND, data: { terminal: 'T-1' } });
+    expect(schema.breachOf(record.data)).toContain('has other names');
+    expect(breachOf({ terminal: 'T-1' })).toBeUndefined();
+  },
+);
 
 test('masks.json of format 1 keeps its plain kinds, and remembers a field that was added and removed', async () => {
   const home = fixtureHome();
@@ -123,6 +134,7 @@ test.each([
   ['shared secret', () => ({ sharedSecret: fileOf('ab'.repeat(32)) })],
   ['mode', () => ({ own: [], shared: ['customer'] })],
   ['mode of keys', () => ({ key: 'shared' })],
+  ['prefix', () => ({ names: { terminal: ['terminal'] } })],
   ['name', () => ({ names: { party: ['customer'] } })],
 ])('a home refuses another %s', async (_, change) => {
   const schemas = await schemasOf({ ...MASK, ...change() });

@@ -57,7 +57,8 @@ export class Mask {
   readonly keyCircle: Circle;
   /** Short public names of the secrets. */
   readonly ids: Readonly<Record<Circle, string>>;
-  readonly prefixes: Readonly<Record<Circle, string>>;
+  /** These replace the id of the shared secret, so a member with other `names` breaks the schema and cannot miss a list. */
+  readonly #idsOfNames: ReadonlyMap<string, string>;
   readonly #names: ReadonlyMap<string, string>;
   readonly #keys: Readonly<Record<Circle | 'salt' | 'box', KeyObject>>;
   readonly #columns: readonly Column<'value'>[];
@@ -69,14 +70,14 @@ export class Mask {
   constructor(kind: string, fields: MaskFields, own: Uint8Array, shared = own, declared: readonly string[] = []) {
     const derive = (secret: Uint8Array, use: string): KeyObject =>
       createSecretKey(Buffer.from(hkdfSync('sha256', secret, FORMAT, `${use} ${kind}`, 32)));
-    const idOf = (secret: Uint8Array): string => derive(secret, 'id').export().toString('hex', 0, 4);
+    const idOf = (secret: Uint8Array, use = 'id'): string => derive(secret, use).export().toString('hex', 0, 4);
     this.kind = kind;
     this.modes = new Map(
       (['open', 'shared', 'own'] as const).flatMap((mode) => fields[mode]?.map((path) => [path, mode] as const) ?? []),
     );
     this.keyCircle = fields.key ?? 'own';
     this.ids = { own: idOf(own), shared: idOf(shared) };
-    this.prefixes = { own: 'own-', shared: `all-${this.ids.shared}-` };
+    this.#idsOfNames = new Map(Object.keys(fields.names ?? {}).map((name) => [name, idOf(shared, `id ${name}`)]));
     this.#names = new Map(Object.entries(fields.names ?? {}).flatMap(([name, all]) => all.map((path) => [path, name])));
     this.#keys = {
       own: derive(own, 'own'),
@@ -98,6 +99,11 @@ export class Mask {
     return this.#names.get(path) ?? path;
   }
 
+  /** The id of the secret for the pseudonyms with this name. */
+  idOf(circle: Circle, name = ''): string {
+    return (circle === 'shared' && this.#idsOfNames.get(name)) || this.ids[circle];
+  }
+
   /** `id`: as the reader gives it. The empty path stands for the key, which keeps its spelling. */
   pseudonym(circle: Circle, path: string, id: string): string {
     return pseudonymOf(this.pseudonymKey(circle, path), id);
@@ -105,7 +111,9 @@ export class Mask {
 
   pseudonymKey(circle: Circle, path: string): PseudonymKey {
     const isLoose = circle === 'shared' && path !== '';
-    return { secret: this.#keys[circle], prefix: this.prefixes[circle], name: this.nameOf(path), isLoose };
+    const name = this.nameOf(path);
+    const prefix = circle === 'own' ? 'own-' : `all-${this.idOf(circle, name)}-`;
+    return { secret: this.#keys[circle], prefix, name, isLoose };
   }
 
   /** The key under which the network knows a record. `key` may have either form. */
@@ -191,9 +199,11 @@ export class Mask {
   /** A pseudonym of a pseudonym would escape lists and windows, and its key would be free again. */
   #hide(circle: Circle, path: string, id: string, mayBeMasked: boolean): string {
     if (!PSEUDONYM.test(id)) return this.pseudonym(circle, path, id);
-    const prefix = this.prefixes[circle];
+    const { prefix } = this.pseudonymKey(circle, path);
     if (!mayBeMasked) refuse(path, 'is a pseudonym already: send the plain value');
-    return id.startsWith(prefix) ? id : refuse(path, `has another mode or shared secret: it must begin with ${prefix}`);
+    return id.startsWith(prefix)
+      ? id
+      : refuse(path, `has another name, mode or shared secret: it must begin with ${prefix}`);
   }
 
   #mac(use: 'salt' | 'box', input: string | Uint8Array): Buffer {

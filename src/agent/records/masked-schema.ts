@@ -34,7 +34,9 @@ export async function maskedSchemaOf(plain: RecordSchema, mask: Mask): Promise<R
   root.required.push(MASK_FIELD);
   const masked = await schemaOf(withReferredParts(root, plain.document));
   const breachOf: RecordSchema['breachOf'] = (data) =>
-    masked.breachOf(data)?.replace(/must match pattern "\^\(all-(\w+)-.*/, 'is not masked with the shared secret $1');
+    masked
+      .breachOf(data)
+      ?.replace(/must match pattern "\^\(all-(\w+)-.*/, 'is not masked with the shared secret $1, or has other names');
   const plainBreachOf: RecordSchema['breachOf'] = (data) =>
     plain.breachOf(data)?.replace(/^"(?:\\.|[^"\\])*"|^\S+/, (path) => withoutMapKeys(plain, path));
   return { ...masked, breachOf, mask, plain: { ...plain, breachOf: plainBreachOf } };
@@ -67,7 +69,7 @@ function leafOf({ document, fields }: RecordSchema, mask: Mask, path: string): u
   if (mode === 'open') return part;
   if (types.includes('array')) refuse('may be a list: only a text or a number has a pseudonym');
   const type = types.includes('null') ? ['string', 'null'] : 'string';
-  return { type, pattern: `^(${mask.prefixes[mode]}[A-Za-z0-9_-]{22})?$` };
+  return { type, pattern: `^(${mask.pseudonymKey(mode, path).prefix}[A-Za-z0-9_-]{22})?$` };
 }
 
 const referredBy = (document: Data, reference: string): unknown =>

@@ -69,7 +69,7 @@ export function keepMasks(home: string, schemas: Schemas): Set<string> {
 
 function pinsOf(mask: Mask): Pins {
   const pinOf = (mode: Mode, name?: string): string =>
-    mode === 'open' ? mode : `${mode} ${mask.ids[mode]}${name ? ` as ${name}` : ''}`;
+    mode === 'open' ? mode : `${mode} ${mask.idOf(mode, name)}${name ? ` as ${name}` : ''}`;
   const fields = Array.from(mask.modes, ([path, mode]) => [`data.${path}`, pinOf(mode, mask.nameOf(path))]);
   return { box: pinOf('own'), key: pinOf(mask.keyCircle), ...Object.fromEntries(fields) };
 }
