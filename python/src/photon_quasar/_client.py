@@ -8,6 +8,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, suppress
 from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 from pathlib import Path
 from ssl import SSLContext
 from typing import Any, Self
@@ -17,7 +18,7 @@ import httpx
 from ._answers import Answer, Verifier, unverified
 from ._errors import PqError, reading
 from ._masks import is_masked_kind, is_plain_of, is_pseudonym, needs_mask
-from ._proofs import PROOF_FIXED_BYTES, require
+from ._proofs import PROOF_FIXED_BYTES, REMEMBERED_CERTIFICATES, require
 from ._records import Json, plain_record
 
 BATCH_RECORDS = 250
@@ -61,6 +62,16 @@ def masked_result(reply: Json, row: int, record: Json) -> Json | PqError:
     if is_plain_of(result["record"], plain):
         return {"record": result["record"], "plain": plain}
     return PqError("MASK_ANSWER", "The node has masked another record than the one it got: check this node.")
+
+
+remembered_base64 = lru_cache(REMEMBERED_CERTIFICATES)(b64encode)
+
+
+def proof_text(proof: bytes, certificate_bytes: int) -> str:
+    """The proof in base64. Its certificate is encoded once for a batch, so the cuts are at multiples of three."""
+    start = (PROOF_FIXED_BYTES + 2) // 3 * 3
+    end = max(start, (PROOF_FIXED_BYTES + certificate_bytes) // 3 * 3)
+    return b"".join((b64encode(proof[:start]), remembered_base64(proof[start:end]), b64encode(proof[end:]))).decode()
 
 
 def needs_repeat(result: Answer | PqError, has_key: bool) -> bool:
@@ -254,7 +265,7 @@ class Connection:
             path = b64decode(result["path"])
             certificate = reply["certificates"][result["certificate"]]
             proof = path[:PROOF_FIXED_BYTES] + certificate + path[PROOF_FIXED_BYTES:]
-            raw["proof"] = b64encode(proof).decode()
+            raw["proof"] = proof_text(proof, len(certificate))
         elif self._verifier and raw["state"] == "FINAL":
             raw = self._get({"id": raw["id"]}, deadline, deadline)
         while raw["state"] != "FINAL" and time.monotonic() < deadline:

@@ -17,6 +17,8 @@ from ._errors import PqError
 VERSION = 2
 MAX_PROOF_BYTES = 2**20
 REMEMBERED_CERTIFICATES = 32
+REMEMBERED_LAYOUTS = 8
+REMEMBERED_NODES = 4096
 PROOF_FIXED_BYTES = 56
 ARCHIVE_PROOF_FIXED_BYTES = 32
 UNSUPPORTED = {28: "a proof for a checkpoint", 24: "the proof of a shared model", 8: "a bare certificate"}
@@ -38,11 +40,16 @@ def require(holds: object, code: str, fault: str) -> None:
         raise PqError(code, f"{fault}: do not act on this answer.")
 
 
+@lru_cache(REMEMBERED_LAYOUTS)
+def parsed_layout(layout: str) -> tuple[struct.Struct, list[int]]:
+    places = [place for place, form in enumerate(layout.split()) if form == "*"]
+    return struct.Struct("<" + layout.replace("*", "I")), places
+
+
 def container(data: bytes, layout: str) -> list[Any]:
     """The fields of an SSZ container. The layout has the formats of `struct`, and * for a field of variable size."""
-    fixed = struct.Struct("<" + layout.replace("*", "I"))
+    fixed, places = parsed_layout(layout)
     fields = list(fixed.unpack_from(data))
-    places = [place for place, form in enumerate(layout.split()) if form == "*"]
     offsets = [fields[place] for place in places] + [len(data)]
     require(offsets[0] == fixed.size and offsets == sorted(offsets), "SSZ_OFFSET", "The encoding is not canonical")
     for place, (start, end) in zip(places, pairwise(offsets), strict=True):
@@ -58,6 +65,12 @@ def fixed_items(data: bytes, size: int) -> list[bytes]:
     return [item for (item,) in struct.iter_unpack(f"{size}s", data)]
 
 
+@lru_cache(REMEMBERED_NODES)
+def parent(left: bytes, right: bytes) -> bytes:
+    """The paths of one batch share most of their nodes."""
+    return sha3(b"\1", left, right)
+
+
 def merkle_root(leaf: bytes, position: int, count: int, path: bytes) -> bytes:
     require(position < count, "PROOF_POSITION", "The path begins outside its tree")
     siblings = fixed_items(path, 32)
@@ -65,9 +78,9 @@ def merkle_root(leaf: bytes, position: int, count: int, path: bytes) -> bytes:
     width = count
     while width > 1:
         if position % 2:
-            node = sha3(b"\1", siblings.pop(0), node)
+            node = parent(siblings.pop(0), node)
         elif position + 1 < width:
-            node = sha3(b"\1", node, siblings.pop(0))
+            node = parent(node, siblings.pop(0))
         position //= 2
         width = (width + 1) // 2
     require(not siblings, "PROOF_PATH", "The path is too long")
