@@ -1,8 +1,8 @@
-/** The table of a home's parts in docs/operate.md, made from the manifest. `npm run reference:doc` writes it. */
+/** The table of a home's parts in docs/reference/operation.md, made from the manifest. `npm run reference:doc` writes it. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { HOME_PARTS } from '../src/node/home/manifest.ts';
 
-export const PAGE = new URL('../docs/operate.md', import.meta.url);
+export const PAGE = new URL('../docs/reference/operation.md', import.meta.url);
 
 export function homeTable(): string {
   const rows = HOME_PARTS.map(

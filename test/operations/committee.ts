@@ -1,4 +1,4 @@
-/** The steps of "Change who decides" in docs/operate.md. */
+/** The steps of "Change who decides" in docs/members.md. */
 
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, rmSync } from 'node:fs';

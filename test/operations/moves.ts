@@ -1,4 +1,4 @@
-/** The ways of a home with new keys to its first regular start: see "New keys" in docs/operate.md. */
+/** The ways of a home with new keys to its first regular start: see "New keys" in docs/members.md. */
 import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';

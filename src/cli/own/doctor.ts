@@ -289,7 +289,7 @@ async function examineNetwork(
   }
   const isMember = hasAgreedKeys(home) || members.some((member) => member.publicKey === publicKey);
   const mend =
-    'the newest committee that this home knows lacks its keys. If it has not left, the members must let it in, and then it must run to learn of that: see "Change who decides" in docs/operate.md';
+    'the newest committee that this home knows lacks its keys. If it has not left, the members must let it in, and then it must run to learn of that: see "Change who decides" in docs/members.md';
   findings.push({ about: 'membership', mend: isMember ? null : mend });
   const peers = members
     .filter((member) => member.publicKey !== publicKey && member.name !== name)

@@ -179,7 +179,7 @@ export function holdStopped(folder: string): () => void {
 
 /** Makes sure that the validator of a home gets no further data. */
 export function retire(home: string): void {
-  replaceFile(homePaths(home).retired, 'A home with new keys has the data of this one: see docs/operate.md.\n');
+  replaceFile(homePaths(home).retired, 'A home with new keys has the data of this one: see docs/members.md.\n');
 }
 
 /** True for a home that no longer starts, and for its last backup. */
