@@ -1,4 +1,4 @@
-/** The limits of a table. docs/files.md lists them. */
+/** The limits of a table. docs/reference/tables.md lists them. */
 import { UsageError } from '../errors.ts';
 
 const MIB = 1024 * 1024;

@@ -1,6 +1,6 @@
 /**
  * The one reader of tables, for every command: CSV, JSON, xlsx and Parquet become typed rows. This folder knows nothing of models or
- * networks. docs/files.md describes the formats.
+ * networks. docs/reference/tables.md describes the formats.
  */
 
 import { createHash } from 'node:crypto';

@@ -6,11 +6,12 @@ import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts'
 
 const read = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8');
 const [DEFINE_PQ] = stepsOf(read('tutorial.md'));
+const GUIDES = ['records.md', 'rules.md', 'windows.md', 'trees.md', 'models.md', 'voting.md'];
 
-test('the example of docs/rules.md prints what the page shows', PATIENCE, async () => {
-  const page = read('rules.md');
+test.for(GUIDES)('the example of %s prints what the page shows', PATIENCE, async (name) => {
+  const page = read(name);
   const clone = freshClone();
-  writeFileSync(join(clone, 'rules.yaml'), /```yaml\n([\s\S]*?)```/.exec(page)[1]);
+  writeFileSync(join(clone, 'rules.yaml'), /```yaml\n([\s\S]*?)```/.exec(read('rules.md'))[1]);
   const steps = stepsOf(page);
   expect(steps.length).toBeGreaterThan(0);
   const enter = openShell(clone);
@@ -19,4 +20,10 @@ test('the example of docs/rules.md prints what the page shows', PATIENCE, async 
     const expected = { code: 0, output: expect.stringMatching(wholePatternOf(shown)) };
     expect(await enter(command), command).toEqual(expected);
   }
+});
+
+test.for(['files.md', 'reviews.md', 'labels.md'])('%s shows a step that the test of the tutorial runs', (name) => {
+  const steps = stepsOf(read(name));
+  expect(steps.length).toBeGreaterThan(0);
+  expect(stepsOf(read('tutorial.md'))).toEqual(expect.arrayContaining(steps));
 });

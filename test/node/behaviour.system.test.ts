@@ -18,7 +18,7 @@ import { certified, submit } from './network.ts';
 import { temporaryDirectory } from './temporary.ts';
 
 const kernels = loadKernels();
-const guide = readFileSync(new URL('../../docs/models.md', import.meta.url), 'utf8');
+const guide = readFileSync(new URL('../../docs/reference/cards.md', import.meta.url), 'utf8');
 
 /** Rejects payments of accounts that have sent more than twice, and payments to accounts that have received 1000 together. */
 const CARD = {
@@ -67,7 +67,7 @@ test('a model votes on payments by how the sender and the recipient behave', asy
   expect(node.status().memberVotes).toMatchObject([{ validator: 'node-1', disagreed: 0, brier: null }]);
 });
 
-test('the card in docs/models.md that reads behaviour makes a validator that votes', async () => {
+test('the card in docs/reference/cards.md that reads behaviour makes a validator that votes', async () => {
   const { input } = JSON.parse(/^\{.*behaviour.*\}$/m.exec(guide)![0]) as { input: string[] };
   const { node, pay } = await startedWith({ kind: 'transaction', input, weights: input.map(() => 0), bias: -5 });
   expect((await pay(1, 2, 5)).decision).toBe('APPROVED');

@@ -1,6 +1,6 @@
 /**
  * The one reader of records. Models, forests, rules, windows and tables get their values from this folder, and convert nothing themselves.
- * A field is a value, absent, or unusable. The folder has no clock and no state of the network. docs/records.md states its rules.
+ * A field is a value, absent, or unusable. The folder has no clock and no state of the network. docs/reference/schemas.md states its rules.
  */
 import type { ProposalData } from '../proposals.ts';
 import type { Cell, Column } from './column.ts';
