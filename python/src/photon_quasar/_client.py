@@ -18,7 +18,7 @@ import httpx
 from ._answers import Answer, Verifier, unverified
 from ._errors import PqError, reading
 from ._masks import is_masked_kind, is_plain_of, is_pseudonym, needs_mask
-from ._proofs import PROOF_FIXED_BYTES, REMEMBERED_CERTIFICATES, require
+from ._proofs import MAX_PROOF_BYTES, PROOF_FIXED_BYTES, REMEMBERED_CERTIFICATES, require
 from ._records import Json, plain_record
 
 BATCH_RECORDS = 250
@@ -69,6 +69,7 @@ remembered_base64 = lru_cache(REMEMBERED_CERTIFICATES)(b64encode)
 
 def proof_text(proof: bytes, certificate_bytes: int) -> str:
     """The proof in base64. Its certificate is encoded once for a batch, so the cuts are at multiples of three."""
+    require(len(proof) <= MAX_PROOF_BYTES, "PROOF_MALFORMED", "The proof is too large")
     start = (PROOF_FIXED_BYTES + 2) // 3 * 3
     end = max(start, (PROOF_FIXED_BYTES + certificate_bytes) // 3 * 3)
     return b"".join((b64encode(proof[:start]), remembered_base64(proof[start:end]), b64encode(proof[end:]))).decode()
