@@ -108,16 +108,13 @@ test('a breach names the id of the shared secret, and no key of a hidden map', a
   expect(() => breachOf({ balances: { DE89: 2 ** 60 } })).toThrow(/^data\.balances\.\* is a whole number/);
 });
 
-test.each([{}, { shop: ['terminal'] }])(
-  'a member with the names %j cannot pass the lists of the others',
-  async (names) => {
-    const { schema, breachOf } = await checkOf({ ...MASK, names: { place: ['terminal'] } }, CARD);
-    const other = await checkOf({ ...MASK, names }, CARD);
-    const { record } = other.schema.mask.apply({ kind: KIND, data: { terminal: 'T-1' } });
-    expect(schema.breachOf(record.data)).toContain('has other names');
-    expect(breachOf({ terminal: 'T-1' })).toBeUndefined();
-  },
-);
+test.each([{}, { shop: ['terminal'] }])('a member with the names %j breaks the schema of the others', async (names) => {
+  const { schema, breachOf } = await checkOf({ ...MASK, names: { place: ['terminal'] } }, CARD);
+  const other = await checkOf({ ...MASK, names }, CARD);
+  const { record } = other.schema.mask.apply({ kind: KIND, data: { terminal: 'T-1' } });
+  expect(schema.breachOf(record.data)).toContain('has other names');
+  expect(breachOf({ terminal: 'T-1' })).toBeUndefined();
+});
 
 test('masks.json of format 1 keeps its plain kinds, and remembers a field that was added and removed', async () => {
   const home = fixtureHome();
