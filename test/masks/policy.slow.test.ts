@@ -70,6 +70,26 @@ test.each([
   expect(await codeOf(policyOf(ruled(when, verdict)))).toBe(code);
 });
 
+test.each([
+  [{ type: 'string', pattern: '^[0-9]+$' }, '42', 'leading zeros'],
+  [{ type: 'string', pattern: '^[A-Z0-9]{1,34}$' }, 'DE893704', 'leading zeros'],
+  [{ type: 'string', pattern: '^[A-Za-z]{2}[0-9]{6}$' }, 'DE893704', 'other capitals'],
+  [{ type: 'string', pattern: '^[1-9]+-[1-9]+$' }, '1-23', 'other separators'],
+  [{ type: 'string', pattern: '^DE[0-9 ]+$' }, 'DE89 3704', 'other separators'],
+  [{ enum: ['AB-1', 'AB1'] }, 'AB-1', 'other separators'],
+  [{ type: 'number' }, '15', 'other separators'],
+  [{ type: 'string', pattern: '^[0-9]{4}$' }, '0042', undefined],
+  [{ type: 'string', pattern: '^[1-9][0-9]*$' }, '42', undefined],
+  [{ type: 'string', pattern: '^[A-Z]{2}[0-9]{2}[A-Z0-9]{4,30}$' }, 'DE893704', undefined],
+  [{ type: 'string', pattern: '^[0-9]{2}-[0-9]{2}$' }, '01-23', undefined],
+  [{ type: 'integer' }, '42', undefined],
+])('the schema %j lets an allow list with %s have a second spelling: %s', async (payee, entry, way) => {
+  const schema = written('spelt.json', { type: 'object', properties: { ...properties, payee } });
+  const settings = { ...ruled('payee in known', 'approve'), schemas: { [kind]: schema }, lists: { known: [entry] } };
+  const error = await policyOf(settings).then(() => undefined, String);
+  expect(error).toEqual(way && expect.stringContaining(`also allows an entry with ${way}`));
+});
+
 test.each([0, 500])(
   'a list with %i further entries finds every spelling of a shared id, and keeps its hash',
   async (length) => {

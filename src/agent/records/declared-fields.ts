@@ -21,8 +21,6 @@ export interface DeclaredField {
   readonly decimalPlaces?: number | undefined;
   /** True if it may be a number below zero. */
   readonly mayBeNegative: boolean;
-  /** True if it may be a fraction, or a text without a pattern or a list of values. */
-  readonly hasFreeSpelling: boolean;
   /** True if the object around it must have it. */
   readonly isRequired: boolean;
   /** True for an object that may have only declared fields. */
@@ -48,7 +46,6 @@ const ANYTHING: Shape = {
   types: ALL_TYPES,
   format: undefined,
   mayBeNegative: true,
-  hasFreeSpelling: true,
   isRequired: false,
   isClosed: false,
   required: [],
@@ -70,7 +67,6 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
       format: part.format as string | undefined,
       decimalPlaces: decimalPlacesOf(part),
       mayBeNegative: mayBeNegative(part),
-      hasFreeSpelling: hasFreeSpelling(part),
       isRequired: false,
       isClosed: part.additionalProperties === false && part.patternProperties === undefined,
       forbidsOthers: (part.additionalProperties ?? part.unevaluatedProperties) === false && !part.patternProperties,
@@ -158,13 +154,6 @@ function mayBeNegative(part: Data): boolean {
   return hasSign && !isBounded && isListed;
 }
 
-function hasFreeSpelling(part: Data): boolean {
-  if (part.const !== undefined || part.enum !== undefined) return false;
-  const types = typesOf(part);
-  if (part.pattern === undefined) return types.includes('string') || types.includes('number');
-  return part.type !== undefined && types.includes('number');
-}
-
 function both(one: Shape, other: Shape): Shape {
   return {
     types: one.types.filter((type) => other.types.includes(type)),
@@ -172,7 +161,6 @@ function both(one: Shape, other: Shape): Shape {
     decimalPlaces: one.decimalPlaces ?? other.decimalPlaces,
     forbidsOthers: one.forbidsOthers || other.forbidsOthers,
     mayBeNegative: one.mayBeNegative && other.mayBeNegative,
-    hasFreeSpelling: one.hasFreeSpelling && other.hasFreeSpelling,
     isRequired: false,
     isClosed: one.isClosed || other.isClosed,
     required: [...one.required, ...other.required],
@@ -194,7 +182,6 @@ function either(one: Shape, other: Shape): Shape {
     decimalPlaces: one.decimalPlaces ?? other.decimalPlaces,
     forbidsOthers: one.forbidsOthers || other.forbidsOthers,
     mayBeNegative: signed.some((each) => each.mayBeNegative),
-    hasFreeSpelling: one.hasFreeSpelling || other.hasFreeSpelling,
     isRequired: false,
     isClosed: objects.length > 0 && objects.every(({ isClosed }) => isClosed),
     required: objects[0]?.required.filter((name) => objects.at(-1)!.required.includes(name)) ?? [],

@@ -1,6 +1,8 @@
 /** Tells whether a condition can be computed on a masked record. */
 import type { RecordSchema } from '../records/schema.ts';
 import type { Window } from '../windows/window-set.ts';
+import { secondSpellingOf } from './allow-list.ts';
+import type { EntryList } from './entry-list.ts';
 import type { Rewriter } from './rewrite.ts';
 import { callOf, type Expr } from './syntax.ts';
 
@@ -32,12 +34,13 @@ export function readsOf(root: Expr, { uses, fieldLookups, computed }: Rewriter):
 }
 
 /** Says why a rule needs the plain record, in words that continue its name. Undefined if the masked record is enough. */
-export function plainNeedOf(
+export async function plainNeedOf(
   { tested, listed, computed }: Reads,
   approves: boolean,
   { mask, plain }: RecordSchema,
   windows: readonly Window[],
-): string | undefined {
+  lists: ReadonlyMap<string, EntryList>,
+): Promise<string | undefined> {
   const isClosed = (path: string): boolean => !mask!.isOpen(path) && !windows.some(({ name }) => name === path);
   const isShared = (path: string): boolean => mask!.modes.get(path) === 'shared';
   const unshared = [...tested, ...listed.map(({ path }) => path)].filter((path) => !isShared(path));
@@ -48,11 +51,11 @@ export function plainNeedOf(
       : 'Read open fields and windows';
     return `reads ${hidden}, which the mask of ${mask!.kind} hides from the voters. ${remedy}, or write verdict: veto`;
   }
-  const loose = listed.find(
-    ({ path, favours }) => isShared(path) && favours !== !approves && plain!.fields.get(path)!.hasFreeSpelling,
-  );
-  return (
-    loose &&
-    `lets ${loose.path} in ${loose.list} help to approve, but a shared pseudonym also stands for ids with other capitals, separators or leading zeros. In the schema, make ${loose.path} an integer, or give it a pattern or an enum that allows one spelling`
-  );
+  for (const { path, list, favours } of listed) {
+    if (!isShared(path) || favours === !approves) continue;
+    const way = await secondSpellingOf(plain!, path, lists.get(list)!);
+    if (way !== undefined)
+      return `lets ${path} in ${list} help to approve, but the schema also allows an entry with ${way}, and both get one pseudonym. Make ${path} an integer, or give it a pattern or an enum that allows one spelling`;
+  }
+  return undefined;
 }

@@ -148,7 +148,7 @@ export class Rulebook {
       else {
         // A program is bound to its lists, so a first compilation finds out which ones it needs.
         const { reads } = new Compiler(lists, windows).compile(name, when);
-        const need = plainNeedOf(reads, verdict === 'approve', schema, windows);
+        const need = await plainNeedOf(reads, verdict === 'approve', schema, windows, lists);
         const needsPlain = need !== undefined;
         if (needsPlain && verdict !== 'veto')
           throw new PqError('MASK_READ', `The rule ${name} ${need}.`, { kind, rule: name });
