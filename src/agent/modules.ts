@@ -7,6 +7,7 @@ import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
 import { PROTOCOL_DATA, type ProposalData } from './proposals.ts';
 import { ReadRecord, withOwnData } from './records/reader.ts';
+import type { Schemas } from './records/schema.ts';
 import { Rulebook, type RuleOutcome } from './rules/rulebook.ts';
 
 /** The time that a {@link Module} has. */
@@ -99,6 +100,7 @@ export class ModuleSet {
   #leftOut = 0;
   guard: UpgradeGuard | null = null;
   rulebook = Rulebook.EMPTY;
+  schemas: Schemas = new Map();
   readonly isGuarded = ({ kind }: Pick<ProposalData, 'kind'>): boolean =>
     this.guard !== null && kind === PROTOCOL_DATA.UPGRADE;
 
@@ -161,7 +163,11 @@ export class ModuleSet {
   /** Asks every module and rule about every item of its kinds. Null if load kept one from answering in time. Never rejects. */
   async ask(items: readonly ProposalData[], budget: Budget): Promise<ModuleSum[] | null> {
     const { rulebook } = this;
-    const breaches = items.map((item) => (item instanceof ReadRecord ? item.breach : undefined));
+    const breaches = items.map((item) =>
+      item instanceof ReadRecord
+        ? (item.breach ?? this.schemas.get(item.kind)?.mask?.keyBreachIn(item.text))
+        : undefined,
+    );
     if (rulebook.rules.length === 0 && !breaches.some(Boolean)) return this.#askModules(items, budget);
     const [sums, outcomes] = await Promise.all([this.#askModules(items, budget), rulebook.ask(items, budget)]);
     if (sums === null || outcomes === null) return null;

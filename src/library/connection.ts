@@ -95,6 +95,7 @@ export class Connection implements Decisions, Reviewing {
   #current = 0;
   readonly #vetoes: VetoKinds;
   readonly #masks: MaskCalls;
+  readonly #masksAt: ReadonlyMap<HttpNode, MaskCalls>;
   readonly #hasFailover: boolean;
   /** True until the first failover, unless the program has chosen one. */
   #mustWarn: boolean;
@@ -108,7 +109,8 @@ export class Connection implements Decisions, Reviewing {
     hasFailover?: boolean,
   ) {
     this.#vetoes = new VetoKinds(nodes[0]!);
-    this.#masks = new MaskCalls(nodes[0]!, kernels);
+    this.#masksAt = new Map(nodes.map((node) => [node, new MaskCalls(node, kernels)]));
+    this.#masks = this.#masksAt.get(nodes[0]!)!;
     this.#hasFailover = hasFailover ?? true;
     this.#mustWarn = hasFailover === undefined;
     this.#nodes = nodes;
@@ -354,6 +356,7 @@ export class Connection implements Decisions, Reviewing {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
         // The first node may have got a veto since its last status, and may be unable to apply it now.
         staysAtFirst ||= this.#masks.staysHome(record.kind) || (await this.#vetoes.has(record.kind, next !== first));
+        staysAtFirst ||= next !== first && (await this.#masksAt.get(next)!.refuses(record.kind));
         const node = staysAtFirst ? first : next;
         if (node !== first) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.

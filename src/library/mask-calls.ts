@@ -1,6 +1,7 @@
 /** Has a client's own node mask its records, and knows which kinds must stay at that node. It runs in a browser too. */
 import { isMaskedKind, MASK_FIELD, needsMask, type Plain } from '../app/masked-format.ts';
 import type { JsonRecord } from '../app/record-format.ts';
+import { BoundedMap } from '../bounded-map.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
@@ -30,6 +31,8 @@ interface JsonKind {
 
 type Asked = Pick<JsonRecord, 'kind' | 'key'>;
 
+/** For so many kinds, a client remembers that a node takes them. */
+const MAX_KINDS = 1024;
 const UNUSED: JsonResult = { code: 'MASK_UNUSED' };
 
 export class MaskCalls {
@@ -40,6 +43,7 @@ export class MaskCalls {
   );
   /** The kinds named `masked.…` that the node uses without a mask, as release 0.3.0 did. */
   readonly #plainKinds = new Set<string>();
+  readonly #refusals = new BoundedMap<string, Promise<boolean>>(MAX_KINDS);
 
   constructor(node: HttpNode, kernels: Kernels) {
     this.#node = node;
@@ -66,6 +70,24 @@ export class MaskCalls {
   async hasMasks(): Promise<boolean | undefined> {
     const kinds = await this.#kinds();
     return kinds && this.keepsAny(kinds.map((each) => each?.kind));
+  }
+
+  /**
+   * True if the node has masks, and no schema for this kind. It would refuse the record, but only after it has read it. The kind is
+   * probably a masked one that is misspelt.
+   */
+  refuses(kind: string): Promise<boolean> {
+    const known = this.#refusals.get(kind);
+    if (known !== undefined) return known;
+    const asking = this.#kinds().then(async (kinds) => {
+      const hasSchema = kinds?.some((each) => each?.kind === kind && each.schema !== undefined);
+      const isRefused = kinds && !hasSchema && (await this.keepsAny(kinds.map((each) => each?.kind)));
+      // The node may come back, or get the schema.
+      if (isRefused !== false) this.#refusals.delete(kind);
+      return isRefused === true;
+    });
+    this.#refusals.set(kind, asking);
+    return asking;
   }
 
   /** Call it with the node's errors. A kind that the node did not use may get a mask after an upgrade. */

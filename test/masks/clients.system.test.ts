@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'csv-parse/sync';
 import { chromium } from 'playwright-core';
@@ -126,6 +126,8 @@ test('with the first URL down, the second gets no plain value or key of a masked
     connection.follow({ ...name, signal }).next(),
     connection.follow({ key: name.key, after: '0', signal }).next(),
     connection.list({ key: name.key, onWarning }).next(),
+    expect(connection.propose(payment('secret-5', {}, 'maskd.card'), { signal })).rejects.toThrow(),
+    expect(tableOf([payment('secret-6', {}, 'maskd.card')]).run(1)).resolves.toMatchObject([{ decision: 'NOT_SENT' }]),
     expect(tableOf([payment('secret-4')]).run(1)).resolves.toMatchObject([{ decision: 'NOT_SENT' }]),
   ]);
   expect(seen.second.join()).not.toMatch(/secret|Zoë|C-4711|T-42/);
@@ -207,4 +209,14 @@ test('the page shows plain values at the owner, and marks them as hidden at anot
   const other = await textAt(1);
   expect(other).toMatch(/other fields\s+hidden/);
   expect(other).not.toMatch(/secret-1|Zoë|C-4711|_mask/);
+});
+
+test('a member that masks keys in another mode gets no second approval for a key', async () => {
+  rmSync(join(network.homes[1], 'masks.json'));
+  await network.restart(1, { masks: { [KIND]: { ...network.masksOf(1)[KIND], key: 'own' } }, review: undefined });
+  await network.nodes[1].ready(SOON);
+  const { id, decision } = await network.nodes[1].propose(payment('secret-1'));
+  expect(decision).toBe('EXPIRED');
+  const reasons = async () => JSON.stringify(await network.call(0, 'Explain', { id }));
+  await expect.poll(reasons, SOON).toContain('compare key and sharedSecret');
 });

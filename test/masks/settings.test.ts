@@ -2,6 +2,7 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { schemaOf } from '../../src/agent/records/schema.ts';
+import { recordText } from '../../src/app/record-format.ts';
 import { openMasks } from '../../src/library/masks.ts';
 import { PolicyFiles } from '../../src/library/validator/policy-files.ts';
 import { keepMasks, MASKS_PART } from '../../src/node/home/mask-notes.ts';
@@ -114,6 +115,22 @@ test.each([{}, { shop: ['terminal'] }])('a member with the names %j breaks the s
   const { record } = other.schema.mask.apply({ kind: KIND, data: { terminal: 'T-1' } });
   expect(schema.breachOf(record.data)).toContain('has other names');
   expect(breachOf({ terminal: 'T-1' })).toBeUndefined();
+});
+
+test.each([
+  [{ key: 'shared' }, {}, 'P-1', true],
+  [{}, { key: 'shared' }, 'P-1', true],
+  [{ key: 'shared' }, { key: 'shared', sharedSecret: 'ab'.repeat(32) }, 'P-1', true],
+  [{ key: 'shared' }, { key: 'shared', secret: 'ab'.repeat(32) }, 'P-1', false],
+  [{}, { secret: 'ab'.repeat(32) }, 'P-1', false],
+  [{ key: 'shared' }, {}, undefined, false],
+])('under the mask %j, a record of the mask %j with the key %s is a breach: %s', async (own, other, key, isBreach) => {
+  const maskOf = async ({ key, ...secrets }) => {
+    const files = Object.entries(secrets).map(([name, hex]) => [name, fileOf(hex)]);
+    return (await schemasOf({ key, ...Object.fromEntries(files) })).get(KIND).mask;
+  };
+  const { record } = (await maskOf(other)).apply({ kind: KIND, ...(key && { key }), data: {} });
+  expect((await maskOf(own)).keyBreachIn(recordText(record)) !== undefined).toBe(isBreach);
 });
 
 test('masks.json of format 1 keeps its plain kinds, and remembers a field that was added and removed', async () => {

@@ -47,6 +47,8 @@ const PAD_BYTES = 64;
 /** The length of a digest in base64. */
 const DIGEST_LENGTH = 44;
 const TAG_BYTES = 16;
+/** The length of a pseudonym without its prefix. */
+const PSEUDONYM_LENGTH = 22;
 /** So many records are remembered in memory, because the screening and the answer need each one again. */
 const MAX_RECENT = 4096;
 
@@ -119,6 +121,15 @@ export class Mask {
   /** The key under which the network knows a record. `key` may have either form. */
   keyOf(key: string): string {
     return PSEUDONYM.test(key) ? key : this.pseudonym(this.keyCircle, '', key);
+  }
+
+  /** `text`: a masked record's canonical text. A key of another mode or secret could be approved a second time. */
+  keyBreachIn(text: string): string | undefined {
+    // The text ends with the data, the key and the kind. Parsing it would cost more than the vote.
+    const start = text.slice(0, -`,"kind":"${this.kind}"}`.length);
+    const { prefix } = this.pseudonymKey(this.keyCircle, '');
+    if (start.endsWith('}') || start.slice(0, -PSEUDONYM_LENGTH - 1).endsWith(`},"key":"${prefix}`)) return undefined;
+    return `the key must begin with ${prefix}: compare key and sharedSecret in the members' masks`;
   }
 
   /** The key, the open fields and the pseudonyms. With `mayBeMasked`, pseudonyms stay as they are. Throws `RECORD_VALUE`. */

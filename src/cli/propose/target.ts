@@ -54,6 +54,8 @@ export interface Network {
   readonly nodes: readonly HttpNode[];
   /** The calls of `Mask` at the first node. */
   readonly masks: MaskCalls;
+  /** The same for the other nodes. */
+  readonly otherMasks: readonly MaskCalls[];
   /** The id that a record gets in this network. */
   readonly idOf: (submission: Submission) => string;
   /** Null without a genesis document. */
@@ -173,8 +175,15 @@ export async function reachTarget({ nodes, genesis: file }: Target): Promise<Net
   const told: DecisionRules = Object.fromEntries((first.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
   const rules = genesis === undefined ? told : (genesis.application.decide ?? {});
   const vetoKinds = asked[0]!.status === 'fulfilled' ? (first.vetoKinds ?? []) : undefined;
-  const masks = new MaskCalls(nodes[0]!, kernels);
-  return { nodes, verifier, vetoKinds, masks, idOf: (submission) => idOf(kernels, rules, submission) };
+  const [masks, ...otherMasks] = nodes.map((node) => new MaskCalls(node, kernels));
+  return {
+    nodes,
+    verifier,
+    vetoKinds,
+    masks: masks!,
+    otherMasks,
+    idOf: (submission) => idOf(kernels, rules, submission),
+  };
 }
 
 /** Leaves out the other nodes if the first one has a mask or a veto for these kinds, because they would not apply it. */
@@ -186,6 +195,15 @@ export async function networkFor(
   const { nodes, vetoKinds, masks } = network;
   if (await masks.keepsAny(kinds)) {
     if (nodes.length > 1) say(`The rows go only to ${nodes[0]!.url}, which masks them.`);
+    return { ...network, nodes: nodes.slice(0, 1) };
+  }
+  const refusals = await Promise.all(
+    network.otherMasks.flatMap((other) => [...kinds].map((kind) => other.refuses(kind))),
+  );
+  if (refusals.includes(true)) {
+    say(
+      `The rows go only to ${nodes[0]!.url}. The other members use masks, and lack a schema for this kind: check its spelling.`,
+    );
     return { ...network, nodes: nodes.slice(0, 1) };
   }
   if (vetoKinds === undefined)
