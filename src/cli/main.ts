@@ -2,106 +2,10 @@
  * `pq`: the command line. One file per command; `ui/` turns events and figures into text. Only this file ends the
  * process: commands set the exit code or throw.
  */
-import { Command, CommanderError, Help } from 'commander';
-import { exampleOr } from '../agent/example-file.ts';
+import { CommanderError } from 'commander';
 import { ignoreDebugSignal } from '../node/debug-signal.ts';
-import { packageVersion } from '../node/version.ts';
 import { EXIT, reportError } from './exit.ts';
-
-type AddCommand = (program: Command) => void;
-
-/**
- * The commands by task, in the order of the help. Each is loaded when it is needed: the verifier, for example, needs no sockets, no
- * database and no models.
- */
-const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddCommand>>>>> = {
-  'Try it on this machine:': {
-    demo: async () => (await import('./commands/demo.ts')).addDemoCommand,
-    testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
-    node: async () => (await import('./commands/node.ts')).addNodeCommand,
-    client: async () => (await import('./commands/client.ts')).addClientCommand,
-    learn: async () => (await import('./commands/learn.ts')).addLearnCommand,
-    sim: async () => (await import('./commands/sim.ts')).addSimCommand,
-    bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
-  },
-  'Judge records:': {
-    model: async () => (await import('./commands/model.ts')).addModelCommand,
-    schema: async () => (await import('./commands/schema.ts')).addSchemaCommand,
-    rehearse: async () => (await import('./commands/rehearse.ts')).addRehearseCommand,
-    propose: async () => (await import('./commands/propose.ts')).addProposeCommand,
-    decision: async () => (await import('./commands/decision.ts')).addDecisionCommand,
-    decisions: async () => (await import('./commands/decisions.ts')).addDecisionsCommand,
-    explain: async () => (await import('./commands/explain.ts')).addExplainCommand,
-    review: async () => (await import('./commands/review.ts')).addReviewCommand,
-    report: async () => (await import('./commands/report.ts')).addReportCommand,
-    windows: async () => (await import('./commands/windows.ts')).addWindowsCommand,
-    mask: async () => (await import('./commands/mask.ts')).addMaskCommand,
-    hallucinations: async () => (await import('./commands/hallucinations.ts')).addHallucinationsCommand,
-  },
-  'Run a validator:': {
-    init: async () => (await import('./own/init.ts')).addInitCommand,
-    genesis: async () => (await import('./own/genesis.ts')).addGenesisCommand,
-    start: async () => (await import('./own/start.ts')).addStartCommand,
-    status: async () => (await import('./own/status.ts')).addStatusCommand,
-    doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
-    clock: async () => (await import('./own/clock.ts')).addClockCommand,
-    config: async () => (await import('./own/config.ts')).addConfigCommand,
-    clients: async () => (await import('./own/clients.ts')).addClientsCommand,
-    keys: async () => (await import('./own/keys.ts')).addKeysCommand,
-    signer: async () => (await import('./own/signer.ts')).addSignerCommand,
-    committee: async () => (await import('./commands/committee.ts')).addCommitteeCommand,
-    audit: async () => (await import('./own/audit.ts')).addAuditCommand,
-    backup: async () => (await import('./own/backup.ts')).addBackupCommand,
-    store: async () => (await import('./commands/store.ts')).addStoreCommand,
-    recover: async () => (await import('./own/recover.ts')).addRecoverCommand,
-  },
-  'Verify decisions:': {
-    verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
-    proof: async () => (await import('./commands/checkpoint.ts')).addProofCommand,
-    checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
-  },
-  'Other commands:': {
-    completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
-    version: async () => (await import('./commands/version.ts')).addVersionCommand,
-  },
-};
-
-/** Arguments and `--model` name files that are only read, so they may be examples of the package. */
-function findExamples(command: Command): void {
-  const found = (value: unknown): unknown => {
-    if (Array.isArray(value)) return value.map(found);
-    return typeof value === 'string' ? exampleOr(value) : value;
-  };
-  command.processedArgs = command.processedArgs.map(found);
-  const model: unknown = command.getOptionValue('model');
-  if (model !== undefined) command.setOptionValue('model', found(model));
-}
-
-async function buildProgram(name: string | undefined): Promise<Command> {
-  const program = new Command('pq')
-    .description(
-      'photon-quasar: parties let their AI models judge records, and get one agreed answer with a proof. Begin with docs/tutorial.md.',
-    )
-    .version(packageVersion(), '-V, --version')
-    .showSuggestionAfterError()
-    .showHelpAfterError('(add --help for what can be given)')
-    .configureHelp({
-      // Options that may be repeated begin with an empty list. Commander would print it as a default.
-      optionDescription(option) {
-        const isEmptyList = Array.isArray(option.defaultValue) && option.defaultValue.length === 0;
-        return isEmptyList ? option.description : Help.prototype.optionDescription.call(this, option);
-      },
-    })
-    .hook('preAction', (_, command) => findExamples(command))
-    .exitOverride();
-  const isOne = name !== 'completion' && Object.values(GROUPS).some((group) => Object.hasOwn(group, name ?? ''));
-  for (const [heading, group] of Object.entries(GROUPS)) {
-    program.commandsGroup(heading);
-    for (const [each, load] of Object.entries(group)) if (!isOne || each === name) (await load())(program);
-  }
-  // Asked for by name, the command `help` joins the last group.
-  return program.helpCommand(true);
-}
+import { buildProgram } from './program.ts';
 
 async function main(): Promise<void> {
   try {

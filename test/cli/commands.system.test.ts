@@ -72,7 +72,7 @@ describe('pq', () => {
   });
 
   it('lists every command once in its help, under a task', async () => {
-    const sections = (await pq(['--help'])).stdout.split('\n\n').slice(3);
+    const sections = (await pq(['help'])).stdout.split('\n\n').slice(4, -1);
     const groups = Object.fromEntries(sections.map((text) => [text.split('\n')[0], text.match(/(?<=^ {2})\w+/gm)]));
     expect(groups).toEqual({
       'Try it on this machine:': expect.arrayContaining(['demo', 'testnet']),
@@ -90,7 +90,7 @@ describe('pq', () => {
 
   it('helps, and says what is wrong with a command line', async () => {
     expect(await pq(['--help'])).toMatchObject({ code: 0, stdout: expect.stringContaining('verify') });
-    expect((await pq(['testnet', 'start', '--help'])).stdout).not.toContain('default: []');
+    expect((await pq(['help', 'testnet', 'start'])).stdout).not.toContain('default: []');
     expect(await pq(['vrsion'])).toMatchObject({ code: 2, stderr: expect.stringContaining('version') });
     expect(await pq(['node', '--node', '1'])).toMatchObject({ code: 2, stderr: expect.stringContaining('--port') });
   });

@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { wholeProgram } from '../../scripts/public-interface.ts';
+import { buildProgram } from '../../src/cli/program.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const pages = globSync(['*.md', 'docs/**/*.md', 'examples/*.md'], { cwd: ROOT }).filter(
@@ -25,7 +25,7 @@ function mistake(pq: Command, words: readonly string[]): string | undefined {
 }
 
 test('every command and option of pq that the documentation shows exists', async () => {
-  const pq = await wholeProgram();
+  const pq = await buildProgram();
   const mistakes: string[] = [];
   let count = 0;
   for (const page of pages) {

@@ -11,10 +11,10 @@ interface BenchOptions {
 }
 
 export function addBenchCommand(program: Command): void {
-  const bench = program.command('bench').description('benchmarks of this machine');
+  const bench = program.command('bench').description('run benchmarks on this machine');
   bench
     .command('wasm')
-    .description('the WebAssembly core against TypeScript, and against the libraries that are installed')
+    .description('compare the WebAssembly core with TypeScript, and with the libraries that are installed')
     .option('--filter <text>', 'only rows that have this in their name or parameters', '')
     .option('--quick', 'a short run: shows that every row works, its figures say little')
     .option(...JSON_OPTION)

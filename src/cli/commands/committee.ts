@@ -27,10 +27,8 @@ import { newestCommittee, print, type ReachOptions, reaching, withNode } from '.
 import { addProposeChange } from './committee-propose.ts';
 
 export function addCommitteeCommand(program: Command): void {
-  const committee = program
-    .command('committee')
-    .description('the validators that decide, and proposals that change them');
-  reaching(committee.command('show').description('the committee of the newest epoch, proven from genesis')).action(
+  const committee = program.command('committee').description('show the validators that decide, or change them');
+  reaching(committee.command('show').description('show the committee of the newest epoch, proven from genesis')).action(
     async (options: ReachOptions) => {
       process.exitCode = await show(options);
     },
@@ -47,7 +45,7 @@ export function addCommitteeCommand(program: Command): void {
     committee
       .command('evidence')
       .description(
-        'validators that signed two blocks of one round, as far as the node saw it; each case is checked here',
+        'list the validators that signed two blocks of one round, as far as the node saw it; each case is checked here',
       )
       .option('--out <folder>', 'write each piece of evidence into a file there, for pq verify --evidence'),
   ).action(async (options: ReachOptions & { readonly out?: string }) => {

@@ -96,7 +96,7 @@ interface Demo {
 
 export function addDemoCommand(program: Command): void {
   addNodeFlags(program.command('demo'), 'signer')
-    .description('what `npm start` runs: validators on this machine learn, decide on payments, and prove a decision')
+    .description('let validators on this machine learn, decide on payments, and prove a decision, as `npm start` does')
     .option(
       '--validators <n>',
       `validators, each a process of its own (1 to ${MAX_DEVNET_VALIDATORS})`,

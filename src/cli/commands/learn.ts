@@ -50,7 +50,9 @@ const UNMASKED =
 
 export function addLearnCommand(program: Command): void {
   addWindowOptions(addBudgetOptions(addTableOptions(addLabelOptions(program.command('learn')))))
-    .description('members of a network on this machine learn one model from your labelled records (docs/learning.md)')
+    .description(
+      'let the members of a network on this machine learn one model from your labelled records (docs/learning.md)',
+    )
     .argument('<records>', TABLE_HELP)
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
     .option('--kind <name>', 'kind of the records, if they do not name it themselves', kindNamed)

@@ -1,7 +1,6 @@
 /** `pq model`: checks a model before it votes, tries it on your own records, and prints the numbers for training it. */
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
-import { TRANSFORMATION_TEXTS } from '../../agent/features/transformations.ts';
 import { TOLERANCE } from '../../agent/score-agreement.ts';
 import { UsageError } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
@@ -23,7 +22,7 @@ const LABEL = [
 ] as const;
 
 export function addModelCommand(program: Command): void {
-  const model = program.command('model').description('models that judge records: look at one, try it, train the next');
+  const model = program.command('model').description('check, try and reload the models that judge records');
   const add = (name: string): Command =>
     model
       .command(name)
@@ -36,7 +35,7 @@ export function addModelCommand(program: Command): void {
     .option('--json', 'print JSON')
     .action((file: string, options: CheckOptions) => checkModelFile(file, options));
   addReading('score')
-    .description('the verdict of a model on each record, as CSV; with labels, how often it is right')
+    .description('print the verdict of a model on each record as CSV, and with labels how often it is right')
     .argument(...FILE)
     .argument(...RECORDS)
     .option(
@@ -69,21 +68,19 @@ export function addModelCommand(program: Command): void {
       (await import('../own/reload.ts')).askToReload(home, force),
     );
   addReading('features')
-    .description('the numbers that a model gets for each record, as CSV: train on them')
+    .description('print the numbers that a model gets for each record, as CSV: train on them')
     .argument(...RECORDS)
-    .option('--input <feature>', "such as 'log1p(amount)'; may be given several times", collect(String), [])
-    .option('--model <file>', 'take the features of this model')
-    .addHelpText(
-      'after',
-      `\nFeatures are fields (amount, applicant.risk), or one of\n${transformationLines().join('\n')}`,
+    .option(
+      '--input <feature>',
+      "a field, or a function such as 'log1p(amount)' (docs/reference/features.md); may be given several times",
+      collect(String),
+      [],
     )
+    .option('--model <file>', 'take the features of this model')
+
     .action(async (records: string, options: FeaturesOptions) => {
       process.exitCode = await printFeatures(records, options);
     });
-}
-
-function transformationLines(): string[] {
-  return TRANSFORMATION_TEXTS.map(([name, text]) => `  ${name.padEnd(20)} ${text}`);
 }
 
 function threshold(text: string): number {

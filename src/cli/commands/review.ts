@@ -42,7 +42,7 @@ export function addReviewCommand(program: Command): void {
       .option('--json', 'print JSON');
   const id = ['<id>', 'any id of the undecided record, 64 hex digits', proposalId] as const;
 
-  add('list', 'the open cases, the oldest first')
+  add('list', 'list the open cases, the oldest first')
     .option('--unanswered', 'only those on which this validator has no finding')
     .option('--limit <n>', `cases to show; default: ${DEFAULT_PAGE_CASES}`, integer('limit', 1, MAX_PAGE_CASES))
     .option('--after <place>', 'continue an earlier list')
@@ -53,7 +53,7 @@ export function addReviewCommand(program: Command): void {
       if (options.json === true) printJson(page);
       else showQueue(terminal, reviewPageOf(page));
     });
-  add('show', "a case: its record, the votes, this validator's reasons and findings, and the ruling")
+  add('show', "show a case: its record, the votes, this validator's reasons and findings, and the ruling")
     .argument(...id)
     .option('--genesis <file>', 'genesis document, to verify the ruling; default: that of --home or pq testnet')
     .action((bytes: Uint8Array, options: ReviewOptions) => show(terminal, toHex(bytes), options));

@@ -31,7 +31,7 @@ interface SimCommandOptions {
 export function addSimCommand(program: Command): void {
   program
     .command('sim')
-    .description('networks of whole nodes on a virtual clock, with faults and liars, from a seed')
+    .description('simulate networks of whole nodes on a virtual clock, with faults and liars, from a seed')
     .option('--list', 'name the scenarios')
     .option('--seed <n>', 'replay one run of each scenario, or of --scenario', integer('seed', 0, MAX_SEED))
     .option('--seeds <a..b>', 'run many; without --scenario the scenarios take turns', seedRange, [1, 36] as const)

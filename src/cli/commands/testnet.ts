@@ -89,7 +89,7 @@ interface StartOptions extends InitOptions {
 export function addTestnetCommand(program: Command): void {
   const testnet = program
     .command('testnet')
-    .description('a development network of several processes on this machine, under ./.pq/testnet');
+    .description('run a development network of several processes on this machine, under ./.pq/testnet');
   const validators = [
     '--validators <n>',
     `members of the network; default: ${DEFAULT_DEVNET_VALIDATORS}`,
@@ -135,7 +135,7 @@ export function addTestnetCommand(program: Command): void {
     .action(() => stop(terminal));
   testnet
     .command('status')
-    .description('the state of every node, and whether there is a quorum')
+    .description('show the state of every node, and whether there is a quorum')
     .option('--json', 'print JSON')
     .action((options: { json?: boolean }) => printStatus(terminal, options.json === true));
   addSignalCommand(testnet, terminal, 'kill', 'kill a node, as a crash would', 'SIGKILL');

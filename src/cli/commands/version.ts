@@ -8,7 +8,9 @@ import { PROTOCOL_VERSION } from '../../protocol/version.ts';
 export function addVersionCommand(program: Command): void {
   program
     .command('version')
-    .description('versions of the package, the protocol and the runtime, and the SHA-256 of the WebAssembly core')
+    .description(
+      'print the versions of the package, the protocol and the runtime, and the SHA-256 of the WebAssembly core',
+    )
     .option('--json', 'print one JSON object')
     .action((options: { json?: boolean }) => {
       const version = {

@@ -22,7 +22,9 @@ interface ShowOptions extends TargetOptions {
 const KIND = ['--kind <kind>', 'kind of the records; default: the only one with windows'] as const;
 
 export function addWindowsCommand(program: Command): void {
-  const windows = program.command('windows').description('figures over earlier records (docs/windows.md)');
+  const windows = program
+    .command('windows')
+    .description('fill or show windows, which are figures over earlier records (docs/windows.md)');
   addTableOptions(addLabelOptions(addTargetOptions(windows.command('import'), 'report')))
     .description(
       "count a table of your own earlier records in a node's windows; a second run with the same --key changes nothing",

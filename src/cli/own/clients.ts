@@ -37,7 +37,7 @@ const EARLIER_RELEASE =
   'The validator of this home runs an earlier release, which would refuse all clients after this: restart it first.';
 
 export function addClientsCommand(program: Command): void {
-  const clients = program.command('clients').description('the programs and people that may call a validator');
+  const clients = program.command('clients').description('manage the programs and people that may call a validator');
   const ofHome = (name: string): Command =>
     clients
       .command(name)

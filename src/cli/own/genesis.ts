@@ -43,7 +43,7 @@ interface CreateOptions {
 export function addGenesisCommand(program: Command): void {
   const genesis = program
     .command('genesis')
-    .description('the document that defines a network: all its validators use the same one');
+    .description('make or show the document that defines a network: all its validators use the same one');
   genesis
     .command('create')
     .description('make the genesis document from the validator.json of each validator')
