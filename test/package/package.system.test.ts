@@ -20,7 +20,9 @@ const MAX_TARBALL_BYTES = 7 * 1024 * 1024;
 /** All that a package consists of. */
 const SHIPPED = [
   /^python\/(?:pyproject\.toml|README\.md|LICENSE|src\/[\w/]+\.(?:py|typed))$/,
-  /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md)$/,
+  /^(?:package\.json|README\.md|LICENSE|(?:CHANGELOG|CONTRIBUTING|SECURITY)\.md)$/,
+  /^docs\/(?:\w+\/)?[\w-]+\.(?:md|png|svg|qnt|py)$/,
+  /^deploy\/[\w./-]+$/,
   /^build\/(?:[\w-]+\/)*[\w-]+\.(?:js|d\.ts)$/,
   /^build\/core(?:\.scalar)?\.wasm$/,
   /^build\/onnxruntime\/(?:ort[\w.-]+\.(?:mjs|wasm)|LICENSE|ThirdPartyNotices\.txt)$/,
@@ -73,6 +75,17 @@ describe('the tarball', () => {
     ];
     expect(packed.files).toEqual(expect.arrayContaining([...needed, 'LICENSE', 'README.md']));
     expect(packed.bytes).toBeLessThan(MAX_TARBALL_BYTES);
+  });
+
+  it('has every file that its pages link to, and every page that its programs name', () => {
+    const missing = packed.files.flatMap((file) => {
+      const text = /\.(?:md|js|py)$/.test(file) ? read(file) : '';
+      const links = file.endsWith('.md') ? text.matchAll(/\]\((?!https?:)([^)#\s]+)/g) : [];
+      const paths = [...links].map(([, link]) => join(dirname(file), link));
+      paths.push(...(text.match(/(?<![\w/])docs\/[\w/-]+\.md/g) ?? []));
+      return paths.filter((path) => !existsSync(join(packed.home, path))).map((path) => `${file}: ${path}`);
+    });
+    expect(missing).toEqual([]);
   });
 
   it('holds nothing of the machine that made it, and no key', () => {
