@@ -13,8 +13,9 @@ pip install --quiet --no-compile --requirement requirements-dev.txt
 rm -f "$folder"/*.whl
 pip wheel --quiet --no-deps --wheel-dir "$folder" .
 pip install --quiet --no-deps --force-reinstall "$folder"/*.whl
-ruff check . ../docs/model
-ruff format --check . ../docs/model
+checked=(. ../docs/model ../examples/start ../bench/windows/privacy.py)
+ruff check --config pyproject.toml "${checked[@]}"
+ruff format --config pyproject.toml --check "${checked[@]}"
 mypy
 python ../docs/model/slot.py
 pytest --quiet --disable-warnings "$@"

@@ -73,15 +73,17 @@ class PqCommand extends Command {
   }
 }
 
-/** Arguments and `--model` name files that are only read, so they may be examples of the package. */
+/** Arguments, `--model`, `--rules` and `--windows` name files that are only read, so they may be examples of the package. */
 function findExamples(command: Command): void {
   const found = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(found);
     return typeof value === 'string' ? exampleOr(value) : value;
   };
   command.processedArgs = command.processedArgs.map(found);
-  const model: unknown = command.getOptionValue('model');
-  if (model !== undefined) command.setOptionValue('model', found(model));
+  for (const name of ['model', 'rules', 'windows']) {
+    const given: unknown = command.getOptionValue(name);
+    if (given !== undefined) command.setOptionValue(name, found(given));
+  }
 }
 
 /** Has only the command `name`, if that is one and needs no others. */
