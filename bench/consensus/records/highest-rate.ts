@@ -3,8 +3,8 @@
 /** Each rate is the one before times this. */
 const STEP = 1.25;
 const STEP_SECONDS = 5;
-/** A rate fails only if it fails so many times: one pause of the machine is enough to break a limit on the 99th percentile. */
-const TRIES = 3;
+/** Two of three tries settle a rate, so the median try counts. One pause of the machine can break a limit on the 99th percentile. */
+const MAJORITY = 2;
 /** The compilers of all processes need about this many steps on few cores. */
 const WARM_STEPS = 6;
 /** On a slow machine, no rate may hold. */
@@ -20,8 +20,9 @@ export interface Subject {
 
 interface Search {
   readonly subject: Subject;
-  /** The step that is tried next, and its failures so far. */
+  /** The step that is tried next, and its tries so far. */
   step: number;
+  passes: number;
   failures: number;
   /** The highest step that has held. */
   held?: number;
@@ -30,7 +31,7 @@ interface Search {
 /** Returns the highest rate of each subject; 0 if it holds none. `isQuick`: tries only one low rate. */
 export async function highestRates(subjects: readonly Subject[], first: number, isQuick: boolean): Promise<number[]> {
   const rateAt = (step: number): number => Math.round(first * STEP ** step);
-  const searches = subjects.map((subject): Search => ({ subject, step: subject.firstStep, failures: 0 }));
+  const searches = subjects.map((subject): Search => ({ subject, step: subject.firstStep, passes: 0, failures: 0 }));
   const results = (): number[] => searches.map(({ held }) => (held === undefined ? 0 : rateAt(held)));
   if (isQuick) {
     for (const search of searches) {
@@ -44,7 +45,7 @@ export async function highestRates(subjects: readonly Subject[], first: number, 
     for (let step = 0; step < WARM_STEPS; step++) await subject.holds(rateAt(subject.firstStep), STEP_SECONDS);
   }
   // A subject that has failed goes on trying while others rise. Otherwise a quick minute of the machine would help only those.
-  while (searches.some(({ failures }) => failures < TRIES)) {
+  while (searches.some(({ failures }) => failures < MAJORITY)) {
     for (const search of searches) record(search, await search.subject.holds(rateAt(search.step), STEP_SECONDS));
   }
   return results();
@@ -52,8 +53,11 @@ export async function highestRates(subjects: readonly Subject[], first: number, 
 
 /** A search goes up from a step that holds. Until one has held, it goes down. */
 function record(search: Search, holds: boolean): void {
-  if (holds) Object.assign(search, { held: search.step, step: search.step + 1, failures: 0 });
+  if (holds) search.passes++;
   else search.failures++;
+  if (search.passes >= MAJORITY && search.passes > search.failures)
+    Object.assign(search, { held: search.step, step: search.step + 1, passes: 0, failures: 0 });
   const mayDescend = search.held === undefined && search.subject.firstStep - search.step < MAX_STEPS_DOWN;
-  if (search.failures === TRIES && mayDescend) Object.assign(search, { step: search.step - 1, failures: 0 });
+  if (search.failures === MAJORITY && mayDescend)
+    Object.assign(search, { step: search.step - 1, passes: 0, failures: 0 });
 }
