@@ -1,156 +1,162 @@
 /**
- * All error codes with their messages, as the source has them: `npm run errors:doc` writes docs/reference/errors.md. A test says when the page is old.
+ * `npm run errors:doc` writes docs/reference/errors.md from src/codes.ts and scripts/error-codes.yaml. A scan of the source finds the codes that
+ * these texts must cover.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parse } from 'yaml';
 import { CODES } from '../src/codes.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 export const ERRORS_PAGE = join(ROOT, 'docs/reference/errors.md');
 
-/** A code, and after it a message or the name of one: `new PqError('CODE', 'message'`, `refuse('CODE', message`, `{ code: 'CODE', message: …`. */
-const CODE = /'([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)',\s*(?:message:\s*)?(?=['"`]|([a-z]\w*)\s*[,;)}])/g;
+interface Topic {
+  readonly title: string;
+  readonly note?: string;
+  /** `Meaning. | Remedy.` for each code. A topic of log lines that only inform has no remedies. */
+  readonly codes: Readonly<Record<string, string>>;
+}
 
-/** Errors whose message is put together elsewhere, or is that of another error. */
-const OTHERS: readonly (readonly [code: string, text: string])[] = [
-  ...['BLOCK', 'CERTIFICATE', 'EVIDENCE', 'GENESIS'].map(
-    (what) => [`${what}_VERSION`, 'It is of another protocol version: run the version of pq that made it.'] as const,
-  ),
-  ...['BLOCK_COMMIT_VOTE', 'BLOCK_VOTE', 'CERTIFICATE_VOTE', 'UPGRADE'].map(
-    (what) => [`${what}_ORDER`, 'The entries of a list must be strictly ascending.'] as const,
-  ),
-  ['API_JSON', 'The text is not JSON, or has not the fields of the call: the message says where.'],
-  ['CLIENT_FAILED', 'The client ended with an error that it did not expect: the message has it.'],
-  ['CONFIG_VALUE', 'A value in config.yaml is wrong: the message names it and what it may be.'],
-  ['EVIDENCE_AUTHOR', 'The two headers are not of one validator: they prove nothing.'],
-  ['EVIDENCE_CHAIN', 'The two headers are of another chain: they prove nothing.'],
-  ['EVIDENCE_SAME', 'The two headers are the same, or not in order: they prove nothing.'],
-  ['FILES_DELETED', 'Files of a home were deleted: the message says how to restore them, or to accept the loss.'],
-  ['INTERRUPTED', 'Stopped before the end.'],
-  [
-    'KIND_UNJUDGED',
-    'This validator or too many members cannot judge the record: the message names the missing field, or the members.',
-  ],
-  ['LIST_FILTER', 'A filter of decisions is wrong: the message says how.'],
-  [
-    'MODEL_SAMPLE',
-    'A model differs from its sample, or the sample cannot be read. Write the model, its card and its sample with photon_quasar.save_model, and copy all three.',
-  ],
-  [
-    'MODEL_UNCOMPARED',
-    "A model has no sample, so it was never compared with Python's scores: photon_quasar.save_model writes one.",
-  ],
-  ['MODEL_UNPROVEN', 'The node has no proof of the shared model yet: try again after the next commit.'],
-  ['POLICY_DOUBTFUL', 'The policy lacks a protection, or its parts do not fit: the message says what to change.'],
-  [
-    'RETENTION_UNSAVED',
-    'A limit of the block log holds only for this start, and a later start may delete blocks: write it into config.yaml.',
-  ],
-  ['RULE_OUTVOTED', 'The network has approved a record against a rule of this member: check it before you act on it.'],
-  [
-    'SETTINGS_NOT_MOVED',
-    'Settings or their files have changed in the previous home since pq keys rotate: make the same changes, and delete settings-not-moved.txt.',
-  ],
-  ['SIGNED_BLOCK_MISSING', 'The store lacks a block that this validator has signed: the message says what to do.'],
-  ['SIGNED_VOTE_MISSING', 'The store lacks a vote that this validator has signed: the message says what to do.'],
-  ['SNAPSHOT_UNUSABLE', 'No snapshot of this store can be used: the message says why.'],
-  [
-    'STORE_LOCK_WEAK',
-    'This system has no file lock that keeps another container out of data/: never run two on one home.',
-  ],
-  ['STORE_INCOMPLETE', 'The store lacks a part of its history: the message names it and what to do.'],
-  [
-    'THRESHOLDS_UNUSED',
-    'The setting thresholds names a kind that no model of this validator judges: check the spelling.',
-  ],
+interface Family {
+  readonly title: string;
+  readonly text: string;
+  /** Codes and patterns such as `BLOCK_*`, separated by spaces. */
+  readonly codes: string;
+}
+
+export interface Texts {
+  readonly topics: readonly Topic[];
+  readonly families: readonly Family[];
+  /** Names and patterns, separated by spaces. */
+  readonly notCodes: string;
+}
+
+const CODE_FORMS: readonly RegExp[] = [
+  // Any quoted name with an underscore, also at the beginning of a message.
+  /['"`]([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)(?:['"]|: )/g,
+  // A single word is usually a state, so it counts only in the place of a code.
+  /(?:\bcode(?::| =) |(?:Error|refuse|halt|warn|attempt|attemptLater)\(\s*)['"]([A-Z]{3,})['"]/g,
+  // A line that is printed without the log.
+  /['`](?:error|warn) ([A-Z][A-Z0-9_]+): /g,
 ];
+
+/** Codes that the source puts together, each with the texts that it must contain for that. */
+const COMPOSED: Readonly<Record<string, readonly string[]>> = {
+  CERTIFICATE_SIGNER: ['{prefix}_SIGNER"', '"CERTIFICATE"'],
+  PROPOSAL_BAD_SIGNATURE: ['`PROPOSAL_$', "code: 'BAD_SIGNATURE'"],
+  PROPOSAL_MALFORMED: ['`PROPOSAL_$', "code: 'MALFORMED'"],
+  PROPOSAL_UNKNOWN_ACCOUNT: ['`PROPOSAL_$', "code: 'UNKNOWN_ACCOUNT'"],
+};
 
 const HEAD = `# Error codes
 
-*Written by \`npm run errors:doc\` from the source; do not edit.*
+*Written by \`npm run errors:doc\` from \`src/codes.ts\` and \`scripts/error-codes.yaml\`; do not edit.*
 
-Every error of \`pq\`, of the library and of the API has a code. Codes stay the same; messages may change. \`…\` stands for names and numbers of the single case.
-\`PQ_DEBUG=1\` makes \`pq\` print what led to an error.
-
-## Codes of a running node
-
-"It" is the node. "Retried" means that the library or a command repeats such a call by itself.
-
-| code | meaning | what to do | HTTP | retried |
-|---|---|---|---|---|
+Every error of \`pq\`, of the library and of the API has a code, as do the log's warnings. Codes stay the same; messages may change. The message names the file, field or member concerned, and \`PQ_DEBUG=1\` makes \`pq\` print what led to an error. Codes such as \`ENOENT\` come from the operating system. To search by symptom, see [troubleshooting](../troubleshooting.md).
 `;
 
-const OTHERS_HEAD = `
-## Other codes
+const NODE_TITLE = 'Codes of a running node';
+const NODE_NOTE =
+  '"It" is the node. "Retried" means that the library or a command repeats such a call by itself. For codes of the later tables, the API answers with HTTP 400, or with 503 for `STORE_…` and for faults that it knows to be temporary.';
+const INTERNAL_TITLE = 'Internal codes';
 
-The API answers \`STORE_…\` with HTTP 503, and the others with 400.
+export function readTexts(): Texts {
+  return parse(readFileSync(join(ROOT, 'scripts/error-codes.yaml'), 'utf8'));
+}
 
-| code | says |
-|---|---|
-`;
+/** The source of the product and of the Python package. The simulator's codes reach no user. */
+export function readSource(): string {
+  const files = globSync(['src/**/*.ts', 'python/src/**/*.py'], {
+    cwd: ROOT,
+    exclude: ['src/sim/**', 'src/codes.ts'],
+  });
+  return files.map((file) => readFileSync(join(ROOT, file), 'utf8')).join('\n');
+}
 
-function describedRows(): string {
+/** The codes in a source, sorted. */
+export function codesIn(source: string, { notCodes }: Texts): string[] {
+  const written = CODE_FORMS.flatMap((form) => Array.from(source.matchAll(form), ([, name]) => name!));
+  const composed = Object.keys(COMPOSED).filter((code) => COMPOSED[code]!.every((part) => source.includes(part)));
+  const others = notCodes.split(' ');
+  return [...new Set([...written, ...composed])].filter((name) => !others.some((other) => matches(other, name))).sort();
+}
+
+/** The codes that are neither described nor in an internal family. */
+export function uncoveredCodes(codes: readonly string[], texts: Texts): string[] {
+  return undescribed(codes, texts).filter((code) => familyOf(code, texts) === undefined);
+}
+
+/** The described codes, and the entries of families, that match none of the codes. */
+export function staleEntries(codes: readonly string[], texts: Texts): string[] {
+  const entries = [...describedCodes(texts), ...texts.families.flatMap(entriesOf)];
+  return entries.filter((entry) => !codes.some((code) => matches(entry, code)));
+}
+
+export function describedCodes({ topics }: Texts): string[] {
+  return [...Object.keys(CODES), ...topics.flatMap(({ codes }) => Object.keys(codes))];
+}
+
+export function errorsPage(codes: readonly string[], texts: Texts): string {
+  const titles = [NODE_TITLE, ...texts.topics.map(({ title }) => title), INTERNAL_TITLE];
+  const contents = titles.map((title) => `- [${title}](#${anchorOf(title)})\n`).join('');
+  return [HEAD, contents, nodeSection(), ...texts.topics.map(topicSection), internalSection(codes, texts)].join('\n');
+}
+
+function nodeSection(): string {
   const rows = Object.entries(CODES).map(
     ([code, { meaning, remedy, http = '', retries }]) =>
       `| \`${code}\` | ${meaning} | ${remedy} | ${http} | ${retries.length > 0 ? 'yes' : ''} |\n`,
   );
-  return rows.sort().join('');
+  return `## ${NODE_TITLE}\n\n${NODE_NOTE}\n\n${table(['code', 'meaning', 'what to do', 'HTTP', 'retried'], rows)}`;
 }
 
-export function errorsPage(): string {
-  const messages = new Map(OTHERS);
-  for (const file of globSync('src/**/*.ts', { cwd: ROOT, exclude: ['src/sim/**'] }).sort()) {
-    const source = readFileSync(join(ROOT, file), 'utf8');
-    for (const match of source.matchAll(CODE)) {
-      const [whole, code, name] = match;
-      const at = match.index + whole.length;
-      const text = textAt(source, name === undefined ? at : declaration(source, name, at));
-      if (text.includes(' ') && !messages.has(code!)) messages.set(code!, text);
-    }
-  }
-  const rows = [...messages].filter(([code]) => !(code in CODES)).sort(([a], [b]) => (a < b ? -1 : 1));
+function topicSection({ title, note, codes }: Topic): string {
+  const hasRemedies = Object.values(codes).some((text) => text.includes(' | '));
+  const columns = hasRemedies ? ['code', 'meaning', 'what to do'] : ['code', 'meaning'];
+  const rows = Object.entries(codes).map(([code, text]) => `| \`${code}\` | ${text} |\n`);
+  return `## ${title}\n\n${note === undefined ? '' : `${note}\n\n`}${table(columns, rows)}`;
+}
+
+function internalSection(codes: readonly string[], texts: Texts): string {
+  const members = Map.groupBy(undescribed(codes, texts), (code) => familyOf(code, texts));
+  const items = texts.families.map((family) => {
+    const names = (members.get(family) ?? []).map((code) => `\`${code}\``);
+    return `- **${family.title}.** ${family.text} Codes: ${names.join(', ')}.\n`;
+  });
+  return `## ${INTERNAL_TITLE}\n\n${items.join('')}`;
+}
+
+function table(columns: readonly string[], rows: readonly string[]): string {
+  return `| ${columns.join(' | ')} |\n${'|---'.repeat(columns.length)}|\n${rows.toSorted().join('')}`;
+}
+
+function anchorOf(title: string): string {
+  return title.toLowerCase().replaceAll(',', '').replaceAll(' ', '-');
+}
+
+function undescribed(codes: readonly string[], texts: Texts): string[] {
+  const described = new Set(describedCodes(texts));
+  return codes.filter((code) => !described.has(code));
+}
+
+/** A family that names the code wins over one that has a pattern for it. */
+function familyOf(code: string, { families }: Texts): Family | undefined {
   return (
-    HEAD +
-    describedRows() +
-    OTHERS_HEAD +
-    rows.map(([code, text]) => `| \`${code}\` | ${text.replaceAll('|', '\\|')} |\n`).join('')
+    families.find((family) => entriesOf(family).includes(code)) ??
+    families.find((family) => entriesOf(family).some((entry) => matches(entry, code)))
   );
 }
 
-/** Where the last `const name = ` before a place begins its value. */
-function declaration(source: string, name: string, before: number): number {
-  const found = [...source.slice(0, before).matchAll(new RegExp(`const ${name} =\\s*`, 'g'))].at(-1);
-  return found === undefined ? source.length : found.index + found[0].length;
+function entriesOf({ codes }: Family): string[] {
+  return codes.split(' ');
 }
 
-/** The string literals that are added up at a place, with `…` for what is filled in. Empty if there are none. */
-function textAt(source: string, start: number): string {
-  let text = '';
-  let at = start;
-  for (;;) {
-    const quote = source[at];
-    if (quote !== "'" && quote !== '"' && quote !== '`') return text;
-    for (at++; source[at] !== quote; at++) {
-      if (source[at] === '\\') text += source[++at];
-      else if (quote === '`' && source.startsWith('${', at)) {
-        at = endOfHole(source, at + 2);
-        text += '…';
-      } else text += source[at];
-    }
-    const joint = /^\s*\+\s*/.exec(source.slice(at + 1, at + 100));
-    if (joint === null) return text;
-    at += 1 + joint[0].length;
-  }
+function matches(entry: string, code: string): boolean {
+  return entry.endsWith('*') ? code.startsWith(entry.slice(0, -1)) : code === entry;
 }
 
-/** The place of the brace that ends a `${`. */
-function endOfHole(source: string, from: number): number {
-  let depth = 1;
-  for (let at = from; ; at++) {
-    if (source[at] === '{') depth++;
-    if (source[at] === '}' && --depth === 0) return at;
-  }
+if (import.meta.main) {
+  const texts = readTexts();
+  writeFileSync(ERRORS_PAGE, errorsPage(codesIn(readSource(), texts), texts));
 }
-
-if (import.meta.main) writeFileSync(ERRORS_PAGE, errorsPage());
