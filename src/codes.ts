@@ -58,7 +58,11 @@ export const CODES = {
   ...described('Unavailable', {
     NODE_STARTING: ['it is starting, or lacks history for the answer', 'wait, or ask another node', AWAY],
     NODE_STOPPED: ['it is stopping', 'ask another node, and read the log', AWAY],
-    NODE_NOT_SIGNING: ['it follows and does not sign', 'propose at another node, and run pq doctor', ['call']],
+    NODE_NOT_SIGNING: [
+      'it follows and does not sign',
+      'run pq doctor; another member takes records, but without your vetoes and masks',
+      ['call'],
+    ],
     CLOCK_SKEW: [
       'the clock of this machine differs from those of the others',
       'set the clock only if an independent clock shows that it is wrong',

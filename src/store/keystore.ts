@@ -121,7 +121,7 @@ export async function writeKeystore(
     replaceJsonFile(path, keystore, { mode: 0o600, isNew: options.overwrite !== true });
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'EEXIST')
-      throw new PqError('KEYSTORE_EXISTS', `${path} exists already; move it away first`, { path }, cause);
+      throw new PqError('KEYSTORE_EXISTS', `${path} exists already: name another file`, { path }, cause);
     throw new PqError(
       'KEYSTORE_WRITE',
       `cannot write ${path}; check the folder, its permissions and the free disk space`,
@@ -158,7 +158,12 @@ export function isPrivate({ mode, gid }: Pick<Stats, 'mode' | 'gid'>): boolean {
 /** Permissions are read from the opened file, so that nobody can swap it in between. */
 async function readPrivateFile(path: string): Promise<string> {
   const file = await open(path, 'r').catch((cause: unknown) => {
-    throw new PqError('KEYSTORE_MISSING', `cannot open ${path}: make a home with \`pq init\``, { path }, cause);
+    throw new PqError(
+      'KEYSTORE_MISSING',
+      `cannot open ${path}: check its path and permissions, or make a first home with \`pq init\``,
+      { path },
+      cause,
+    );
   });
   try {
     const { mode, gid, size } = await file.stat();

@@ -432,7 +432,7 @@ export class Admission {
 
 const EXPIRED: Refusal = {
   code: 'PROPOSAL_EXPIRED',
-  message: 'The expiry is in the past: submit again with a later one.',
+  message: 'The expiry is in the past: submit again with a later one, and with the same key.',
 };
 const BUSY: Refusal = {
   code: 'NODE_BUSY',
