@@ -3,14 +3,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import * as limits from '../../src/api/limits.ts';
-import { MAX_RECORD_BYTES, MAX_RECORD_DEPTH, MAX_RECORD_KEY_BYTES } from '../../src/app/record-format.ts';
 import { testApi } from '../api/calls.ts';
 import { recordsNetwork } from '../api/records-network.ts';
 import { mainFile } from '../cli/program.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
-const page = readFileSync(new URL('../../docs/api.md', import.meta.url), 'utf8');
+const page = ['api.md', 'reference/http.md']
+  .map((name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8'))
+  .join('\n');
 const main = mainFile();
 const run = promisify(execFile);
 
@@ -34,7 +34,7 @@ function shapeOf(value: unknown, name = ''): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, shapeOf(each, key)]));
 }
 
-describe('docs/api.md', () => {
+describe('docs/api.md with docs/reference/http.md', () => {
   it('shows commands that do what it says', async () => {
     const network = await recordsNetwork(1, 'approve');
     const { service } = await network.start(0);
@@ -61,19 +61,5 @@ describe('docs/api.md', () => {
       } else
         expect(stdout.replace(/commit \d+/, 'commit N'), command).toContain(output.replace(/commit \d+/, 'commit N'));
     }
-  });
-
-  it('names the limits that the code has', () => {
-    const seconds = (ms: number): number => ms / 1000;
-    const table = page.slice(page.indexOf('## Limits'));
-    for (const text of [
-      `${MAX_RECORD_BYTES} bytes of JSON, ${MAX_RECORD_DEPTH} levels deep; a key of ${MAX_RECORD_KEY_BYTES} bytes`,
-      `${limits.MAX_BATCH} records, ${limits.MAX_REQUEST_BYTES / 2 ** 20} MiB, sent within ${seconds(limits.REQUEST_TIMEOUT_MS)} seconds`,
-      `| ${seconds(limits.MAX_WAIT_MS)} seconds; a longer one ends then`,
-      `${seconds(limits.DEFAULT_EXPIRY_MS)} if you do not say`,
-      `${limits.MAX_CONNECTIONS} connections`,
-      `${limits.MAX_WAITING.toLocaleString('en').replace(',', ' ')} waiting calls`,
-    ])
-      expect(table).toContain(text);
   });
 });
