@@ -1,0 +1,49 @@
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { PATIENCE } from '../cli/running.ts';
+import { inBackground, openReader, readGuide } from './reader.ts';
+
+const GUIDES = ['learning.md', 'forests.md', 'labels.md'];
+const NAMES = ['alice', 'bob'];
+
+const settingsOf = (guide) => parse(/```yaml\n([\s\S]*?)```/.exec(readGuide(guide))[1]);
+
+test('one network runs through the commands and settings of the learning guides', PATIENCE, async () => {
+  const ports = await freePorts(2 * NAMES.length);
+  const { folder, find, run, repeat, skipped } = await openReader(GUIDES, (command) => command);
+  await run(
+    'cp examples/tutorial/{today,chargebacks}.csv . && cut -d, -f1-5 examples/tutorial/labelled.csv > labels.csv',
+  );
+  await run('head -4 labels.csv | cut -d, -f1-4 > new.csv');
+
+  expect(await run(find('--forests'))).toMatch(/own trees.*\nforests.*\nshared model/);
+  // All 400 rounds would take a minute of processor time.
+  await run(`${find('--kind loan').command} --rounds 10 --members 2`);
+  expect(await run(find('pq model score'))).toContain('3 records');
+
+  const settings = { ...settingsOf('learning.md'), ...settingsOf('forests.md') };
+  for (const [i, name] of NAMES.entries()) {
+    await run(`pq init --home ${name} --name ${name} --address 127.0.0.1:${ports[i]}`);
+    appendFileSync(join(folder, name, 'config.yaml'), stringify({ ...settings, api: ports[NAMES.length + i] }));
+  }
+  await run(find('--shared-model'));
+  for (const name of NAMES) await run(inBackground(`pq start --home ${name} --genesis genesis.json`, name));
+
+  const shown = 'bob: ready\n…\nforest of alice for loan: … old, …\n…\n';
+  await repeat({ command: `${find('pq status').command} --home bob`, shown });
+  await expect.poll(() => existsSync(join(folder, 'alice/data/forests/loan.json'))).toBe(true);
+  await run('pq propose today.csv --key ref --home alice --out decisions.csv');
+  await repeat(find('pq report'));
+  await run(`${find('pq model reload').command} --home alice`);
+  expect(await run(`${find('pq hallucinations').command} --home alice`)).toContain('learned: ');
+  expect(readFileSync(join(folder, 'alice.log'), 'utf8')).toContain('"code":"LEARN');
+
+  // Each of these starts a further network. test/cli/commands/learn.system.test.ts runs their options.
+  expect(skipped()).toEqual([
+    'pq learn labels.csv --out learned.json',
+    expect.stringMatching(/^pq learn data\/labels.csv .* --svg /),
+  ]);
+});
