@@ -15,8 +15,8 @@ import { signedGenesis, signedProof } from '../support/signed.ts';
 import { type Packed, packPackage } from './packed.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-/** Bound of the tarball: models, code and 4 MB of ONNX Runtime, nothing that came along by mistake. */
-const MAX_TARBALL_BYTES = 7 * 1024 * 1024;
+/** Bound of the tarball: models, code, the manual and 4 MB of ONNX Runtime, nothing that came along by mistake. */
+const MAX_TARBALL_BYTES = 8 * 1024 * 1024;
 /** All that a package consists of. */
 const SHIPPED = [
   /^python\/(?:pyproject\.toml|README\.md|LICENSE|src\/[\w/]+\.(?:py|typed))$/,
