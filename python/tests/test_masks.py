@@ -70,3 +70,38 @@ def test_mask_is_repeated_after_overload_and_must_answer_for_the_given_record(no
         pytest.raises(PqError, match="^MASK_ANSWER"),
     ):
         network.propose(payment("c"))
+
+
+@pytest.mark.parametrize("record", [payment("P-9", pan=4711_0000_0000_0000_0000), payment(4711)])
+def test_an_error_quotes_no_value(network, record):
+    [error] = network.propose_many([record])
+    assert error.code.startswith("RECORD_")
+    assert "4711" not in error.message
+
+
+def test_a_node_without_masks_gets_no_plain_record_of_a_kind_that_others_mask(network, monkeypatch):
+    network.propose(payment("P-10"))
+    call = network._call
+
+    def without_mask(method, *rest):
+        assert method != "ProposeMany"
+        if method == "Mask":
+            raise PqError("API_PATH", "There is no such path.")
+        return call(method, *rest)
+
+    monkeypatch.setattr(network, "_call", without_mask)
+    with pytest.raises(PqError, match="too old for masks"):
+        network.propose(payment("P-11"))
+
+
+@pytest.mark.parametrize(
+    ("code", "call"),
+    [
+        ("CURSOR_INVALID", lambda network: next(network.follow(after=0))),
+        ("REPORT_LABEL", lambda network: network.report("ab" * 32, 1)),
+        ("RECORD_VALUE", lambda network: network.propose_many(payment("P-12"))),
+    ],
+)
+def test_a_wrong_argument_gets_a_code(network, code, call):
+    with pytest.raises(PqError, match=f"^{code}"):
+        call(network)

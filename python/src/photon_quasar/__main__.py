@@ -35,6 +35,7 @@ print("VERIFIED" if answer.verified else "INCOMPLETE", answer.act, answer.id)
 print(json.dumps(answer.record or {"kind": answer.kind, "key": answer.key}))
 if answer.plain:
     print(json.dumps(answer.plain))
-if unchecked := [name for name in ("votes", "proposer", "execution", "winner", "copyOf", "review") if name in raw]:
+unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", *([] if answer.kind else ["kind"])]
+if unchecked := [name for name in unproved if name in raw]:
     print("Not checked, except as far as they give act:", ", ".join(unchecked), file=sys.stderr)
 sys.exit(0 if answer.verified else 1)

@@ -21,6 +21,7 @@ from ._masks import is_masked_kind, is_plain_of, is_pseudonym, needs_mask
 from ._proofs import MAX_PROOF_BYTES, PROOF_FIXED_BYTES, REMEMBERED_CERTIFICATES, require
 from ._records import Json, plain_record
 
+APPROVED_ASKED = 20
 BATCH_RECORDS = 250
 PAUSE_SECONDS = 0.5
 MAX_WAIT_SECONDS = 60
@@ -97,6 +98,7 @@ class Connection:
         self._verifier = verifier
         self._timeout = timeout
         self._asks_for_proofs = verifier is not None
+        self._plain_kinds: set[str] = set()
         chain_id = self._call("Status", {}).get("chainId")
         if verifier:
             if chain_id != verifier.chain_id:
@@ -121,6 +123,8 @@ class Connection:
 
     def propose_many(self, records: Iterable[Json], *, reconsider: bool = False) -> list[Answer | PqError]:
         """One result for each record, in order. An error is returned and not raised, so it hides no other answer."""
+        if hasattr(records, "keys"):
+            raise PqError("RECORD_VALUE", 'Give a list of records. Make one from each row of frame.to_dict("records").')
         results: dict[int, Answer | PqError] = {}
         valid: dict[int, Json] = {}
         for place, record in enumerate(records):
@@ -153,6 +157,8 @@ class Connection:
 
     def follow(self, *, after: str | None = None, kind: str | None = None) -> Iterator[Answer]:
         """The final decisions after a cursor, in order and for ever. "0" is the beginning, and the default is now."""
+        if after is not None and not isinstance(after, str):
+            raise PqError("CURSOR_INVALID", 'Give the cursor as text, such as "0".')
         query = {"topics": "decision", "kind": kind, "votes": True, "attempts": "false", "rulings": True}
         is_waiting = False
         while True:
@@ -178,6 +184,8 @@ class Connection:
 
     def report(self, id: str, label: str, *, publish: bool = False) -> Json:
         """Labels a decided proposal with "approve" or "reject". `publish` shares the label with all members."""
+        if not isinstance(id, str) or str(label).lower() not in ("approve", "reject"):
+            raise PqError("REPORT_LABEL", 'Give an id and a label as text, such as report(answer.id, "reject").')
         return self._call("Report", {"id": id, "label": label.upper(), "publish": publish})
 
     def _decide(self, batch: dict[int, Json], has_key: bool, reconsider: bool) -> Iterator[tuple[int, Any]]:
@@ -220,9 +228,12 @@ class Connection:
                 reply = self._call("Mask", {"records": list(due.values())}, deadline)
             except PqError as error:
                 # Nodes up to release 0.3.0 have no masks.
-                if error.code == "API_PATH":
-                    return
-                raise
+                if error.code != "API_PATH":
+                    raise
+                masked = {kind for kind in {record["kind"] for record in due.values()} if self._others_mask(kind)}
+                message = "The other members mask this kind, and this validator is too old for masks: upgrade it."
+                yield from ((at, PqError("RECORD_UNMASKED", message)) for at in due if due[at]["kind"] in masked)
+                return
             for row, place in enumerate(list(due)):
                 result = masked_result(reply, row, due[place])
                 if not isinstance(result, PassingError) or time.monotonic() + PAUSE_SECONDS >= deadline:
@@ -230,6 +241,18 @@ class Connection:
                     yield place, result
             if due:
                 pause(deadline)
+
+    def _others_mask(self, kind: str) -> bool:
+        """True if a kind's newest approved records are all masked. A node without masks passes plain ones on."""
+        if kind in self._plain_kinds:
+            return False
+        request = {"kind": kind, "decision": "APPROVED", "pageSize": APPROVED_ASKED, "votes": True}
+        with suppress(PqError), reading("API_ANSWER", NO_NODE):
+            records = [each["record"] for each in self._call("List", request).get("proposals", []) if "record" in each]
+            if records and not any(map(needs_mask, records)):
+                return True
+        self._plain_kinds.add(kind)
+        return False
 
     def _with_plain(self, raw: Json) -> Json:
         """Adds the plain record, which proves the plain key. Without the role `read`, that key is left out."""

@@ -35,7 +35,7 @@ def plain_record(record: Json) -> Json:
     if record.keys() - {"kind", "key", "data"}:
         raise PqError("RECORD_FIELD", "A record has only kind, key and data: put everything else into data.")
     if "key" in record and not (isinstance(record["key"], str) and record["key"]):
-        raise PqError("RECORD_KEY", f"The key of a record must be text that is not empty, not {record['key']!r}.")
+        raise PqError("RECORD_KEY", "The key of a record must be text that is not empty.")
     copy: Json = plain(record, 0)
     if not isinstance(copy["kind"], str) or not isinstance(copy["data"], dict):
         raise TypeError("kind must be text, and data must have named fields")
@@ -49,7 +49,7 @@ def plain(value: Any, depth: int) -> Any:
         return value
     if isinstance(value, int | float):
         if abs(value) > MAX_NUMBER:
-            raise ValueError(f"send {value} as text")
+            raise ValueError("send a number beyond 2^53 as text")
         if isinstance(value, float) and value.is_integer():
             return int(value)
         return value if value == value else GAP
