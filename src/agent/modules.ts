@@ -163,11 +163,7 @@ export class ModuleSet {
   /** Asks every module and rule about every item of its kinds. Null if load kept one from answering in time. Never rejects. */
   async ask(items: readonly ProposalData[], budget: Budget): Promise<ModuleSum[] | null> {
     const { rulebook } = this;
-    const breaches = items.map((item) =>
-      item instanceof ReadRecord
-        ? (item.breach ?? this.schemas.get(item.kind)?.mask?.keyBreachIn(item.text))
-        : undefined,
-    );
+    const breaches = items.map((item) => this.#breachOf(item, budget));
     if (rulebook.rules.length === 0 && !breaches.some(Boolean)) return this.#askModules(items, budget);
     const [sums, outcomes] = await Promise.all([this.#askModules(items, budget), rulebook.ask(items, budget)]);
     if (sums === null || outcomes === null) return null;
@@ -178,6 +174,20 @@ export class ModuleSet {
       if (breach !== undefined) return { ...sum, hasFailed: true, rules: { fired: [], ...rules, breach } };
       return rules === undefined ? sum : { ...sum, hasFailed: sum.hasFailed || rules.failed !== undefined, rules };
     });
+  }
+
+  /** A member whose mask differs from the others' gets no approval, so both sides are told. */
+  #breachOf(item: ProposalData, budget: Budget): string | undefined {
+    if (!(item instanceof ReadRecord)) return undefined;
+    const mask = this.schemas.get(item.kind)?.mask;
+    const breach = item.breach ?? mask?.keyBreachIn(item.text);
+    if (mask !== undefined && breach !== undefined)
+      budget.onFailure({
+        cause: 'error',
+        error: breach,
+        source: `The check of another member's record of ${item.kind}`,
+      });
+    return breach;
   }
 
   async #askModules(items: readonly ProposalData[], budget: Budget): Promise<ModuleSum[] | null> {

@@ -222,6 +222,7 @@ export class DecisionsService {
       })),
       missingParts: [...missingParts],
       problems: readsAll(caller) ? [...problems] : [],
+      onlyKinds: service.onlyKinds.filter((kind) => hasKind(caller, kind)),
       vetoKinds: service.vetoKinds.filter((kind) => hasKind(caller, kind)),
       pooledKinds: Object.keys(service.rules).filter(
         (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),

@@ -7,7 +7,7 @@ import { readBatch, readSingle } from './batch-json.ts';
 import { MaskRequestSchema, ProposeManyRequestSchema, ProposeRequestSchema } from './gen/pq/v1/pq_pb.ts';
 
 /** The parts of the parsers' messages that quote a request. They may have values that a mask should hide. */
-const QUOTED = /(?<=^Unexpected token ).*|^".*"|(?<=the name )".*"|(?<=got |from JSON )["\d-].*/s;
+const QUOTED = /(?<=^Unexpected token ).*|^".*"|(?<=the name )".*"|(?<=got |from JSON:? )["\d-].*/s;
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
 /** The JSON form of these types is not obvious, and the library's messages do not say it. */
@@ -42,7 +42,8 @@ export function readJson(input: DescMessage, text: string): Message {
     return (input === ProposeManyRequestSchema ? readBatch(json) : undefined) ?? fromJson(input, json);
   } catch (error) {
     const said = error instanceof Error ? error.message : String(error);
-    const reason = text.includes(MASKED_PREFIX) ? said.replace(QUOTED, '…') : said;
+    const lacksKind = text.includes('"record') && !text.includes('"kind"');
+    const reason = lacksKind || text.includes(MASKED_PREFIX) ? said.replace(QUOTED, '…') : said;
     const message =
       error instanceof SyntaxError ? `cannot decode message ${input.typeName} from JSON: ${reason}` : reason;
     const form = Object.entries(JSON_FORMS).find(([type]) => message.includes(type))?.[1];

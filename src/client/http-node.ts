@@ -93,7 +93,7 @@ export class HttpNode {
   async #read(response: Response, signal: AbortSignal | undefined): Promise<unknown> {
     const text = await response.text().catch((cause: unknown) => this.#gone(cause, signal));
     const body = parse(text);
-    if (response.ok && body !== undefined) return body;
+    if (response.ok && body != null) return body;
     const [, code, message] = CODE.exec(String(body?.message ?? '')) ?? [];
     const named = response.headers.get('pq-code') ?? code;
     const winner = response.headers.get('pq-winner');
@@ -101,6 +101,7 @@ export class HttpNode {
     const data = { url: this.url, status: response.status, ...(winner && { winner }), ...(oldest && { oldest }) };
     if (named === 'API_PATH')
       throw new PqError(named, `${this.url} does not know this call: check the URL, or upgrade this node.`, data);
+    if (named === 'API_TOKEN') throw new PqError(named, `${this.url}: ${message ?? String(body?.message)}`, data);
     if (named) throw new PqError(named, message ?? String(body?.message), data);
     const what = `${this.url} answered with HTTP ${response.status}, which no node does: check the address.`;
     throw new PqError('API_ANSWER', what, data);

@@ -64,6 +64,7 @@ interface JsonStatus {
   readonly commit?: string;
   readonly certified?: string;
   readonly vetoKinds?: readonly string[];
+  readonly onlyKinds?: readonly string[];
   readonly pooledKinds?: readonly string[];
 }
 
@@ -95,7 +96,6 @@ export class Connection implements Decisions, Reviewing {
   #current = 0;
   readonly #vetoes: VetoKinds;
   readonly #masks: MaskCalls;
-  readonly #masksAt: ReadonlyMap<HttpNode, MaskCalls>;
   readonly #hasFailover: boolean;
   /** True until the first failover, unless the program has chosen one. */
   #mustWarn: boolean;
@@ -109,8 +109,7 @@ export class Connection implements Decisions, Reviewing {
     hasFailover?: boolean,
   ) {
     this.#vetoes = new VetoKinds(nodes[0]!);
-    this.#masksAt = new Map(nodes.map((node) => [node, new MaskCalls(node, kernels)]));
-    this.#masks = this.#masksAt.get(nodes[0]!)!;
+    this.#masks = new MaskCalls(nodes[0]!, kernels);
     this.#hasFailover = hasFailover ?? true;
     this.#mustWarn = hasFailover === undefined;
     this.#nodes = nodes;
@@ -293,6 +292,7 @@ export class Connection implements Decisions, Reviewing {
     const status = await this.#try({ untilMs: 0, patientUntilMs: 0 }, undefined, async (node) => {
       const said = await node.call<JsonStatus>('Status', {}, 0);
       if (node === this.#nodes[0]) this.#vetoes.told(said);
+      else this.#vetoes.heard(said);
       return said;
     });
     const { chainId, version, problem = null, connected = 0, validators = 0, commit = 0, certified = 0 } = status;
@@ -356,7 +356,6 @@ export class Connection implements Decisions, Reviewing {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
         // The first node may have got a veto since its last status, and may be unable to apply it now.
         staysAtFirst ||= this.#masks.staysHome(record.kind) || (await this.#vetoes.has(record.kind, next !== first));
-        staysAtFirst ||= next !== first && (await this.#masksAt.get(next)!.refuses(record.kind));
         const node = staysAtFirst ? first : next;
         if (node !== first) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.

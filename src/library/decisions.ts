@@ -92,7 +92,7 @@ export interface Decisions {
    */
   submit(record: JsonRecord, options?: SubmitOptions): Promise<string>;
   /**
-   * Submits a record and waits for its certified decision. Test `accepted`. If the timeout ends first, `state` is `PENDING` or `DECIDED`:
+   * Submits a record and waits for its certified decision. Test `act`. If the timeout ends first, `state` is `PENDING` or `DECIDED`:
    * ask again with {@link get}. Throws the codes of {@link submit}.
    */
   propose(record: JsonRecord, options?: ProposeOptions): Promise<Outcome>;

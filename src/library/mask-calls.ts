@@ -1,7 +1,6 @@
 /** Has a client's own node mask its records, and knows which kinds must stay at that node. It runs in a browser too. */
 import { isMaskedKind, MASK_FIELD, needsMask, type Plain } from '../app/masked-format.ts';
 import type { JsonRecord } from '../app/record-format.ts';
-import { BoundedMap } from '../bounded-map.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
@@ -29,11 +28,20 @@ interface JsonKind {
   readonly schema?: { readonly properties?: Readonly<Record<string, unknown>> };
 }
 
+interface JsonPage {
+  readonly proposals?: readonly { readonly record?: JsonRecord }[];
+}
+
 type Asked = Pick<JsonRecord, 'kind' | 'key'>;
 
-/** For so many kinds, a client remembers that a node takes them. */
-const MAX_KINDS = 1024;
+/** One masked record among plain ones may be a liar's, so several are looked at. */
+const APPROVED_ASKED = 20;
 const UNUSED: JsonResult = { code: 'MASK_UNUSED' };
+const CANNOT_MASK: JsonResult = {
+  code: 'RECORD_UNMASKED',
+  message:
+    'The other members mask this kind, and this validator is too old for masks: upgrade it. The record was not proposed.',
+};
 
 export class MaskCalls {
   readonly #node: HttpNode;
@@ -43,7 +51,6 @@ export class MaskCalls {
   );
   /** The kinds named `masked.…` that the node uses without a mask, as release 0.3.0 did. */
   readonly #plainKinds = new Set<string>();
-  readonly #refusals = new BoundedMap<string, Promise<boolean>>(MAX_KINDS);
 
   constructor(node: HttpNode, kernels: Kernels) {
     this.#node = node;
@@ -72,24 +79,6 @@ export class MaskCalls {
     return kinds && this.keepsAny(kinds.map((each) => each?.kind));
   }
 
-  /**
-   * True if the node has masks, and no schema for this kind. It would refuse the record, but only after it has read it. The kind is
-   * probably a masked one that is misspelt.
-   */
-  refuses(kind: string): Promise<boolean> {
-    const known = this.#refusals.get(kind);
-    if (known !== undefined) return known;
-    const asking = this.#kinds().then(async (kinds) => {
-      const hasSchema = kinds?.some((each) => each?.kind === kind && each.schema !== undefined);
-      const isRefused = kinds && !hasSchema && (await this.keepsAny(kinds.map((each) => each?.kind)));
-      // The node may come back, or get the schema.
-      if (isRefused !== false) this.#refusals.delete(kind);
-      return isRefused === true;
-    });
-    this.#refusals.set(kind, asking);
-    return asking;
-  }
-
   /** Call it with the node's errors. A kind that the node did not use may get a mask after an upgrade. */
   refused(kind: string, error: unknown): void {
     if (isPqError(error, 'RECORD_UNMASKED') || isPqError(error, 'KIND_UNJUDGED')) this.#plainKinds.delete(kind);
@@ -115,18 +104,24 @@ export class MaskCalls {
       if (answer?.results?.[0]?.code === UNUSED.code) this.#plainKinds.add(kind);
       return answer?.results ?? [];
     } catch (error) {
-      if (isPqError(error, 'API_PATH')) await this.#askEarlierRelease(kind);
+      const isEarlier = isPqError(error, 'API_PATH');
       // Behind a gateway that does not pass the call on, a node with a mask refuses the plain record itself.
-      else if (!isRefusedByGateway(error)) throw error;
-      return records.map(() => UNUSED);
+      if (!isEarlier && !isRefusedByGateway(error)) throw error;
+      const result = isEarlier && (await this.#othersMask(kind, signal)) ? CANNOT_MASK : UNUSED;
+      return records.map(() => result);
     }
   }
 
-  /** A node of release 0.3.0 cannot mask. If it has a masked schema, the other members do, and must not get plain records. */
-  async #askEarlierRelease(kind: string): Promise<void> {
+  /** A node of release 0.3.0 cannot mask, and would pass plain records on. Its schema or its approved records show whether the others mask. */
+  async #othersMask(kind: string, signal: AbortSignal): Promise<boolean> {
     const kinds = await this.#kinds();
-    const schema = kinds?.find((each) => each?.kind === kind)?.schema;
-    if (kinds !== undefined && schema?.properties?.[MASK_FIELD] === undefined) this.#plainKinds.add(kind);
+    if (kinds?.find((each) => each?.kind === kind)?.schema?.properties?.[MASK_FIELD] !== undefined) return true;
+    const request = { kind, decision: 'APPROVED', pageSize: APPROVED_ASKED, votes: true };
+    const page = await this.#node.call<JsonPage | null>('List', request, 0, signal).catch(() => undefined);
+    const records = page?.proposals?.flatMap(({ record }) => record ?? []) ?? [];
+    if (records.length > 0 && !records.some(needsMask)) return true;
+    if (kinds !== undefined) this.#plainKinds.add(kind);
+    return false;
   }
 
   async #kinds(): Promise<readonly JsonKind[] | undefined> {

@@ -1,4 +1,7 @@
-/** The kinds for which a connection's first node has a veto. They go only to that node, because another member would not apply it. */
+/**
+ * The kinds that go only to a connection's first node. It has a veto for them, which another member would not apply. Or it has masks and
+ * does not know them, so they may be masked kinds that are misspelt.
+ */
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError } from '../errors.ts';
 
@@ -9,11 +12,18 @@ const PAUSE_FACTOR = 20;
 
 interface Status {
   readonly vetoKinds?: readonly string[];
+  readonly onlyKinds?: readonly string[];
+}
+
+/** True if the node with this status has masks, and would refuse the kind after it has read the record. */
+export function isUndeclared(kind: string, { onlyKinds }: Pick<Status, 'onlyKinds'>): boolean {
+  return Array.isArray(onlyKinds) && onlyKinds.length > 0 && !onlyKinds.includes(kind);
 }
 
 export class VetoKinds {
   readonly #node: HttpNode;
   #kinds = new Set<string>();
+  #status: Status | undefined;
   #asking: Promise<void> | undefined;
   /** By `performance.now()`. */
   #nextMs = 0;
@@ -22,8 +32,14 @@ export class VetoKinds {
     this.#node = node;
   }
 
-  told({ vetoKinds }: Status): void {
-    this.#kinds = new Set(vetoKinds);
+  told(status: Status): void {
+    this.#kinds = new Set(status.vetoKinds);
+    this.#status = status;
+  }
+
+  /** Takes the status of another node. Members agree on their masks, so it counts until the first node answers. */
+  heard(status: Status): void {
+    this.#status ??= status;
   }
 
   /** Call it with the node's errors. A reload may have added a veto since its status. */
@@ -37,7 +53,7 @@ export class VetoKinds {
       this.#asking ??= this.#ask();
       await this.#asking;
     }
-    return this.#kinds.has(kind);
+    return this.#kinds.has(kind) || isUndeclared(kind, this.#status ?? {});
   }
 
   async #ask(): Promise<void> {

@@ -9,7 +9,7 @@ import {
   readingsOf,
   truthOf,
 } from './numbers.ts';
-import { quoted } from './problem.ts';
+import { quoted, shown } from './problem.ts';
 
 /** `other`: lists, or no value at all. */
 export type ColumnType = 'number' | 'text' | 'other';
@@ -138,7 +138,9 @@ export function markNotes(name: string, { marks, firstAmbiguous }: ColumnProfile
   const { text, line } = firstAmbiguous;
   const value = numberIn(text, notation);
   if (typeof value !== 'number') return [];
-  return [`In the column ${name}, ${quoted(text)} (line ${line}) is read as ${value}. --decimal names another mark.`];
+  return [
+    `In the column ${name}, ${quoted(text)} (line ${line}) is read as ${shown(value)}. --decimal names another mark.`,
+  ];
 }
 
 /** Why a cell cannot be read. */
@@ -189,7 +191,9 @@ function chosenReading(text: string, readings: Readings, { mark, isCertain }: No
   if (Number.isNaN(point) || Number.isNaN(comma)) return Number.isNaN(point) ? comma : point;
   // The smaller reading is the one that treats the separator as a decimal mark.
   if (mark !== null && Math.abs(readings[mark]) === Math.min(Math.abs(point), Math.abs(comma))) return readings[mark];
-  return new Unreadable(`${quoted(text)}, which can be ${point} or ${comma}: add --decimal point or --decimal comma`);
+  return new Unreadable(
+    `${quoted(text)}, which can be ${shown(point)} or ${shown(comma)}: add --decimal point or --decimal comma`,
+  );
 }
 
 function tooLarge(text: string): Unreadable {

@@ -4,7 +4,7 @@ import type { JsonObject } from '../app/record-format.ts';
 import { parseJson, repeatedName } from '../json.ts';
 import type { Text } from './encoding.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
-import { errorOf, problemAt, type RowProblem } from './problem.ts';
+import { errorOf, problemAt, type RowProblem, shown } from './problem.ts';
 import { isObject } from './row.ts';
 
 /** An object, or the reason why its place holds none. */
@@ -98,12 +98,16 @@ function itemOf(text: string, line: number): JsonItem {
     if (repeated !== undefined)
       return {
         line,
-        problem: problemAt('RECORD_JSON', `The name ${JSON.stringify(repeated)} is there twice: remove one`, place),
+        problem: problemAt(
+          'RECORD_JSON',
+          `The name ${JSON.stringify(shown(repeated))} is there twice: remove one`,
+          place,
+        ),
       };
     if (isObject(value)) return { line, value };
     return { line, problem: problemAt('RECORD_JSON', 'A line must hold one JSON object', place) };
   } catch (error) {
-    const what = `This is not JSON: ${error instanceof Error ? error.message : error}`;
+    const what = `This is not JSON: ${shown(error instanceof Error ? error.message : String(error))}`;
     return { line, problem: problemAt('RECORD_JSON', what, place) };
   }
 }

@@ -31,8 +31,31 @@ export function errorOf({ code, message, line, column }: RowProblem): UsageError
   return new UsageError(code, message, { line, column });
 }
 
+let maskedColumns: ReadonlySet<string> | undefined;
+
+/**
+ * A command calls this before it reads records that are to be masked, because its messages end up in logs. They then quote no cell.
+ * `columns`: names of which the table must have one. Undefined lets messages quote cells again.
+ */
+export function hideCells(columns: Iterable<string> | undefined): void {
+  maskedColumns = columns && new Set(columns);
+}
+
+/** Throws `RECORD_HEADER` if cells are hidden and the names may be a row of values, which other messages would list. */
+export function requireKnownHeader(names: readonly string[]): void {
+  if (maskedColumns === undefined || names.length === 0 || names.some((name) => maskedColumns!.has(name))) return;
+  const message = `The first row must name the columns, and it has none of these: ${listed([...maskedColumns])}.`;
+  throw new UsageError('RECORD_HEADER', message);
+}
+
+/** A part of a message that shows the value of a cell. */
+export function shown(value: string | number): string {
+  return maskedColumns === undefined ? String(value) : '…';
+}
+
 /** A user's text for a message: in quotes, and short. */
-export function quoted(text: string): string {
+export function quoted(cell: string): string {
+  const text = shown(cell);
   return JSON.stringify(text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}…` : text);
 }
 

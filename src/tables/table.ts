@@ -14,7 +14,7 @@ import { gridRows } from './grid-rows.ts';
 import { jsonItems } from './json.ts';
 import { jsonRows } from './json-rows.ts';
 import { STREAMED } from './limits.ts';
-import { listed } from './problem.ts';
+import { listed, requireKnownHeader } from './problem.ts';
 import type { Column, Rows, TableOptions, TableRow } from './row.ts';
 import { schemaRows, withDeclaredTypes } from './schema-rows.ts';
 import { openSource, type Source } from './source.ts';
@@ -78,6 +78,7 @@ async function tableOf(source: Source, options: TableOptions): Promise<Table> {
   const hash = createHash('sha256');
   for await (const chunk of source.chunks()) hash.update(chunk);
   const names = [...columns.map((column) => column.name), ...envelopeNames, ...asideNames];
+  requireKnownHeader(names);
   const table: Table = {
     name,
     columns,

@@ -71,6 +71,12 @@ test('a call whose node is gone is repeated at the next one, with the same recor
   expect(saltsOf(healthy.asked.slice(2))).toEqual(saltsOf(dying.asked.slice(1)));
 });
 
+test('an answer that is null gives a coded error', async () => {
+  const network = await connect((await standIn(() => [200, null])).url);
+  await expect(network.propose(order, { timeout: 0 })).rejects.toMatchObject({ code: 'API_ANSWER' });
+  await expect(network.get(ID)).rejects.toMatchObject({ code: 'API_ANSWER' });
+});
+
 test('a record that a busy node refuses is sent again with a later expiry, unless a node may have taken it', async () => {
   const busy = [429, { message: 'NODE_BUSY: later' }] as const;
   const answers: (Answer | null)[] = [busy, null, busy, [200, APPROVED]];

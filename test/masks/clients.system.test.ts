@@ -217,6 +217,7 @@ test('a member that masks keys in another mode gets no second approval for a key
   await network.nodes[1].ready(SOON);
   const { id, decision } = await network.nodes[1].propose(payment('secret-1'));
   expect(decision).toBe('EXPIRED');
+  expect(JSON.stringify(network.logs[0])).toContain('compare key and sharedSecret');
   const reasons = async () => JSON.stringify(await network.call(0, 'Explain', { id }));
   await expect.poll(reasons, SOON).toContain('compare key and sharedSecret');
 });

@@ -29,7 +29,8 @@ test('only a kind whose plain records release 0.3.0 has approved stays plain', a
   };
   const { id } = await propose(payment('a', {}, OLD));
   await propose(vectors.records[0].masked);
-  await propose(payment('a'));
+  await expect(propose(payment('a'))).rejects.toMatchObject({ code: 'RECORD_UNMASKED' });
+  expect(await network.call(0, 'Propose', { record: payment('a'), wait: '30s' })).toMatchObject({ act: 'YES' });
   await propose(payment('a', { amount: 5000 }, 'masked.rejected'));
   await network.nodes[0].stop();
 

@@ -2,9 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { policyAdvice } from '../../src/agent/records/policy-check.ts';
 import { tryRules } from '../../src/agent/rules/trial.ts';
 import { specOf } from '../../src/cli/learning/columns.ts';
 import { loadPolicy } from '../../src/library/validator/policy.ts';
+import { requireApprovals } from '../../src/library/validator/policy-change.ts';
 import { devnetGenesis } from '../../src/node/devnet.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 
@@ -88,6 +90,15 @@ test.each([
   const settings = { ...ruled('payee in known', 'approve'), schemas: { [kind]: schema }, lists: { known: [entry] } };
   const error = await policyOf(settings).then(() => undefined, String);
   expect(error).toEqual(way && expect.stringContaining(`also allows an entry with ${way}`));
+});
+
+test('a first mask names the kinds that it would stop for lack of a schema', async () => {
+  const rules = { loan: [{ otherwise: 'approve' }], [kind]: [{ otherwise: 'approve' }] };
+  const before = { ...(await policyOf({ rules, masks: {} })), models: [] };
+  const after = { ...(await policyOf({ rules })), models: [] };
+  expect(policyAdvice(after)).toEqual([expect.stringContaining("refuses its clients' records of loan")]);
+  expect(() => requireApprovals(before, after, [], () => false)).toThrow(/records of loan/);
+  expect(() => requireApprovals(after, after, [], () => false)).not.toThrow();
 });
 
 test.each([0, 500])(

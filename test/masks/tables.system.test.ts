@@ -182,3 +182,49 @@ test('pq testnet masks with secrets of its own, and suggests a plain record', PA
   expect(await decide(JSON.parse(body).record)).toBe('APPROVED');
   expect(await decide(payment('k', { terminal: 'T-4242' }))).toBe('REJECTED');
 });
+
+test('commands quote no cell of a masked kind, and guess no other kind for its rows', PATIENCE, async () => {
+  const windows = {
+    kind: KIND,
+    time: 'time',
+    late: 'any',
+    windows: { n: { by: 'terminal', over: '1d', value: 'count' } },
+  };
+  const network = await startMaskedNetwork({
+    validators: 1,
+    schema: SCHEMA,
+    mask: { ...CARD_MASK, open: ['amount', 'time'] },
+    settings: (_, write) => ({
+      schemas: { [KIND]: write('card.json', SCHEMA), loan: write('loan.json', SCHEMA) },
+      windows: [write('windows.json', windows)],
+      models: [write('model.json', { ...modelOf('amount'), kind: 'loan' })],
+    }),
+  });
+  onTestFinished(() => network.stop());
+  const head = 'ref,time,amount,customer,terminal,income\n';
+  const row = (amount, income) => `REF-1,2024-03-31T08:20:00Z,${amount},C-4711,T-4242,${income}\n`;
+  const timed = payment('', { time: '2024-03-31T08:20:00Z' }).data;
+  const key = `--key ref --kind ${KIND}`;
+  for (const [words, table, said] of [
+    [`propose rows.csv ${key}`, head + row(5, 'Mallory'), 'income is "…"'],
+    [`propose rows.csv ${key}`, head + row(5, 1) + row(6, 1), 'is in line 2 too'],
+    [`propose rows.csv ${key}`, row(5, 1) + row(6, 1), 'RECORD_HEADER'],
+    [`propose rows.jsonl --kind ${KIND}`, `${JSON.stringify(timed)}\n{"name": Mallory}\n`, 'RECORD_JSON'],
+    [`report rows.csv ${key} --label customer`, head + row(5, 1), 'no known label'],
+    ['report rows.csv --key ref --all reject', row(5, 1) + row(6, 1), 'RECORD_HEADER'],
+    ['windows import rows.csv --key ref', head + row('Mallory', 1), 'amount must be a number'],
+    ['windows show customer=C-4711', '', 'USAGE_WINDOWS'],
+  ]) {
+    const folder = dirname(network.write(words.includes('jsonl') ? 'rows.jsonl' : 'rows.csv', table));
+    const { code, stderr } = await runPq(folder, `${words} --api ${network.urls[0]}`);
+    expect(stderr, words).toContain(said);
+    expect(stderr, words).not.toMatch(HIDDEN);
+    expect(code, words).not.toBe(0);
+  }
+  expect((await network.call(0, 'ProposeMany', { records: ['Mallory'] })).message).not.toMatch(HIDDEN);
+
+  await network.restart(0, { windows: [network.write('loans.json', { ...windows, kind: 'loan' })] });
+  const file = network.write('rows.csv', head + row(5, 1));
+  expect((await runPq(dirname(file), `propose rows.csv --api ${network.urls[0]}`)).stderr).toContain('USAGE_KIND');
+  expect(await Array.fromAsync(network.nodes[0].list())).toEqual([]);
+});

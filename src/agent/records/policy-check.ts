@@ -148,12 +148,25 @@ export function trySchemas(
   return [...refusing, ...gone.map((kind) => `The kind ${kind} has no schema any more.`)];
 }
 
+/** A validator with masks takes only kinds that have a schema, or a misspelt kind would reach all members in plain. */
+export function kindsRefusedByMasks({ models, rulebook, windows, schemas }: PolicyReaders): string[] {
+  if (!schemas.values().some(({ mask }) => mask)) return [];
+  const named = new Set([...[...models, ...windows].map(({ kind }) => kind), ...rulebook.kinds]);
+  return [...named].filter((kind) => kind !== ANY_KIND && !schemas.has(kind));
+}
+
 /** The protections that a policy could have, and lacks. For `pq doctor`, `pq start` and a reload. */
-export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): string[] {
+export function policyAdvice(policy: PolicyReaders): string[] {
+  const { rulebook, windows, schemas } = policy;
   const kinds = new Set([...windows.map(({ kind }) => kind), ...rulebook.kinds]);
+  const refused = kindsRefusedByMasks(policy);
   return [
+    ...refused.map(
+      (kind) =>
+        `This validator refuses its clients' records of ${kind}, because it has masks and no schema for that kind. Write one with pq schema, and name it in the setting schemas.`,
+    ),
     ...[...kinds]
-      .filter((kind) => !schemas.has(kind))
+      .filter((kind) => !schemas.has(kind) && !refused.includes(kind))
       .map(
         (kind) =>
           `The kind ${kind} has no schema, so a client can pass a limit by leaving a field out. Write one with pq schema, and name it in the setting schemas.`,

@@ -11,7 +11,7 @@ import { openSchemas } from '../../library/masks.ts';
 import { parseSettings } from '../../library/validator/settings.ts';
 import { checkMasks } from '../../node/home/mask-notes.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
-import { listed, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
+import { hideCells, listed, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
 import { keyOf, kindIn, valueIn } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
@@ -70,6 +70,7 @@ async function printTable(file: string, options: MaskOptions): Promise<void> {
   const schema = await partSchemaOf(plain!, named, false);
   const text = (options.text ?? []).concat(options.key ?? []);
   const uses = (name: string): 'id' | undefined => (named.includes(name) && !mask!.isOpen(name) ? 'id' : undefined);
+  hideCells(named.concat(options.key ?? []));
   const table = await openTable(file, { ...options, schema, text, uses });
   const { label, key = table.envelopeNames.find((name) => name === 'key') } = options;
   const paths = named.filter((path) => table.has(path) && path !== label);

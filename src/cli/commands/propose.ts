@@ -21,6 +21,7 @@ import { integer } from '../options.ts';
 import { COLUMNS_WITH_REASONS, OutputFile, printedOutput } from '../propose/output.ts';
 import {
   askForReadings,
+  hideCellsFor,
   type KindTerms,
   type Reading,
   readingOf,
@@ -167,7 +168,10 @@ async function readRecords(
   const named = models.filter((model) => model.kind !== ANY_KIND);
   const remote = models.length === 0 ? [...terms.keys()].filter((name) => name !== ANY_KIND) : [];
   const likely = (named.length > 0 ? named : windowed).map((model) => model.kind);
-  const kinds = new Set(likely.length > 0 ? likely : remote);
+  // A guess must not send the rows of a masked kind to all members as another kind.
+  const isNamed = options.model !== undefined && named.length > 0;
+  const masked = isNamed ? [] : [...terms].flatMap(([name, { isMasked }]) => (isMasked ? name : []));
+  const kinds = new Set([...(likely.length > 0 ? likely : remote), ...masked]);
   const kind = options.kind ?? (kinds.size === 1 ? [...kinds][0] : undefined);
   if (
     kind !== undefined &&
@@ -191,6 +195,7 @@ async function readRecords(
   const expects = (name: string) => ownTypes!(name) ?? toldTypes!(name);
   // A key keeps its spelling, such as 1.10, unless a model computes with it.
   const text = [...(options.text ?? []), ...(key === undefined || expects(key) === 'number' ? [] : [key])];
+  hideCellsFor(terms, kind);
   const table = await openTable(file, {
     ...options,
     ...readingByTerms(terms, kind ?? DEFAULT_KIND, expects),

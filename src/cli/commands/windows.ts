@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { recordTimeOf } from '../../agent/records/time.ts';
 import { converted, Unusable } from '../../agent/records/values.ts';
+import { isMaskedKind } from '../../app/masked-format.ts';
 import { UsageError } from '../exit.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { withSurroundings } from '../surroundings.ts';
@@ -58,7 +59,7 @@ async function show(pairs: readonly string[], options: ShowOptions): Promise<voi
       const id = converted(value ?? '', 'id');
       if (id instanceof Unusable) throw new UsageError('USAGE_WINDOWS', `${harmless(name)} ${id.problem}.`);
       if (known.has(name)) return [name, value];
-      const message = `${harmless(pair)} is no FIELD=VALUE of a window of ${set.kind}. The fields are: ${[...known].join(', ')}.`;
+      const message = `${harmless(isMaskedKind(set.kind) ? `${name}=…` : pair)} is no FIELD=VALUE of a window of ${set.kind}. The fields are: ${[...known].join(', ')}.`;
       throw new UsageError('USAGE_WINDOWS', message);
     }),
   );

@@ -8,6 +8,7 @@ import { type RecordSchema, schemaOf } from '../../agent/records/schema.ts';
 import type { Window } from '../../agent/windows/window-set.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { hideCells } from '../../tables/problem.ts';
 import { errorLine } from '../exit.ts';
 import { vetoFields } from '../model/rule-columns.ts';
 import { countedColumnsOf } from '../windows/sources.ts';
@@ -42,6 +43,7 @@ export async function readingsOf(files: readonly string[], say: (text: string) =
 /** The things that a node says about a kind, apart from its models. */
 export interface KindTerms {
   readonly schema?: RecordSchema | undefined;
+  readonly isMasked?: boolean;
   /** The field with a record's time, and how far that may lie behind the clock. */
   readonly time?: string | undefined;
   readonly lateMs?: number | undefined;
@@ -104,7 +106,7 @@ function isGrouping(entry: unknown): entry is KindTerms['only'][number] {
 
 /** An entry of `/v1/kinds` that {@link readingsIn} has checked. */
 interface JsonKind
-  extends Partial<Record<'windows' | 'rules' | 'vetoes' | 'schema' | 'time' | 'lateMs' | 'only', unknown>> {
+  extends Partial<Record<'windows' | 'rules' | 'vetoes' | 'schema' | 'masked' | 'time' | 'lateMs' | 'only', unknown>> {
   readonly kind: string;
   readonly models?: readonly (readonly Field[])[];
 }
@@ -130,9 +132,17 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
       time: timed && timeIn(timed),
       lateMs: typeof timed?.lateMs === 'number' ? timed.lateMs : undefined,
       schema,
+      isMasked: own.some(({ masked }) => masked === true),
     });
   }
   return terms;
+}
+
+/** If a table's rows may be of a masked kind, messages quote none of its cells from now on. `columns`: default: the fields of all schemas. */
+export function hideCellsFor(terms: Told['terms'], kind: string | undefined, columns?: readonly string[]): void {
+  const isMasked = terms.entries().some(([name, { isMasked }]) => isMasked && name === (kind ?? name));
+  const fields = terms.values().flatMap(({ schema }) => schema?.fields.keys().filter(Boolean) ?? []);
+  hideCells(isMasked ? (columns ?? fields) : undefined);
 }
 
 /** The last of `models` has the fields that windows read. Release 0.2.0 states no `use`, but their types show it. */

@@ -11,6 +11,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
 import { MaskCalls } from '../../library/mask-calls.ts';
 import { parseSettings } from '../../library/validator/settings.ts';
+import { isUndeclared } from '../../library/veto-kinds.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
@@ -54,8 +55,8 @@ export interface Network {
   readonly nodes: readonly HttpNode[];
   /** The calls of `Mask` at the first node. */
   readonly masks: MaskCalls;
-  /** The same for the other nodes. */
-  readonly otherMasks: readonly MaskCalls[];
+  /** The kinds that the first node to answer takes, if it has masks. */
+  readonly onlyKinds?: readonly string[];
   /** The id that a record gets in this network. */
   readonly idOf: (submission: Submission) => string;
   /** Null without a genesis document. */
@@ -151,20 +152,19 @@ function urlOfHome(host: string, port: number, certFile: string | undefined): st
   return `https://${formatEndpoint({ host: name, port })}`;
 }
 
+interface JsonStatus {
+  readonly chainId: string;
+  readonly pooledKinds?: string[];
+  readonly vetoKinds?: string[];
+  readonly onlyKinds?: string[];
+}
+
 /** Asks all nodes for their status. One must answer. Throws its error, `CLIENT_OTHER_CHAIN` and `GENESIS_…`. */
 export async function reachTarget({ nodes, genesis: file }: Target): Promise<Network> {
   const genesis = file === undefined ? undefined : await readGenesis(file);
   const kernels = loadKernels();
   const verifier = genesis === undefined ? null : new AnswerVerifier(kernels, genesis);
-  const asked = await Promise.allSettled(
-    nodes.map((node) =>
-      node.call<{ readonly chainId: string; readonly pooledKinds?: string[]; readonly vetoKinds?: string[] }>(
-        'Status',
-        {},
-        0,
-      ),
-    ),
-  );
+  const asked = await Promise.allSettled(nodes.map((node) => node.call<JsonStatus>('Status', {}, 0)));
   const statuses = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
   const [first] = statuses;
   if (first === undefined) throw (asked[0] as PromiseRejectedResult).reason;
@@ -175,15 +175,9 @@ export async function reachTarget({ nodes, genesis: file }: Target): Promise<Net
   const told: DecisionRules = Object.fromEntries((first.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
   const rules = genesis === undefined ? told : (genesis.application.decide ?? {});
   const vetoKinds = asked[0]!.status === 'fulfilled' ? (first.vetoKinds ?? []) : undefined;
-  const [masks, ...otherMasks] = nodes.map((node) => new MaskCalls(node, kernels));
-  return {
-    nodes,
-    verifier,
-    vetoKinds,
-    masks: masks!,
-    otherMasks,
-    idOf: (submission) => idOf(kernels, rules, submission),
-  };
+  const masks = new MaskCalls(nodes[0]!, kernels);
+  const { onlyKinds = [] } = first;
+  return { nodes, verifier, vetoKinds, onlyKinds, masks, idOf: (submission) => idOf(kernels, rules, submission) };
 }
 
 /** Leaves out the other nodes if the first one has a mask or a veto for these kinds, because they would not apply it. */
@@ -197,15 +191,8 @@ export async function networkFor(
     if (nodes.length > 1) say(`The rows go only to ${nodes[0]!.url}, which masks them.`);
     return { ...network, nodes: nodes.slice(0, 1) };
   }
-  const refusals = await Promise.all(
-    network.otherMasks.flatMap((other) => [...kinds].map((kind) => other.refuses(kind))),
-  );
-  if (refusals.includes(true)) {
-    say(
-      `The rows go only to ${nodes[0]!.url}. The other members use masks, and lack a schema for this kind: check its spelling.`,
-    );
-    return { ...network, nodes: nodes.slice(0, 1) };
-  }
+  // Such a kind may be a masked one that is misspelt.
+  if ([...kinds].some((kind) => isUndeclared(kind, network))) return { ...network, nodes: nodes.slice(0, 1) };
   if (vetoKinds === undefined)
     say(`${nodes[0]!.url} does not answer. Other nodes do not apply its schemas and vetoes.`);
   if (nodes.length === 1 || !vetoKinds?.some((kind) => kinds.has(kind))) return network;

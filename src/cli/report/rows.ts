@@ -13,7 +13,7 @@ import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { contradictionsIn } from './contradictions.ts';
 
-const DEFAULT_KEY = 'key';
+export const DEFAULT_KEY = 'key';
 const ID = /^[0-9a-f]{64}$/i;
 
 export interface RowOptions extends LabelFlags {

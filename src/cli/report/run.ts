@@ -4,13 +4,14 @@ import { isPqError } from '../../errors.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
 import { csvText } from '../csv.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
-import { DEFAULT_KIND } from '../model/records.ts';
+import { DEFAULT_KIND, DEFAULT_LABEL } from '../model/records.ts';
+import { askForReadings, hideCellsFor } from '../propose/readings.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { plural } from '../ui/format.ts';
 import { progressBar } from '../ui/progress.ts';
 import { harmless } from '../ui/terminal.ts';
-import { type LabelRow, LabelRows, type RowOptions } from './rows.ts';
+import { DEFAULT_KEY, type LabelRow, LabelRows, type RowOptions } from './rows.ts';
 import { type JsonResult, LabelSender } from './sender.ts';
 
 /** Labels in one call that may publish them for shared models. There, each needs a signature. */
@@ -71,6 +72,8 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   const { nodes } = await findTarget(options);
   // Only a test network gives several nodes. All of them are the user's own, and pq propose may have used any of them.
   const anyMember = options.anyMember === true || options.id !== undefined || nodes.length > 1;
+  const { terms } = await askForReadings(nodes.slice(0, 1));
+  hideCellsFor(terms, options.kind, [options.id ?? options.key ?? DEFAULT_KEY, DEFAULT_LABEL]);
   const rows = await LabelRows.open(file, options, say);
   const { kindless, ...counts } = await rows.check(say);
   if (sample && Math.min(counts.reject, counts.approve) === 0)

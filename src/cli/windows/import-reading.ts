@@ -8,7 +8,7 @@ import { sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import type { TableOptions } from '../../tables/row.ts';
-import { askForReadings, willNotTell } from '../propose/readings.ts';
+import { askForReadings, hideCellsFor, willNotTell } from '../propose/readings.ts';
 
 /** The types with which `pq propose` reads the same table. The schema in `file` replaces the node's. Throws `SCHEMA_INVALID`, and the node's errors. */
 export async function importReadingOf(
@@ -18,6 +18,7 @@ export async function importReadingOf(
 ): Promise<TableOptions & { readonly reader: RecordReader }> {
   const { nodes, terms, error } = await askForReadings([node]);
   if (error !== undefined && !willNotTell(error)) throw error;
+  hideCellsFor(terms, set.kind);
   const own = terms.get(set.kind);
   const schema = file === undefined ? own?.schema : await readSchema(file);
   const { expects } = readingFor([

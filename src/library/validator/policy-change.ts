@@ -3,6 +3,7 @@ import { fieldValue } from '../../agent/features/fields.ts';
 import type { Policy } from '../../agent/policy.ts';
 import { judgesOf, type ProposalData } from '../../agent/proposals.ts';
 import { fieldUsersOf, type PolicyReaders } from '../../agent/records/kind-readers.ts';
+import { kindsRefusedByMasks } from '../../agent/records/policy-check.ts';
 import { OTHERWISE, type Rulebook } from '../../agent/rules/rulebook.ts';
 import { PqError } from '../../errors.ts';
 import type { Settings } from './settings.ts';
@@ -32,6 +33,11 @@ export function requireApprovals(
   recent: readonly ProposalData[],
   isJudged: (kind: string) => boolean,
 ): void {
+  const [refused] = new Set(kindsRefusedByMasks(after)).difference(new Set(kindsRefusedByMasks(before)));
+  if (refused !== undefined) {
+    const message = `The new policy would refuse your clients' records of ${refused}, because a validator with masks takes only kinds that have a schema. Write one with pq schema.`;
+    throw new PqError('POLICY_APPROVES_NOTHING', message, { kind: refused });
+  }
   const obstacleIn = (policy: PolicyReaders, kind: string): string | undefined => {
     if (!isJudged(kind) && !isSettled(policy, kind)) return 'no model or rule approves them';
     return misfitOf(

@@ -282,6 +282,7 @@ export class NodeService {
     /** The outermost names of the fields and windows on which a veto depends. */
     readonly vetoes?: readonly string[];
     readonly schema?: RecordSchema['document'];
+    readonly masked?: boolean;
   }[] {
     const { rulebook, schemas } = this.#parts.agent.readers.policy;
     const own = (this.#parts.agent.models?.() ?? []).map(({ kind, reader }) => ({
@@ -306,6 +307,7 @@ export class NodeService {
         ...(rulebook.judges(kind) && { rules: withSources(ruled, set) }),
         ...(rulebook.vetoes.has(kind) && { vetoes: [...rulebook.vetoes.get(kind)!] }),
         ...(schema && { schema: (schema.plain ?? schema).document }),
+        ...(schema?.mask && { masked: true }),
       };
       if (set === undefined) return { kind, fields: models.flat(), models, ...declared };
       // Rules and other members' records need these fields too.
@@ -342,6 +344,12 @@ export class NodeService {
   /** The kinds for which this member has a rule with the verdict `veto`. */
   get vetoKinds(): string[] {
     return [...this.#parts.agent.readers.policy.rulebook.vetoes.keys()];
+  }
+
+  /** The kinds that a validator with masks takes. Empty without masks. */
+  get onlyKinds(): string[] {
+    const { hasMasks, policy } = this.#parts.agent.readers;
+    return hasMasks ? [...policy.schemas.keys()] : [];
   }
 
   /** The kinds that this node's models are made for. */

@@ -10,7 +10,7 @@ import type { Mask } from '../../../agent/records/mask.ts';
 import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
-import { sourceSchemaOf } from '../../../agent/windows/source-schema.ts';
+import { partSchemaOf, sourceSchemaOf } from '../../../agent/windows/source-schema.ts';
 import { updatedValues } from '../../../agent/windows/updated-values.ts';
 import { requireKeptFor, type WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
@@ -426,13 +426,14 @@ export class Windows {
     });
   }
 
-  /** Throws `RECORD_SCHEMA` if a field that windows read breaks the schema. */
+  /** Throws `RECORD_SCHEMA` if a field that windows read breaks the schema, or an open field of a mask, where a hidden value may have landed. */
   async #requireFit(set: WindowSet, rows: readonly ImportedRecord[]): Promise<void> {
     const schema = this.#parts.readers().policy.schemas.get(set.kind);
     if (schema === undefined) return;
-    const { breachOf } = await sourceSchemaOf(schema, set);
+    const sources = await sourceSchemaOf(schema, set);
+    const named = schema.mask && (await partSchemaOf(schema, [...schema.mask.modes.keys()], false));
     for (const [i, { record }] of rows.entries()) {
-      const breach = breachOf(record.data);
+      const breach = sources.breachOf(record.data) ?? named?.breachOf(record.data);
       if (breach === undefined) continue;
       const message = `Row ${i + 1} of this call does not fit the schema of ${set.kind}: ${breach}. No row of the call was imported.`;
       throw new PqError('RECORD_SCHEMA', message, { row: i + 1 });
