@@ -148,7 +148,7 @@ export const CODES = {
     MASK_CHANGED: ['a mask has another secret, mode or name than before', 'restore it, or agree on a new kind'],
     MASK_FILE: ['masks.json in its home is damaged', 'restore the file from a backup'],
     MASK_ANSWER: ['its masked record does not belong to the plain one', 'check the address of the node, and its proxy'],
-    POLICY_CHANGED: ['files of its policy have changed since it read them', 'run pq model reload'],
+    POLICY_CHANGED: ['files of its policy have changed since it read them', 'run pq model reload --home FOLDER'],
   }),
 };
 

@@ -38,7 +38,7 @@ export function requireModelRuntime(): RuntimeKind {
   if (isNativeWanted && isNativeInstalled()) return 'native';
   if (!Object.values(WASM_RUNTIME_FILES).every((name) => existsSync(new URL(name, WASM_RUNTIME_FOLDER))))
     throw new PqError('MODEL_RUNTIME', 'The files of ONNX Runtime are missing: install photon-quasar again.');
-  if (isNativeWanted) noteFallback('is not installed; `npm install --ignore-scripts` adds it');
+  if (isNativeWanted) noteFallback('is not installed; install photon-quasar again with `--ignore-scripts`');
   return 'wasm';
 }
 

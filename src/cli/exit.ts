@@ -9,12 +9,14 @@ export { UsageError };
 
 /** Codes of errors from other folders that the command line, or a file named there, has caused. */
 const USAGE_CODES =
-  /^(?:USAGE|API|CONFIG|CHECKPOINT_(?:INVALID|VERSION|CHAIN)|GENESIS|RECORD|FILE|NODE_(?:PORT|PEER|INDEX|OTHER_CHAIN)|DEVNET|WINDOWS_INVALID|MODEL|ONNX|HOME|KEYSTORE|ENDPOINT|PKCS11_(?:PIN|URI|MODULE|NO_ML_DSA|KEY)|SIGNER_(?:ADDRESS|TLS|PLUGIN|RECORD|OTHER_KEY|KEY_(?:USED|EXISTS))|QZMQ_(?:PORT|BAD_ADDRESS|OTHER_NETWORK|MEMBERS_ONLY)|STORE_(?:LOCKED|MISSING|FORMAT|RANGE))(?:_|$)/;
+  /^(?:USAGE|API|CONFIG|CHECKPOINT_(?:INVALID|VERSION|CHAIN)|GENESIS|RECORD|FILE|NODE_(?:PORT|PEER|INDEX|OTHER_CHAIN)|DEVNET|WINDOWS_INVALID|MASK_(?:READ|CHANGED|FILE)|MODEL|ONNX|HOME|KEYSTORE|ENDPOINT|PKCS11_(?:PIN|URI|MODULE|NO_ML_DSA|KEY)|SIGNER_(?:ADDRESS|TLS|PLUGIN|RECORD|OTHER_KEY|KEY_(?:USED|EXISTS))|QZMQ_(?:PORT|BAD_ADDRESS|OTHER_NETWORK|MEMBERS_ONLY)|STORE_(?:LOCKED|MISSING|FORMAT|RANGE))(?:_|$)/;
 
 /** Faults that can pass without any change of the settings, such as an address that a VPN adds late. Another try makes sense. */
 const PASSING_CODES = /^MODEL_(?:CHILD|ENDPOINT|LATE|UNPROVEN)$/;
 const PASSING_SYSTEM_CODES =
   /^E(?:NOSPC|DQUOT|IO|STALE|BUSY|AGAIN|MFILE|NFILE|NOMEM|NOBUFS|ADDRNOTAVAIL|NOTFOUND|AI_AGAIN|NETDOWN|TIMEDOUT)$/;
+
+const TOKEN_HINT = 'For pq, give --api-token-file with the token of a client that this node knows.';
 
 const SYSTEM_HINTS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use: choose another one, or stop what listens there',
@@ -35,6 +37,7 @@ export function reportError(error: unknown, environment: Readonly<Record<string,
 }
 
 export function errorLine(error: unknown): string {
+  if (isPqError(error, 'API_TOKEN')) return harmless(`error API_TOKEN: ${error.message} ${TOKEN_HINT}`);
   if (isPqError(error)) return harmless(`error ${error.code}: ${error.message}`);
   const code = systemCode(error);
   if (code !== null) return harmless(`error ${code}: ${SYSTEM_HINTS[code] ?? messageOf(error)}${pathOf(error)}`);

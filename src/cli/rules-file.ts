@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { RuleSettings } from '../library/rules.ts';
-import { parseSettings, type Settings } from '../library/validator/settings.ts';
-import { fromYaml, withRulesFiles } from './own/settings.ts';
+import { parseSettings, picked, type Settings } from '../library/validator/settings.ts';
+import { fromFile, fromYaml, withRulesFiles } from './own/settings.ts';
 
 export const RULES_OPTION = [
   '--rules <file|yaml>',
@@ -40,4 +40,13 @@ export function readRulesFile(
     ...(files.length > 0 && { schemas: Object.fromEntries(files) }),
     ...(masked.length > 0 && { masks: Object.fromEntries(masked) }),
   };
+}
+
+/** As {@link readRulesFile}. The nodes of a test network also vote by the file's thresholds. */
+export function readTestnetRules(given: string): RuleSettings & Pick<Settings, 'thresholds' | 'confidenceThreshold'> {
+  const file = existsSync(given) ? fromFile(given) : {};
+  const names = (['thresholds', 'confidenceThreshold'] as const).filter((name) => file[name] !== undefined);
+  const textOf = (value: unknown): unknown => (typeof value === 'number' ? String(value) : value);
+  const settings = parseSettings(names.map((name) => ({ name, values: [textOf(file[name])], source: given })));
+  return { ...readRulesFile(given), ...picked(settings, ...names) };
 }

@@ -77,3 +77,13 @@ test('a change during a reload is still shown after it', () => {
   files.look();
   expect(files.problems).toHaveLength(1);
 });
+
+test('a refused reload is shown until the files change again', () => {
+  const { at, files } = watching();
+  appendFileSync(at('model.txt'), 'broken');
+  files.look();
+  files.refused(files.stamps());
+  expect(files.problems[0].message).toContain('a restart may fail too');
+  appendFileSync(at('model.txt'), 'mended');
+  expect(files.problems[0].message).toContain('Run pq model reload');
+});

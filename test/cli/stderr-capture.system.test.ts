@@ -46,3 +46,8 @@ test('text on stderr becomes lines of the log, also the last words of a killed p
   const messages = logOf(folder, `console.error('error CODE: text');`).map(({ message }) => message);
   expect(messages).toEqual(['native', 'own', 'An earlier process wrote: last', 'error CODE: text']);
 });
+
+test('an error of the program keeps its code in the log', () => {
+  const lines = logOf(temporaryDirectory(), `console.error('error STORE_LOCKED: text'); console.error('other');`);
+  expect(lines).toMatchObject([{ level: 'error', code: 'STORE_LOCKED' }, { code: 'STDERR' }]);
+});

@@ -1,7 +1,7 @@
 import { execSync } from 'node:child_process';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
 import { freeRange } from './free-range.ts';
@@ -75,4 +75,23 @@ test('a second start succeeds while the nodes run, even if a file of their polic
   await start(`--windows ${windows}`, folder);
   rmSync(windows);
   expect(await runPq(folder, 'testnet start')).toMatchObject({ code: 0, stdout: expect.stringContaining(windows) });
+});
+
+test('a test network votes by the thresholds in its file of rules', PATIENCE, async () => {
+  const settings = {
+    rules: {},
+    confidenceThreshold: 0.8,
+    thresholds: { loan: { approveBelow: 1e-9, rejectAbove: 1e-8 } },
+  };
+  const [line] = /curl .+/.exec(await start(`--model ${LOAN} --rules ${jsonFile(settings)}`));
+  expect(JSON.parse(execSync(line, { encoding: 'utf8' }))).toMatchObject({ decision: 'REJECTED' });
+});
+
+test.each([
+  ['', '$ pq testnet stop'],
+  ['exec', '$ npx pq testnet stop'],
+])('with the npm command "%s", a test network suggests %s', PATIENCE, async (command, line) => {
+  vi.stubEnv('npm_command', command || undefined);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(await start(`--model ${LOAN}`)).toContain(line);
 });

@@ -30,7 +30,7 @@ test("one network runs through the commands of the operators' guides", { timeout
   await run(find('pq genesis create */'));
   await run(find("echo 'api:"));
   for (const name of FOUNDERS) {
-    await run(find("echo 'models:").command.replace('alice', name));
+    await run(find('cp fraud.onnx').command.replaceAll('alice', name));
     await start(find('pq start --home alice').command.replace('alice', name), name);
   }
   await repeat(find('pq status --home alice'));

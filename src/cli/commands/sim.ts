@@ -7,6 +7,7 @@ import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { integer } from '../options.ts';
 import { plural } from '../ui/format.ts';
+import { PQ } from '../ui/program-name.ts';
 import { totalsTable } from '../ui/sim-totals.ts';
 import type { Terminal } from '../ui/terminal.ts';
 
@@ -96,7 +97,7 @@ function print(terminal: Terminal, outcomes: readonly Outcome[]): void {
 /** The command that replays a run exactly. */
 function replayCommand({ scenario, seed, validators }: SimTask): string {
   const size = validators === undefined ? '' : ` --validators ${validators}`;
-  return `npx pq sim --seed ${seed} --scenario ${scenario}${size}`;
+  return `${PQ} sim --seed ${seed} --scenario ${scenario}${size}`;
 }
 
 function list({ json }: SimCommandOptions): ExitCode {

@@ -56,8 +56,9 @@ import { EXIT, errorLine, UsageError } from '../exit.ts';
 import { POOLED_OPTION } from '../kind-options.ts';
 import { collect, integer } from '../options.ts';
 import { addNodeFlags } from '../own/settings.ts';
-import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
+import { RULES_OPTION, readTestnetRules } from '../rules-file.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
+import { PQ } from '../ui/program-name.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { type MemberStatus, printMembers } from '../ui/testnet-status.ts';
 
@@ -227,8 +228,8 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   } catch (error) {
     if (!abort.signal.aborted) throw error;
     terminal.line('Interrupted. The nodes go on in the background:');
-    terminal.command('npx pq testnet status');
-    terminal.command('npx pq testnet stop');
+    terminal.command(`${PQ} testnet status`);
+    terminal.command(`${PQ} testnet stop`);
     process.exitCode = EXIT.NEGATIVE;
     return;
   } finally {
@@ -250,8 +251,8 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   const other = own ? 'a table' : 'ten sample payments';
   terminal.line(`Let it decide on a record of your own (docs/api.md), or on ${other}; or stop it:`);
   if (data !== undefined) terminal.command(curlLine(all[0]!.launch, { kind, data }, wait));
-  terminal.command(own ? `npx pq propose FILE --kind ${kind}` : `npx pq client --endpoint ${all[0]!.endpoint}`);
-  terminal.command('npx pq testnet stop');
+  terminal.command(own ? `${PQ} propose FILE --kind ${kind}` : `${PQ} client --endpoint ${all[0]!.endpoint}`);
+  terminal.command(`${PQ} testnet stop`);
 }
 
 /**
@@ -300,15 +301,15 @@ async function showReviewSteps(terminal: Terminal, all: readonly Member[], kind:
   );
   // The user's own model would refuse the fields of the sample.
   if (kind !== SAMPLE_KIND && (readLayout().models ?? readLayout().ruled ?? readLayout().schemas) !== undefined)
-    terminal.command(`npx pq propose FILE --kind ${kind}`);
+    terminal.command(`${PQ} propose FILE --kind ${kind}`);
   else terminal.command(curlLine(all[0]!.launch, { kind, data: DOUBTFUL }, wait));
-  terminal.command('npx pq review list');
+  terminal.command(`${PQ} review list`);
   terminal.line(
     `Answer it for all members, and see the ruling. Each member's queue is in its page too: http://${api}/#/reviews`,
   );
-  terminal.command('npx pq review approve ID');
-  terminal.command('npx pq review show ID');
-  terminal.command('npx pq testnet stop');
+  terminal.command(`${PQ} review approve ID`);
+  terminal.command(`${PQ} review show ID`);
+  terminal.command(`${PQ} testnet stop`);
 }
 
 /** Makes all nodes review this kind from the next start on. Throws `TESTNET_RUNNING`, `CONFIG_VALUE`. */
@@ -326,7 +327,7 @@ function chooseReview(review: string): void {
 /** Gives all nodes the rules of this file from the next start on. Throws `TESTNET_RUNNING`, `CONFIG_…`. */
 async function chooseRules(terminal: Terminal, file: string): Promise<void> {
   const layout = readLayout();
-  const ruled = readRulesFile(file);
+  const ruled = readTestnetRules(file);
   const rulesFile = existsSync(file) ? resolve(file) : undefined;
   if (JSON.stringify(ruled) === JSON.stringify(layout.ruled)) return writeLayout({ ...layout, rulesFile });
   if (hasLiveNode()) {
@@ -345,7 +346,7 @@ async function rereadRules(terminal: Terminal): Promise<void> {
   const warn = (text: string): void => terminal.line(terminal.paint('yellow', harmless(`${rulesFile} ${text}`)));
   if (!existsSync(rulesFile)) return warn('is gone, so the nodes keep its last rules. Give --rules to change them.');
   if (!hasLiveNode()) return chooseRules(terminal, rulesFile);
-  if (JSON.stringify(readRulesFile(rulesFile)) === JSON.stringify(ruled)) return;
+  if (JSON.stringify(readTestnetRules(rulesFile)) === JSON.stringify(ruled)) return;
   warn('has changed, but the nodes keep its earlier rules until you stop all of them and start again.');
 }
 

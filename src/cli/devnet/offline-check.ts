@@ -1,4 +1,5 @@
 /** Saves a proof or a certificate of a network, and checks it with `pq verify` in a separate process. */
+
 import { execFile } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { parseJson } from '../../json.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { RefusedReport, VerifiedReport } from '../commands/verify.ts';
 import { shellWord } from '../ui/format.ts';
+import { PQ } from '../ui/program-name.ts';
 import { mainFile } from './launch.ts';
 
 export interface OfflineCheck {
@@ -41,7 +43,7 @@ export async function checkOffline(
   replaceJsonFile(genesisFile, genesis);
   const words = ['verify', file, '--genesis', genesisFile];
   const report = await runVerifier([...words, ...(id === undefined ? [] : ['--id', id])]);
-  return { command: `npx pq ${words.map(shellWord).join(' ')}`, report };
+  return { command: `${PQ} ${words.map(shellWord).join(' ')}`, report };
 }
 
 async function runVerifier(words: readonly string[]): Promise<OfflineCheck['report']> {

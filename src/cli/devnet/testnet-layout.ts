@@ -50,7 +50,7 @@ export interface Layout {
   readonly pooled?: readonly string[];
   /** The kind whose undecided records are reviewed. */
   readonly review?: string;
-  /** The rules, lists, schemas and masks of every node, as their file had them when the nodes were started. */
+  /** The rules, lists, schemas, masks and thresholds of every node, as their file had them when the nodes were started. */
   readonly ruled?: RuleSettings;
   /** The absolute path of that file, if the rules came from one. */
   readonly rulesFile?: string | undefined;

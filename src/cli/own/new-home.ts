@@ -128,7 +128,7 @@ export async function rotateToNewHome(to: string, options: RotateOptions): Promi
   if (isQuorum && backup === undefined) terminal.line(IN_PLACE_ADVICE);
   if (committee.size === 1) terminal.line(`${LONE_MOVE_STEPS} Then go on below.`);
   else if (isQuorum && backup === undefined) terminal.line(`${QUORUM_MOVE_STEPS} Then go on below.`);
-  terminal.line('After the decision, stop the old validator, and start the new one:');
+  terminal.line('After the decision, stop the old validator if it still runs, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
 }
 

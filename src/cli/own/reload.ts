@@ -64,6 +64,7 @@ export function startReloadable(
       const stamps = files.stamps();
       const result = await reload(config, readWhole, validator, isForced);
       if (result.isReplaced) files.reloaded(stamps);
+      else files.refused(stamps);
       return result;
     });
     reloading = turn;

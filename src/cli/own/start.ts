@@ -92,7 +92,8 @@ async function start(options: StartOptions): Promise<ExitCode> {
     if (node.index === null && !hasAgreedKeys(home)) {
       const message =
         'This validator is no member, as far as it knows. The members answer it once they have let it in, and then it signs.';
-      log({ level: 'warn', code: 'NOT_A_MEMBER', message });
+      // A home with a consent is expected to wait for the members.
+      log({ level: existsSync(homePaths(home).consent) ? 'info' : 'warn', code: 'NOT_A_MEMBER', message });
     }
     if (settings.learn !== undefined) {
       const { lines, warnings } = await teach(node.service, settings.learn, settings);

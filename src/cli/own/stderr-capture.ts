@@ -10,6 +10,8 @@ import type { Log } from '../../node/log.ts';
 
 const [STDOUT, STDERR] = [1, 2];
 const CAPTURE_FILE = /^stderr-\d+\.log$/;
+/** An error or a warning of the program itself. */
+const CODED_LINE = /^(error|warn) ([A-Z][A-Z0-9_]+): /;
 /** The most text that is logged at once. The rest is left out. */
 const MAX_TEXT_BYTES = 64 * 1024;
 const LOOK_MS = 1_000;
@@ -47,7 +49,9 @@ export function captureStderr(home: string, log: Log): Log {
   // The program's own errors must reach the log also when the disk of the home is full.
   process.stderr.write = (text: string | Uint8Array, ...rest: unknown[]): boolean => {
     relay();
-    log({ level: 'error', code: 'STDERR', message: Buffer.from(text).toString().trim() });
+    const message = Buffer.from(text).toString().trim();
+    const [, level = 'error', code = 'STDERR'] = CODED_LINE.exec(message) ?? [];
+    log({ level: level as 'error' | 'warn', code, message });
     for (const done of rest) if (typeof done === 'function') process.nextTick(done);
     return true;
   };

@@ -1,4 +1,5 @@
 /** The text of `pq demo`: numbered steps, in lines that fit into 80 columns. */
+
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { DecisionName } from '../../protocol/types.ts';
 import { latenciesOf } from '../client-report.ts';
@@ -8,6 +9,7 @@ import type { LearningTask } from '../learning/task.ts';
 import { percentiles } from '../statistics.ts';
 import { bytes, duration, plural } from './format.ts';
 import { DECISION_STYLES } from './phases.ts';
+import { PQ } from './program-name.ts';
 import { table } from './table.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
 
@@ -108,10 +110,10 @@ export class DemoStory {
   next(isVerbose: boolean): void {
     this.#terminal.line(`\n${this.#terminal.paint('bold', 'Next')}`);
     this.#say('Start a network that keeps running, watch it in a browser, and send records:');
-    this.#terminal.command('npx pq testnet start');
+    this.#terminal.command(`${PQ} testnet start`);
     if (isVerbose) return;
     this.#say('Or run this again, with all figures:');
-    this.#terminal.command('npx pq demo --verbose');
+    this.#terminal.command(`${PQ} demo --verbose`);
   }
 
   #heading(text: string): void {

@@ -12,6 +12,8 @@ export const POLICY_LOOK_MS = 1000;
 /** A larger file counts as changed without a look at its content, because a hash would hold up the node. */
 const MAX_HASHED_BYTES = 32 * 2 ** 20;
 
+const REFUSED = 'A reload has refused them, and a restart may fail too. The log and pq doctor say why.';
+
 /** For the settings and for each of their files, a text that changes with it. */
 export type PolicyStamps = ReadonlyMap<string, string>;
 
@@ -25,9 +27,11 @@ export class PolicyFiles {
   readonly #known = new Map<string, { readonly state: string; readonly stamp: string }>();
   #loaded: PolicyStamps;
   #changed: readonly string[] = [];
+  /** The stamps of the files that the last reload could not use. */
+  #refused: string | undefined;
 
   /** Make it before the policy is read. `sources`: the files that the settings come from. */
-  constructor(sources: readonly string[], readSettings: () => Settings, advice = 'Run pq model reload.') {
+  constructor(sources: readonly string[], readSettings: () => Settings, advice = 'Run pq model reload --home FOLDER.') {
     this.#sources = sources;
     this.#readSettings = readSettings;
     this.#advice = advice;
@@ -37,7 +41,8 @@ export class PolicyFiles {
   get problems(): Problem[] {
     if (this.#changed.length === 0) return [];
     const names = this.#changed.map((path) => basename(path)).join(', ');
-    const message = `This validator has not read the changes of these files: ${names}. ${this.#advice}`;
+    const advice = this.#refused === JSON.stringify([...this.stamps()]) ? REFUSED : this.#advice;
+    const message = `This validator has not read the changes of these files: ${names}. ${advice}`;
     return [{ code: 'POLICY_CHANGED', level: 'warn', about: 'policy', message }];
   }
 
@@ -55,6 +60,11 @@ export class PolicyFiles {
   reloaded(stamps: PolicyStamps): void {
     this.#loaded = stamps;
     this.#changed = [];
+  }
+
+  /** `stamps`: those from just before the reload that failed. */
+  refused(stamps: PolicyStamps): void {
+    this.#refused = JSON.stringify([...stamps]);
   }
 
   look(): void {
