@@ -79,7 +79,6 @@ test('a second start succeeds while the nodes run, even if a file of their polic
 
 test('a test network votes by the thresholds in its file of rules', PATIENCE, async () => {
   const settings = {
-    rules: {},
     confidenceThreshold: 0.8,
     thresholds: { loan: { approveBelow: 1e-9, rejectAbove: 1e-8 } },
   };

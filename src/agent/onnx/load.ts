@@ -50,7 +50,7 @@ export interface LoadOptions {
  */
 export async function loadOnnx(file: string, options: LoadOptions = {}): Promise<OnnxFile> {
   const raw = await readBounded(file, MAX_MODEL_BYTES);
-  const model = parseModel(raw);
+  const model = parseModel(raw, file);
   const { operators, tensors } = checkModel(model, options.allowOperators ?? []);
   const folder = new ModelFolder(file, raw);
   const hasExternalData = await inlineExternalData(tensors, folder, raw.length);

@@ -44,7 +44,7 @@ function checkGraphSize(bytes: Uint8Array): void {
 }
 
 /** Parses bytes as an ONNX model with a graph. Throws `MODEL_NOT_ONNX`, `MODEL_TOO_BIG`. */
-export function parseModel(bytes: Uint8Array): ModelProto & { graph: GraphProto } {
+export function parseModel(bytes: Uint8Array, name = 'This'): ModelProto & { graph: GraphProto } {
   try {
     checkGraphSize(bytes);
     const model = fromBinary(ModelProtoSchema, bytes);
@@ -53,15 +53,15 @@ export function parseModel(bytes: Uint8Array): ModelProto & { graph: GraphProto 
       return { ...model, graph: model.graph };
   } catch (error) {
     if (isPqError(error)) throw error;
-    throw notOnnx(error);
+    throw notOnnx(name, error);
   }
-  throw notOnnx(undefined);
+  throw notOnnx(name, undefined);
 }
 
-const notOnnx = (cause: unknown): PqError =>
+const notOnnx = (name: string, cause: unknown): PqError =>
   new PqError(
     'MODEL_NOT_ONNX',
-    'This is not an ONNX model: export it as .onnx (torch.onnx.export, skl2onnx, tf2onnx, onnxmltools).',
+    `${name} is not an ONNX model, nor a file of trees. If it is damaged, copy it again. Otherwise export it as .onnx (torch.onnx.export, skl2onnx, tf2onnx, onnxmltools).`,
     {},
     cause,
   );

@@ -118,7 +118,7 @@ export function addTestnetCommand(program: Command): void {
     .option(...firstPort)
     .option('--windows <file>', 'windows for every node (docs/windows.md); may be repeated', collect(String), [])
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
-    .option(...RULES_OPTION)
+    .option(RULES_OPTION[0], `${RULES_OPTION[1]}; its thresholds count too`)
     .option(...SCHEMA_OPTION)
     .option('--review [kind]', `review undecided records of this kind (docs/reviews.md); default: ${SAMPLE_KIND}`)
     .option(...CONSENSUS_OPTION)

@@ -106,7 +106,7 @@ export function withRulesFiles(given: readonly Given[], config?: string): Given[
     );
   const file = fromFile(path);
   // A validator must not lose the rules of its config.yaml to a file without any.
-  if (file.rules === undefined && (file.masks === undefined || config !== undefined)) {
+  if (file.rules === undefined && ((file.masks ?? file.thresholds) === undefined || config !== undefined)) {
     const message = `${path} has no setting rules: write rules: {card: [{when: amount > 100, verdict: reject}]}.`;
     throw new UsageError('CONFIG_FILE', message, { path });
   }
