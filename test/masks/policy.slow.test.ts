@@ -79,12 +79,13 @@ test.each([
   [{ type: 'string', pattern: '^[1-9]+-[1-9]+$' }, '1-23', 'other separators'],
   [{ type: 'string', pattern: '^DE[0-9 ]+$' }, 'DE89 3704', 'other separators'],
   [{ enum: ['AB-1', 'AB1'] }, 'AB-1', 'other separators'],
-  [{ type: 'number' }, '15', 'other separators'],
+  [{ type: 'number', minimum: 0 }, '15', 'other separators'],
   [{ type: 'string', pattern: '^[0-9]{4}$' }, '0042', undefined],
   [{ type: 'string', pattern: '^[1-9][0-9]*$' }, '42', undefined],
   [{ type: 'string', pattern: '^[A-Z]{2}[0-9]{2}[A-Z0-9]{4,30}$' }, 'DE893704', undefined],
   [{ type: 'string', pattern: '^[0-9]{2}-[0-9]{2}$' }, '01-23', undefined],
-  [{ type: 'integer' }, '42', undefined],
+  [{ type: 'integer' }, '42', 'a minus sign'],
+  [{ type: 'integer', minimum: 0 }, '42', undefined],
 ])('the schema %j lets an allow list with %s have a second spelling: %s', async (payee, entry, way) => {
   const schema = written('spelt.json', { type: 'object', properties: { ...properties, payee } });
   const settings = { ...ruled('payee in known', 'approve'), schemas: { [kind]: schema }, lists: { known: [entry] } };

@@ -225,6 +225,8 @@ test('commands quote no cell of a masked kind, and guess no other kind for its r
 
   await network.restart(0, { windows: [network.write('loans.json', { ...windows, kind: 'loan' })] });
   const file = network.write('rows.csv', head + row(5, 1));
-  expect((await runPq(dirname(file), `propose rows.csv --api ${network.urls[0]}`)).stderr).toContain('USAGE_KIND');
+  expect((await runPq(dirname(file), `propose rows.csv --api ${network.urls[0]}`)).stderr).toMatch(
+    /USAGE_KIND.*--kind masked.card/,
+  );
   expect(await Array.fromAsync(network.nodes[0].list())).toEqual([]);
 });

@@ -21,7 +21,7 @@ export async function secondSpellingOf(
   const { breachOf } = await partSchemaOf(plain, [path], false);
   const takes = (value: unknown): boolean =>
     breachOf(path.split('.').reduceRight((inner, name) => ({ [name]: inner }), value) as Data) === undefined;
-  const fits = (id: string): boolean => takes(id) || (/^[1-9]\d*(?:\.\d*[1-9])?$/.test(id) && takes(Number(id)));
+  const fits = (id: string): boolean => takes(id) || (/^-?[1-9]\d*(?:\.\d*[1-9])?$/.test(id) && takes(Number(id)));
   const entries = Buffer.from(list.lines).toString().split('\n').slice(0, -1);
   const step = Math.ceil(entries.length / MAX_TRIED);
   for (const entry of [...entries.filter((_, i) => i % step === 0), ...USUAL_IDS]) {
@@ -42,6 +42,7 @@ function spellingsOf(id: string): Record<string, string[]> {
   return {
     'leading zeros': [`0${id}`, `00${id}`, id.replace(/^0+(?=.)/, '')],
     'other capitals': [id.toLowerCase(), id.toUpperCase()],
+    'a minus sign': [`-${id}`],
     'other separators': [bare, ...separated(bare), ...separated(id)],
   };
 }

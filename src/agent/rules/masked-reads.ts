@@ -55,7 +55,7 @@ export async function plainNeedOf(
     if (!isShared(path) || favours === !approves) continue;
     const way = await secondSpellingOf(plain!, path, lists.get(list)!);
     if (way !== undefined)
-      return `lets ${path} in ${list} help to approve, but the schema also allows an entry with ${way}, and both get one pseudonym. Make ${path} an integer, or give it a pattern or an enum that allows one spelling`;
+      return `lets ${path} in ${list} help to approve, but the schema also allows an entry with ${way}, and both get one pseudonym. Make ${path} an integer with "minimum": 0, or give it a pattern or an enum that allows one spelling`;
   }
   return undefined;
 }

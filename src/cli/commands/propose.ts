@@ -236,7 +236,12 @@ async function readRecords(
   if (kind === undefined && !hasKinds && isAnyKind)
     say(`The records get the kind ${DEFAULT_KIND}: --kind names another one.`);
   else if (kind === undefined && !hasKinds) {
-    throw new UsageError('USAGE_KIND', 'Say which models judge these records: give their kind, such as --kind loan.');
+    const advice =
+      masked.length === 0 ? 'loan.' : `${masked[0]}. All members read the records of a kind without a mask.`;
+    throw new UsageError(
+      'USAGE_KIND',
+      `Say which models judge these records: give their kind, such as --kind ${advice}`,
+    );
   }
   const records = new TableRecords(table, {
     kind: kind ?? (hasKinds ? undefined : DEFAULT_KIND),

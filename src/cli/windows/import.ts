@@ -135,6 +135,10 @@ export async function importTable(file: string, options: ImportOptions, around: 
   if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(failure.error, 'INTERRUPTED')) say(errorLine(failure.error));
   if (isPqError(failure.error, 'WINDOWS_IMPORTED')) return EXIT.NEGATIVE;
+  if (isPqError(failure.error, 'RECORD_SCHEMA')) {
+    say('Correct such rows, and import the table again: no row counts twice.');
+    return EXIT.NEGATIVE;
+  }
   if (unanswered > 0)
     say(`The node may have counted up to ${plural(unanswered, 'further row')}, and may forget them at a restart.`);
   say('Not all rows are imported. Run the same command again: no row counts twice.');
