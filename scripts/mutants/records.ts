@@ -215,8 +215,8 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: "reading: another member's record may break the schema",
     file: 'agent/modules.ts',
-    from: '? item.breach :',
-    to: '? undefined :',
+    from: 'item.breach ?? mask',
+    to: 'mask',
     tests: ['records/node'],
   },
   {
