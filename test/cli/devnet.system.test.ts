@@ -147,7 +147,7 @@ describe('pq', PATIENCE, () => {
     const lines = demo.output.split('\n');
     expect(lines.length).toBeLessThan(70);
     expect(lines.filter((line) => line.length > 80)).toEqual([]);
-    const [, ...printed] = /npx (pq verify .*)\n/.exec(demo.output)![1]!.split(' ');
+    const [, ...printed] = /\$ (?:npx )?(pq verify .*)\n/.exec(demo.output)![1]!.split(' ');
     const again = pq(...printed);
     const id = /VERIFIED {2}payment (\w+)/.exec(demo.output)![1]!;
     expect([await again.code(), again.output]).toEqual([0, expect.stringContaining(id)]);

@@ -97,7 +97,7 @@ test('a kind named masked.… stays plain at nodes of 0.3.0, and fails over unle
   const connection = await connect(network.urls, { genesis: network.genesis, failover: true, fetch: relay });
   const hidden = { ...card('secret'), kind: 'masked.card' };
   expect(await connection.propose({ ...card('a'), kind: 'masked.ball' })).toMatchObject({ ...YES, key: 'a' });
-  await expect(connection.propose(hidden)).rejects.toMatchObject({ code: 'RECORD_SCHEMA' });
+  await expect(connection.propose(hidden)).rejects.toMatchObject({ code: 'RECORD_UNMASKED' });
   isDown = true;
   expect(await connection.propose({ ...card('b'), kind: 'masked.ball' })).toMatchObject(YES);
   expect(await connection.get({ kind: 'masked.ball', key: 'a' })).toMatchObject(YES);

@@ -138,11 +138,11 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
   return terms;
 }
 
-/** If a table's rows may be of a masked kind, messages quote none of its cells from now on. `columns`: default: the fields of all schemas. */
-export function hideCellsFor(terms: Told['terms'], kind: string | undefined, columns?: readonly string[]): void {
+/** If a table's rows may be of a masked kind, messages quote none of its cells from now on. */
+export function hideCellsFor(terms: Told['terms'], kind: string | undefined): void {
   const isMasked = terms.entries().some(([name, { isMasked }]) => isMasked && name === (kind ?? name));
   const fields = terms.values().flatMap(({ schema }) => schema?.fields.keys().filter(Boolean) ?? []);
-  hideCells(isMasked ? (columns ?? fields) : undefined);
+  hideCells(isMasked ? fields : undefined);
 }
 
 /** The last of `models` has the fields that windows read. Release 0.2.0 states no `use`, but their types show it. */

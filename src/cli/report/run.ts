@@ -1,11 +1,13 @@
 /** One run of `pq report FILE`. It holds one batch of rows at a time. */
 import { MAX_BATCH } from '../../api/limits.ts';
+import { isMaskedKind } from '../../app/masked-format.ts';
+import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError } from '../../errors.ts';
-import { ProblemSummary } from '../../tables/problem.ts';
+import { hideCells, ProblemSummary } from '../../tables/problem.ts';
 import { csvText } from '../csv.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { DEFAULT_KIND, DEFAULT_LABEL } from '../model/records.ts';
-import { askForReadings, hideCellsFor } from '../propose/readings.ts';
+import { askForReadings } from '../propose/readings.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { plural } from '../ui/format.ts';
@@ -72,8 +74,8 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   const { nodes } = await findTarget(options);
   // Only a test network gives several nodes. All of them are the user's own, and pq propose may have used any of them.
   const anyMember = options.anyMember === true || options.id !== undefined || nodes.length > 1;
-  const { terms } = await askForReadings(nodes.slice(0, 1));
-  hideCellsFor(terms, options.kind, [options.id ?? options.key ?? DEFAULT_KEY, DEFAULT_LABEL]);
+  const isMasked = options.kind === undefined ? await hasMasks(nodes[0]!) : isMaskedKind(options.kind);
+  hideCells(isMasked ? [options.id ?? options.key ?? DEFAULT_KEY, DEFAULT_LABEL] : undefined);
   const rows = await LabelRows.open(file, options, say);
   const { kindless, ...counts } = await rows.check(say);
   if (sample && Math.min(counts.reject, counts.approve) === 0)
@@ -147,6 +149,11 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
   say(`${total - tally.answered} labels have no answer. ${RUN_AGAIN}`);
   return EXIT.NEGATIVE;
+}
+
+async function hasMasks(node: HttpNode): Promise<boolean> {
+  const { terms } = await askForReadings([node]);
+  return terms.values().some(({ isMasked }) => isMasked);
 }
 
 /** The kind that `pq propose` gives the rows of a table. Throws `USAGE_KIND`. */
