@@ -180,7 +180,7 @@ export class ModuleSet {
   #breachOf(item: ProposalData, budget: Budget): string | undefined {
     if (!(item instanceof ReadRecord)) return undefined;
     const mask = this.schemas.get(item.kind)?.mask;
-    const breach = item.breach ?? mask?.keyBreachIn(item.text);
+    const breach = item.breach ?? mask?.keyBreachIn(item.proposedText);
     if (mask !== undefined && breach !== undefined)
       budget.onFailure({
         cause: 'error',

@@ -147,3 +147,11 @@ test("another member's record may have undeclared fields, unless one could pass 
   for (const data of [{ 'fee.net': -1 }, { fee_net: -1 }, { Fee: 1 }, { channel: 1, fee: { net: -1 } }])
     expect(reader.of({ data }).breach).toBeDefined();
 });
+
+test.each([
+  ['^(own-[A-Za-z0-9_-]{3})?$', ['', 'own-a_-'], ['own-ab', 'own-abc\n', 'xown-abc', 'own-abcown-abc', 'own-abé']],
+  ['^[0-9]{2}-[A-Z]$', ['12-A'], ['', '12-a', '１2-A', '12-A\n']],
+])('the pattern %s of one length takes only its texts', (pattern, taken, refused) => {
+  const fits = (text) => linearPattern(pattern).test(text);
+  expect([...taken, ...refused].filter(fits)).toEqual(taken);
+});

@@ -66,6 +66,11 @@ export abstract class ReadRecord implements ProposalData {
   abstract get text(): string;
   abstract value<Type extends ValueType>(column: Column<Type>): Cell<Type>;
 
+  /** The text as it was proposed, without any windows. */
+  get proposedText(): string {
+    return this.text;
+  }
+
   /** As {@link breach}, for a record of this member's clients. Every undeclared field counts. */
   get ownBreach(): string | undefined {
     return this.breach;

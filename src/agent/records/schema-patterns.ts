@@ -6,6 +6,8 @@ import { PqError } from '../../errors.ts';
 const TOKEN = /\\.|\[(?:\\.|[^\]\\])*\]|./gs;
 /** A start whose length is fixed: it has only single characters, and counts such as `{2}`. */
 const FIXED_START = /^\^(?:\\.|\[(?:\\.|[^\]\\])*\]|\{\d+\}|[^\\[({*+?|])*$/s;
+/** A whole text of one length, or an empty one, such as a pseudonym. JavaScript needs no backtracking for it, and is much faster. */
+const FIXED_TEXT = /^\^\(?(?:[\w-]|\[[\w-]+\](?:\{\d{1,3}\})?)*(?:\)\?)?\$$/;
 /** The ranges of these classes in JavaScript. In RE2, they know only the blanks of ASCII. */
 const BLANKS: Readonly<Record<string, string>> = {
   '\\s': '\t-\r \xa0\u1680\u2000-\u200a\u202f\u205f\u3000\ufeff\u2028-\u2029',
@@ -33,6 +35,7 @@ export function linearPattern(pattern: string): Pattern {
   parts.push({ source: start, isWanted: true });
   try {
     const compiled = parts.map(({ source }) => RE2JS.compile(source));
+    if (FIXED_TEXT.test(pattern)) return Object.assign(new RegExp(pattern), { toString: () => pattern });
     return {
       test: (text) => compiled.every((each, i) => each.test(text) === parts[i]!.isWanted),
       toString: () => pattern,

@@ -122,6 +122,10 @@ class WindowedRecord extends ReadRecord {
     return textWithWindows(this.#record, this.#set, this.#values);
   }
 
+  override get proposedText(): string {
+    return this.#record.proposedText;
+  }
+
   override problemOf(column: Column): Unusable | undefined {
     return this.#record.problemOf(column);
   }
