@@ -5,7 +5,9 @@ import { MAX_RECORD_BYTES } from '../../src/app/record-format.ts';
 import { MAX_WITHIN_MS } from '../../src/node/features/review/limits.ts';
 import { DEFAULT_PARAMETERS } from '../../src/protocol/committee/genesis.ts';
 
-const [SECOND, DAY, MIB] = [1000, 86_400_000, 2 ** 20];
+const SECOND = 1000;
+const DAY = 86_400_000;
+const MIB = 2 ** 20;
 const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const page = read('docs/reference/limits.md');
 

@@ -14,7 +14,7 @@ export interface Topic {
 const API = ['--home', '--api', '--api-token-file'];
 const CHANGES = ['--join', '--leave', '--rotate'];
 
-/** By the words that name a command. */
+/** The keys are the words that name a command. */
 export const TOPICS: Readonly<Record<string, Topic>> = {
   demo: { summary: 'let four validators decide on sample payments', example: '--count 200' },
   testnet: { summary: 'run a development network in the background' },
