@@ -77,7 +77,6 @@ export function addModelCommand(program: Command): void {
       [],
     )
     .option('--model <file>', 'take the features of this model')
-
     .action(async (records: string, options: FeaturesOptions) => {
       process.exitCode = await printFeatures(records, options);
     });
