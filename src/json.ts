@@ -191,3 +191,8 @@ class PlainNames {
     return standIn;
   }
 }
+
+/** True for an object, but not for a list or null. */
+export function isJsonObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

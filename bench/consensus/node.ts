@@ -5,7 +5,7 @@ import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { PAYMENT_DATA } from '../../src/app/payments-format.ts';
 import { devnetSeed } from '../../src/node/devnet.ts';
 import { initHome } from '../../src/node/home/home.ts';
-import { startNode } from '../../src/node/node.ts';
+import { openNode } from '../../src/node/node.ts';
 import { openIdentity, signerNamed } from '../../src/node/signer.ts';
 import { genesisOf, type Workload } from './workload.ts';
 
@@ -20,7 +20,7 @@ agent.configure({ maxProposalsPerSec: 1_000_000 });
 if (workload === 'models') await agent.loadModel(shippedModel(own));
 else agent.addModule('approve-all', APPROVE, [PROTOCOL_DATA.OTHER, PAYMENT_DATA]);
 await initHome(home!, { genesis, seed: devnetSeed(own) });
-const node = await startNode({
+const node = await openNode({
   home: home!,
   genesis,
   identity: openIdentity(devnetSeed(own), signerNamed(signer!)),

@@ -13,7 +13,7 @@ import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { initHome, readGenesis } from '../../src/node/home/home.ts';
 import { createGenesis, validatorEntry } from '../../src/node/new-genesis.ts';
-import { type Node, startNode } from '../../src/node/node.ts';
+import { type Node, openNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';
@@ -96,7 +96,7 @@ async function start(home: string, seed: Uint8Array, snapshotEvery: number, peer
   const agent = new Agent();
   agent.addModule('approve', { verdict: 'approve', weight: 1 }, ['order', PROTOCOL_DATA.UPGRADE]);
   const [genesis, identity, listen] = [await readGenesis(home), identityFromSeed(seed), { host: '127.0.0.1', port: 0 }];
-  return startNode({ home, genesis, identity, agent, joining: true, history: { snapshotEvery }, listen, peers });
+  return openNode({ home, genesis, identity, agent, joining: true, history: { snapshotEvery }, listen, peers });
 }
 
 function order(): Proposal {

@@ -10,7 +10,7 @@ import { readSnapshot, snapshotPieces } from '../../src/node/history/snapshots.t
 import { install } from '../../src/node/history/transfer/install.ts';
 import { initHome, readGenesis } from '../../src/node/home/home.ts';
 import { createGenesis, validatorEntry } from '../../src/node/new-genesis.ts';
-import { type Node, startNode } from '../../src/node/node.ts';
+import { type Node, openNode } from '../../src/node/node.ts';
 import { decodeBlock } from '../../src/protocol/blocks/block.ts';
 import { decodeCertificate } from '../../src/protocol/proofs/certificate.ts';
 import { SnapshotFiles } from '../../src/store/snapshot-files.ts';
@@ -26,7 +26,7 @@ export async function startHome(home: string): Promise<Node> {
   agent.addModule('approve', { verdict: 'approve', weight: 1 }, [KIND]);
   const [genesis, identity] = [await readGenesis(home), identityFromSeed(SEED)];
   const [listen, history] = [{ host: '127.0.0.1', port: 0 }, { snapshotEvery: SNAPSHOT_EVERY }];
-  return startNode({ home, genesis, identity, agent, listen, history });
+  return openNode({ home, genesis, identity, agent, listen, history });
 }
 
 /** Has a new record with a key approved. */

@@ -4,7 +4,7 @@ import { exampleOr } from './example-file.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import { LLMModel } from './llm/llm-model.ts';
 import { NeuralModel } from './neural-model.ts';
-import { parseJson } from './onnx/card.ts';
+import { parseModelJson } from './onnx/card.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 import { OnnxModel, type OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
@@ -35,7 +35,7 @@ export async function openModel(path: string, { pool, ...options }: OpenModelOpt
     const own = typeof pool === 'function' ? await pool() : pool;
     return (isTrees ? TreeModel : OnnxModel).open(file, { ...options, ...(own && { pool: own }) });
   }
-  const value = parseJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
+  const value = parseModelJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
   const { type = 'simple' } = (value ?? {}) as { readonly type?: unknown };
   const kinds = { simple: SimpleModel, neural: NeuralModel, llm: LLMModel } as const;
   const found = Object.hasOwn(kinds, String(type)) ? kinds[type as keyof typeof kinds] : undefined;

@@ -12,7 +12,7 @@ import { MAX_CARD_BYTES, MAX_NEURAL_WEIGHTS, NEURAL_ROWS } from './limits.ts';
 import type { Model } from './model.ts';
 import { printDoubts } from './model-doubt.ts';
 import type { ModelSource } from './model-source.ts';
-import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
+import { brierOfCard, parseCard, parseModelJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
@@ -63,7 +63,7 @@ export class NeuralModel implements Model {
   readonly #calibration: Calibration;
 
   private constructor(name: string, bytes: Uint8Array) {
-    const card = parseCard(parseJson(decodeText(bytes, name), name));
+    const card = parseCard(parseModelJson(decodeText(bytes, name), name));
     this.name = name;
     this.kind = card.kind ?? ANY_KIND;
     this.sha256 = sha256(bytes);

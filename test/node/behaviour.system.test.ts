@@ -10,7 +10,7 @@ import { fromHex } from '../../src/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
 import { initHome } from '../../src/node/home/home.ts';
-import { startNode } from '../../src/node/node.ts';
+import { openNode } from '../../src/node/node.ts';
 import { decodeProposal, encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { chainIdOf } from '../../src/protocol/committee/genesis.ts';
 import type { ProposalId } from '../../src/protocol/types.ts';
@@ -38,7 +38,7 @@ async function startedWith(card: SimpleModelFile, genesis = devnetGenesis(1)) {
     weight: 1,
   }));
   const listen = { host: '127.0.0.1', port: 0 };
-  const node = await startNode({ home, genesis, identity: devnetIdentity(0), listen, agent, log: () => {} });
+  const node = await openNode({ home, genesis, identity: devnetIdentity(0), listen, agent, log: () => {} });
   onTestFinished(() => node.stop());
   const chainId = chainIdOf(kernels, genesis);
   let nonce = 0;

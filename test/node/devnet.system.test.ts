@@ -5,7 +5,7 @@ import { accountId } from '../../src/app/payments-format.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
 import { initHome } from '../../src/node/home/home.ts';
-import { type Node, startNode } from '../../src/node/node.ts';
+import { type Node, openNode } from '../../src/node/node.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { certified, submit } from './network.ts';
 import { temporaryDirectory } from './temporary.ts';
@@ -31,7 +31,7 @@ async function startDevnet(): Promise<Node[]> {
   for (let index = 0; index < 4; index++) {
     const home = temporaryDirectory();
     await initHome(home, { genesis, seed: devnetSeed(index) });
-    const node = await startNode({
+    const node = await openNode({
       home,
       genesis,
       identity: devnetIdentity(index),

@@ -17,7 +17,7 @@ import {
 } from '../../src/node/devnet.ts';
 import { enterNetwork, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/node/home/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
-import { startNode } from '../../src/node/node.ts';
+import { openNode } from '../../src/node/node.ts';
 import { parseGenesis } from '../../src/protocol/committee/genesis.ts';
 import { createSignedRecord, openSignedRecord } from '../../src/store/signed-record.ts';
 import { openStore } from '../../src/store/store.ts';
@@ -77,29 +77,29 @@ test('a home is made once, and for a validator of its genesis document only', as
 test('a home of another chain is refused, by its store and by its record', async () => {
   const home = temporaryDirectory();
   await initHome(home, { genesis: testGenesis(1), seed: seedOf(0) });
-  const node = await startNode(options(home));
+  const node = await openNode(options(home));
   await node.stop();
   const other = { ...testGenesis(1), chainName: 'another' };
-  await expect(startNode({ ...options(home), genesis: other })).rejects.toMatchObject({ code: 'NODE_OTHER_CHAIN' });
+  await expect(openNode({ ...options(home), genesis: other })).rejects.toMatchObject({ code: 'NODE_OTHER_CHAIN' });
   const mixed = temporaryDirectory();
   await initHome(mixed, { genesis: other, seed: seedOf(0) });
-  await expect(startNode(options(mixed))).rejects.toMatchObject({ code: 'NODE_OTHER_CHAIN' });
+  await expect(openNode(options(mixed))).rejects.toMatchObject({ code: 'NODE_OTHER_CHAIN' });
   // What was refused has let go of its home.
-  await (await startNode({ ...options(mixed), genesis: other })).stop();
+  await (await openNode({ ...options(mixed), genesis: other })).stop();
 });
 
 test('a home of protocol version 1 is refused with what to do, by its genesis document and by its store', async () => {
   const home = temporaryDirectory();
   const genesis = testGenesis(1);
   await initHome(home, { genesis, seed: seedOf(0) });
-  await (await startNode(options(home))).stop();
+  await (await openNode(options(home))).stop();
   const paths = homePaths(home);
   // Version 1 marked its stores with the chain alone.
   const store = await openStore(paths.data);
   store.setMeta('protocolVersion', new Uint8Array(0));
   await store.close();
   const refusal = { code: 'HOME_VERSION', data: { version: 1, expected: 2 } };
-  await expect(startNode(options(home))).rejects.toMatchObject(refusal);
+  await expect(openNode(options(home))).rejects.toMatchObject(refusal);
   await expect(checkStore({ home, genesis })).rejects.toMatchObject(refusal);
   writeFileSync(paths.genesis, JSON.stringify({ ...genesis, version: 1 }));
   await expect(readGenesis(home)).rejects.toMatchObject({ code: 'GENESIS_VERSION' });
@@ -110,16 +110,16 @@ test('a stranger to the committee and models that may take too long are refused'
   const home = temporaryDirectory();
   await initHome(home, { genesis: testGenesis(1), seed: seedOf(0) });
   const stranger = { ...options(home), identity: identityFromSeed(seedOf(5)) };
-  await expect(startNode(stranger)).rejects.toMatchObject({ code: 'NODE_NOT_A_VALIDATOR' });
+  await expect(openNode(stranger)).rejects.toMatchObject({ code: 'NODE_NOT_A_VALIDATOR' });
   const slow = options(home);
   slow.agent.configure({ timeoutPhase: 1001 });
-  await expect(startNode(slow)).rejects.toMatchObject({ code: 'CONFIG_TIMEOUT_PHASE' });
+  await expect(openNode(slow)).rejects.toMatchObject({ code: 'CONFIG_TIMEOUT_PHASE' });
 });
 
 test('without its last-signed record a node starts, says so, signs nothing, and takes nothing that it could not propose', async () => {
   const home = temporaryDirectory();
   const log: LogLine[] = [];
-  const node = await startNode(options(home, log));
+  const node = await openNode(options(home, log));
   expect(log.map(({ code }) => code)).toContain('SIGNED_RECORD_MISSING');
   expect(await node.service.proposals.submit([proposalOf(1)])).toMatchObject([
     { taken: false, code: 'NODE_NOT_SIGNING' },
@@ -137,7 +137,7 @@ test('a record that is ahead of the store stops the validator from signing an ea
   const ahead = { ...last, round: 50 as typeof last.round, digest: new Uint8Array(32).fill(9) as typeof last.digest };
   await record.write(ahead);
   await record.close();
-  const node = await startNode(options(home));
+  const node = await openNode(options(home));
   expect(node.status().round).toBeGreaterThanOrEqual(50);
   await node.stop();
   await expect(createSignedRecord(homePaths(home).record, last.chainId)).rejects.toMatchObject({

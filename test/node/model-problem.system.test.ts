@@ -6,7 +6,7 @@ import type { NodeEvent } from '../../src/client/events.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
 import { initHome } from '../../src/node/home/home.ts';
-import { startNode } from '../../src/node/node.ts';
+import { openNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { certified, submit } from './network.ts';
 import { temporaryDirectory } from './temporary.ts';
@@ -20,7 +20,7 @@ test('a validator whose model misses a field says which one, as an alarm and in 
   const agent = new Agent();
   agent.addModel(SimpleModel.of({ kind: 'loan', input: ['applicant.risk'], weights: [10], bias: -5 }, 'loans'));
   const identity = devnetIdentity(0);
-  const node = await startNode({
+  const node = await openNode({
     home,
     genesis,
     identity,

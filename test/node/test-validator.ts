@@ -5,7 +5,7 @@ import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
 import type { Log } from '../../src/node/log.ts';
 import { validatorEntry } from '../../src/node/new-genesis.ts';
-import { type Node, startNode } from '../../src/node/node.ts';
+import { type Node, openNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { DEFAULT_PARAMETERS, type Genesis } from '../../src/protocol/committee/genesis.ts';
 import { EchoApplication } from './echo-application.ts';
@@ -56,7 +56,7 @@ export interface TestValidator {
 }
 
 export function startTestValidator({ index, genesis, home, peers, ...rest }: TestValidator): Promise<Node> {
-  return startNode({
+  return openNode({
     home,
     genesis,
     identity: rest.identity ?? identityFromSeed(seedOf(index)),

@@ -9,7 +9,7 @@ import { CallQueue, type Outcome, Retry, type Task } from '../call-queue.ts';
 import { FieldReader, type Row, type Unread, WHOLE_RECORD } from '../features/fields.ts';
 import { MAX_CARD_BYTES, MAX_RECORD_CHARACTERS } from '../limits.ts';
 import type { Model } from '../model.ts';
-import { brierOfCard, parseCard, parseJson } from '../onnx/card.ts';
+import { brierOfCard, parseCard, parseModelJson } from '../onnx/card.ts';
 import { readBounded } from '../onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
@@ -79,7 +79,7 @@ export class LLMModel implements Model {
 
   /** Reads a configuration from a JSON file. Throws `MODEL_FILE_MISSING`, `MODEL_CARD`. */
   static async open(file: string): Promise<LLMModel> {
-    const value = parseJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
+    const value = parseModelJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
     const { type: _, ...config } = value as LLMModelConfig & { readonly type?: string };
     return new LLMModel(config, file);
   }

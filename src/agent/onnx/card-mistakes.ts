@@ -1,7 +1,8 @@
 /** Finds the fields of a card that are misspelt or misplaced. Other unknown names are left to `unread-entries.ts`. */
 import { isDeepStrictEqual } from 'node:util';
 import { isPqError, PqError } from '../../errors.ts';
-import { type Card, isRecord, parseCard } from './card.ts';
+import { isJsonObject } from '../../json.ts';
+import { type Card, parseCard } from './card.ts';
 import type { GraphFacts } from './graph.ts';
 import { type ResolvedHead, resolveHead } from './head.ts';
 
@@ -37,7 +38,7 @@ function pathOf(written: string): string | undefined {
 /** The entries that are not read, each with its place as text. In other objects than `output`, only `rejectClasses` is a mistake. */
 function unreadEntries({ facts, outputFacts = {}, parameters }: Card): (readonly [string, string, unknown])[] {
   const entriesOf = (holder: string, fields: unknown) =>
-    Object.entries(isRecord(fields) ? fields : {}).map(
+    Object.entries(isJsonObject(fields) ? fields : {}).map(
       ([name, value]) => [holder && ` inside of ${JSON.stringify(holder)}`, name, value] as const,
     );
   const nested = Object.entries({ ...facts, parameters })

@@ -1,7 +1,7 @@
 /** A model's card: what it judges, which features it reads, how its output becomes P(should be rejected), and where it comes from. */
 import type { ModelProto } from 'onnx-buf';
 import { isPqError, PqError } from '../../errors.ts';
-import { parseJson as parseAnyJson } from '../../json.ts';
+import { isJsonObject, parseJson } from '../../json.ts';
 import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
 import { cardPathsOf, onnxCardPathsOf } from '../card-paths.ts';
@@ -53,13 +53,11 @@ function refuse(field: string, wanted: string, value: unknown): never {
   throw new PqError('MODEL_CARD', `The card's "${field}" must be ${wanted}.`, { field, value });
 }
 
-export const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 const isStrings = (value: unknown): value is string[] =>
   Array.isArray(value) && value.every((entry) => typeof entry === 'string');
 
 function parseOutput(value: unknown): Pick<Card, 'output' | 'outputFacts'> {
-  if (!isRecord(value)) refuse('output', 'an object', value);
+  if (!isJsonObject(value)) refuse('output', 'an object', value);
   const { tensor, task, scale, rejectClasses, ...outputFacts } = value;
   if (tensor !== undefined && typeof tensor !== 'string') refuse('output.tensor', 'the name of an output', tensor);
   const knownTask = TASKS.find((name) => name === task);
@@ -91,7 +89,7 @@ function isKind(kind: unknown): kind is string {
 
 /** Checks a card. Throws `MODEL_CARD` with what to change. */
 export function parseCard(value: unknown): Card {
-  if (!isRecord(value)) refuse('(whole)', 'a JSON object', value);
+  if (!isJsonObject(value)) refuse('(whole)', 'a JSON object', value);
   const { kind, input, parameters, output, calibration, sha256, ...facts } = value;
   if (kind !== undefined && !isKind(kind))
     refuse('kind', 'the kind of the records that it judges, such as "loan", or "*" for every kind', kind);
@@ -111,10 +109,10 @@ export function parseCard(value: unknown): Card {
 }
 
 /** Parses JSON text of `source`. Throws `MODEL_CARD`. */
-export function parseJson(text: string, source: string): unknown {
+export function parseModelJson(text: string, source: string): unknown {
   try {
     // Released cards may repeat a name, as people do for comments.
-    return parseAnyJson(text);
+    return parseJson(text);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new PqError('MODEL_CARD', `${source} is not JSON: ${reason}.`, { source }, error);
@@ -123,7 +121,7 @@ export function parseJson(text: string, source: string): unknown {
 
 /** Reads a card's file. An error names the file. Throws `MODEL_CARD`. */
 function cardIn(path: string, bytes: Uint8Array): Card {
-  const value = parseJson(decodeText(bytes, path), path);
+  const value = parseModelJson(decodeText(bytes, path), path);
   try {
     return parseCard(value);
   } catch (error) {
@@ -137,7 +135,7 @@ function cardOfMetadata(model: ModelProto): Card | null {
   const fields: Record<string, unknown> = {};
   for (const { key, value } of model.metadataProps) {
     if ((FIELDS as readonly string[]).includes(key))
-      fields[key] = /^[[{]/.test(value) ? parseJson(value, `metadata "${key}"`) : value;
+      fields[key] = /^[[{]/.test(value) ? parseModelJson(value, `metadata "${key}"`) : value;
   }
   return Object.keys(fields).length === 0 ? null : parseCard(fields);
 }
@@ -176,6 +174,6 @@ export function requireHash(card: Card | null | undefined, hash: string, file: s
 
 /** The Brier score on held-out records that a card states in `metrics.brier`. */
 export function brierOfCard({ facts }: Pick<Card, 'facts'>): number | undefined {
-  const { brier } = isRecord(facts.metrics) ? facts.metrics : {};
+  const { brier } = isJsonObject(facts.metrics) ? facts.metrics : {};
   return typeof brier === 'number' && brier >= 0 && brier <= 1 ? brier : undefined;
 }

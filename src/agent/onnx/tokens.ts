@@ -1,11 +1,12 @@
 /** `tokens/1`: the token ids of a text, as the `tokenizer.json` of a Hugging Face model makes them. */
 import { Tokenizer } from '@huggingface/tokenizers';
 import { PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { decodeText } from '../../text.ts';
 import type { Extractor } from '../features/extractor.ts';
 import { WHOLE_RECORD } from '../features/fields.ts';
 import { MAX_CARD_BYTES, MAX_TOKENIZER_BYTES, MAX_TOKENS } from '../limits.ts';
-import { type Card, isRecord, parseJson } from './card.ts';
+import { type Card, parseModelJson } from './card.ts';
 import type { ModelFolder } from './folder.ts';
 import { type TensorFacts, widthOf } from './tensor-facts.ts';
 
@@ -40,7 +41,7 @@ interface TokenParameters {
 
 const isLength = (value: unknown): value is number =>
   Number.isInteger(value) && Number(value) > 0 && Number(value) <= MAX_TOKENS;
-const recordOf = (value: unknown): Record<string, unknown> => (isRecord(value) ? value : {});
+const recordOf = (value: unknown): Record<string, unknown> => (isJsonObject(value) ? value : {});
 
 function parse(parameters: unknown): TokenParameters {
   const { field, tokenizer = 'tokenizer.json', maxTokens, ...others } = recordOf(parameters);
@@ -60,9 +61,13 @@ export async function readTokenizer(parameters: unknown, folder: ModelFolder): P
   const tokenizer = decodeText(await folder.require(name, MAX_TOKENIZER_BYTES), name);
   const configBytes = await folder.read(CONFIG, MAX_CARD_BYTES);
   const config = configBytes === null ? '{}' : decodeText(configBytes, CONFIG);
-  const { truncation } = recordOf(parseJson(tokenizer, name));
+  const { truncation } = recordOf(parseModelJson(tokenizer, name));
   // tokenizer.json keeps the length of the last call before it was saved. Python's `truncation=True` does not use that one.
-  const lengths = [maxTokens, recordOf(parseJson(config, CONFIG)).model_max_length, recordOf(truncation).max_length];
+  const lengths = [
+    maxTokens,
+    recordOf(parseModelJson(config, CONFIG)).model_max_length,
+    recordOf(truncation).max_length,
+  ];
   return { tokenizer, config, maxTokens: lengths.find(isLength) ?? null };
 }
 
@@ -74,7 +79,7 @@ export async function withClassColumns(card: Card, folder: ModelFolder): Promise
   const stated = card.output?.rejectClasses ?? [];
   const bytes = stated.every(Number.isInteger) ? null : await folder.read(MODEL_CONFIG, MAX_CARD_BYTES);
   if (bytes === null) return card;
-  const names = recordOf(recordOf(parseJson(decodeText(bytes, MODEL_CONFIG), MODEL_CONFIG)).id2label);
+  const names = recordOf(recordOf(parseModelJson(decodeText(bytes, MODEL_CONFIG), MODEL_CONFIG)).id2label);
   // The only column of a model is about class 1, whatever its name is.
   if (Object.keys(names).length < 2) return card;
   const rejectClasses = stated.map((entry) => {
@@ -122,8 +127,8 @@ class TextEncoding {
   readonly #padding: { readonly id: number; readonly length: number; readonly isLeft: boolean } | null;
 
   constructor(files: TokenizerFiles, name: string, graphWidth: number | null) {
-    const file = recordOf(parseJson(files.tokenizer, name));
-    const config = recordOf(parseJson(files.config, CONFIG));
+    const file = recordOf(parseModelJson(files.tokenizer, name));
+    const config = recordOf(parseModelJson(files.config, CONFIG));
     const { maxTokens } = files;
     this.#prepare = preparationFor(recordOf(file.normalizer));
     const [truncation, padding] = [recordOf(file.truncation), recordOf(file.padding)];

@@ -1,6 +1,7 @@
 /** The single values of a record, and the fields of a model that read them. */
+
+import { isJsonObject } from '../../json.ts';
 import { type Field, WHOLE_RECORD } from '../features/fields.ts';
-import { isRecord } from '../onnx/card.ts';
 import type { ProposalData } from '../proposals.ts';
 
 /** Further fields of a record cannot be reasons. */
@@ -15,7 +16,7 @@ export function leavesOf(records: readonly Data[], read?: readonly Field[]): Ste
   const leaves = new Map<string, Steps>();
   const open = records.map((data): readonly [Steps, unknown] => [[], data]);
   for (const [steps, value] of open) {
-    if (isRecord(value)) for (const [name, inner] of Object.entries(value)) open.push([[...steps, name], inner]);
+    if (isJsonObject(value)) for (const [name, inner] of Object.entries(value)) open.push([[...steps, name], inner]);
     else if (value !== undefined) leaves.set(JSON.stringify(steps), steps);
   }
   const all = [...leaves.values()];
@@ -34,14 +35,17 @@ export function plainName(name: string): string {
 }
 
 export function leafAt(data: Data, steps: Steps): unknown {
-  return steps.reduce<unknown>((at, step) => (isRecord(at) && Object.hasOwn(at, step) ? at[step] : undefined), data);
+  return steps.reduce<unknown>(
+    (at, step) => (isJsonObject(at) && Object.hasOwn(at, step) ? at[step] : undefined),
+    data,
+  );
 }
 
 /** A copy in which one value is replaced. `undefined` removes it. */
 export function withLeaf(data: Data, steps: Steps, value: unknown): Data {
   return steps.reduceRight((inner, step, depth) => {
     const holder = leafAt(data, steps.slice(0, depth));
-    const { [step]: _, ...others } = isRecord(holder) ? holder : {};
+    const { [step]: _, ...others } = isJsonObject(holder) ? holder : {};
     return inner === undefined ? others : { ...others, [step]: inner };
   }, value) as Data;
 }

@@ -1,8 +1,8 @@
 /** The parts of a card that shape a model's reasons: `reasons` and `reference`. */
 
 import { PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { type Field, WHOLE_RECORD } from '../features/fields.ts';
-import { isRecord } from '../onnx/card.ts';
 import { type Data, plainName } from './leaves.ts';
 
 export const MAX_CODE_LENGTH = 32;
@@ -23,13 +23,13 @@ export interface ReasonCard {
 
 /** Older cards may use both names for notes. So only an object counts, and for `reasons` only one of objects. Throws `MODEL_CARD`. */
 export function reasonCardOf({ reasons, reference }: Readonly<Record<string, unknown>>): ReasonCard {
-  const entries = Object.entries(isRecord(reasons) ? reasons : {});
+  const entries = Object.entries(isJsonObject(reasons) ? reasons : {});
   const isMeant = entries.some(
-    ([, entry]) => isRecord(entry) && ('code' in entry || 'text' in entry || 'absent' in entry),
+    ([, entry]) => isJsonObject(entry) && ('code' in entry || 'text' in entry || 'absent' in entry),
   );
   return {
     wordings: new Map(isMeant ? entries.map(([field, entry]) => [field, wordingsOf(field, entry)]) : []),
-    reference: isRecord(reference) ? reference : undefined,
+    reference: isJsonObject(reference) ? reference : undefined,
   };
 }
 
@@ -48,13 +48,13 @@ export function requireWorded(
 }
 
 function wordingsOf(field: string, entry: unknown): Wording & { readonly absent?: Wording } {
-  if (!isRecord(entry) || entry.absent === undefined) return wordingOf(field, entry);
+  if (!isJsonObject(entry) || entry.absent === undefined) return wordingOf(field, entry);
   const { absent, ...present } = entry;
   return { ...wordingOf(field, present), absent: wordingOf(field, absent) };
 }
 
 function wordingOf(field: string, entry: unknown): Wording {
-  const { code, text, ...others } = isRecord(entry) ? entry : { entry };
+  const { code, text, ...others } = isJsonObject(entry) ? entry : { entry };
   const fits = (value: unknown, most: number): value is string | undefined =>
     value === undefined || (typeof value === 'string' && value !== '' && value.length <= most);
   const written = Number.isSafeInteger(code) ? String(code) : code;

@@ -1,7 +1,7 @@
 /** Lists the fields that a JSON Schema declares, with their types. The list types tables and amounts, and checks a policy. */
 import { PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { namedValue } from '../../protocol/named-value.ts';
-import { isRecord } from '../onnx/card.ts';
 import { type Spelling, spelt } from './spellings.ts';
 import type { Data } from './values.ts';
 
@@ -59,7 +59,7 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
   const shapeOf = (part: unknown, around: readonly unknown[]): Shape => {
     if (++parts > MAX_PARTS)
       throw new PqError('SCHEMA_INVALID', `It has more than ${MAX_PARTS} parts with its references: simplify it.`);
-    if (!isRecord(part) || around.includes(part)) return part === false ? { ...ANYTHING, types: [] } : ANYTHING;
+    if (!isJsonObject(part) || around.includes(part)) return part === false ? { ...ANYTHING, types: [] } : ANYTHING;
     const below = (each: unknown): Shape => shapeOf(each, [...around, part]);
     const { $ref, allOf = [], anyOf, oneOf, properties = {}, required = [] } = part;
     const own: Shape = {
@@ -95,9 +95,9 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
 
 /** The parts that describe the elements of a list, or the values of a map. */
 function restOf({ prefixItems, items, patternProperties, additionalProperties, properties }: Data): unknown[] {
-  if (isRecord(patternProperties)) return [...Object.values(patternProperties), additionalProperties ?? true];
+  if (isJsonObject(patternProperties)) return [...Object.values(patternProperties), additionalProperties ?? true];
   if (additionalProperties === true && properties === undefined) return [true];
-  return prefixItems ? [] : [items, additionalProperties].filter(isRecord).slice(0, 1);
+  return prefixItems ? [] : [items, additionalProperties].filter(isJsonObject).slice(0, 1);
 }
 
 /** Also finds an element of a list, a value of a map, and a field whose name a library has changed. */

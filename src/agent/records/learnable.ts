@@ -1,6 +1,6 @@
 /** Forests and shared models go to all members, and name their categories. So they learn a masked kind only from open fields and windows. */
 import { isMaskedKind } from '../../app/masked-format.ts';
-import { isRecord } from '../onnx/card.ts';
+import { isJsonObject } from '../../json.ts';
 import type { PolicyReaders } from './kind-readers.ts';
 import type { Data } from './values.ts';
 
@@ -29,7 +29,7 @@ export function learnableData<Given extends Data>(
       Object.entries(holder).flatMap(([name, value]) => {
         const path = before + name;
         if (isOpen(path)) return [[name, value]];
-        return fields.has(path) && isRecord(value) ? [[name, openPart(value, `${path}.`)]] : [];
+        return fields.has(path) && isJsonObject(value) ? [[name, openPart(value, `${path}.`)]] : [];
       }),
     );
   return openPart(data, '') as Given;

@@ -12,9 +12,8 @@ import { MASK_FIELD, type Plain, PSEUDONYM, withoutBox } from '../../app/masked-
 import { type Json, type JsonRecord, MAX_RECORD_BYTES, recordText } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { isPqError, PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
+import { isJsonObject, parseJson } from '../../json.ts';
 import { namedValue } from '../../protocol/named-value.ts';
-import { isRecord } from '../onnx/card.ts';
 import { Column } from './column.ts';
 import { looseForm } from './loose-form.ts';
 import { RecordReader } from './reader.ts';
@@ -143,7 +142,7 @@ export class Mask {
       const usable = mode === 'open' || found === undefined ? found : converted(found, 'id');
       // The field would be absent for all members, and could pass a limit.
       if (usable instanceof Unusable) refuse(path, usable.problem);
-      if (isRecord(found)) refuse(path, 'must not be an object');
+      if (isJsonObject(found)) refuse(path, 'must not be an object');
       const written = namedValue(record.data, steps);
       if (!mayBeMasked && found !== undefined && found !== written) refuse(path, 'must be a field inside of an object');
       if (usable === undefined) {

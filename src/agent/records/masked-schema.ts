@@ -1,9 +1,8 @@
 /** Derives the schema of the records that members exchange from that of the plain records. */
 import { MASK_FIELD } from '../../app/masked-format.ts';
 import { PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
+import { isJsonObject, parseJson } from '../../json.ts';
 import { namedValue } from '../../protocol/named-value.ts';
-import { isRecord } from '../onnx/card.ts';
 import { stepsOfPointer } from './declared-fields.ts';
 import type { Mask } from './mask.ts';
 import { type RecordSchema, schemaOf } from './schema.ts';
@@ -84,7 +83,7 @@ function partAt(document: Data, path: readonly string[], choices: 'all' | 'decla
   // The recursion is as deep as the operator's schema. The result is false for a part that cannot have the field.
   const visit = (part: unknown, [name, ...rest]: readonly string[], around: readonly unknown[]): unknown => {
     if (name === undefined || part === false) return part;
-    if (!isRecord(part) || around.includes(part)) return undefined;
+    if (!isJsonObject(part) || around.includes(part)) return undefined;
     if (![part.type ?? 'object'].flat().includes('object')) return false;
     const beside = (each: unknown): unknown => visit(each, [name, ...rest], [...around, part]);
     const either = (union: unknown[]): unknown => {
@@ -98,7 +97,7 @@ function partAt(document: Data, path: readonly string[], choices: 'all' | 'decla
       ...((part.allOf ?? []) as unknown[]).map(beside),
       ...[part.anyOf, part.oneOf].filter(Array.isArray).map(either),
     ];
-    return all.includes(false) ? false : joined('allOf', all.filter(isRecord));
+    return all.includes(false) ? false : joined('allOf', all.filter(isJsonObject));
   };
   return visit(document, path, []) || undefined;
 }

@@ -2,8 +2,9 @@
  * The names of a kind's records that the scanning kernel may take. The kernel knows no rule about names. The reader tries each name once,
  * on a record that has nothing else, and so tells whether it is harmless and which columns it feeds.
  */
+
+import { isJsonObject } from '../../json.ts';
 import { type PlannedName, type ScanPlan, TAG } from '../../kernels/record-scan.ts';
-import { isRecord } from '../onnx/card.ts';
 import type { Column } from './column.ts';
 import type { FieldNames } from './names.ts';
 import type { Data } from './values.ts';
@@ -46,7 +47,7 @@ export class KnownNames {
       for (const [name, value] of Object.entries(holder)) {
         const steps = [...outer, name];
         const known = this.#bySteps.get(JSON.stringify(steps)) ?? this.#add(steps, members);
-        if (known?.members !== undefined && isRecord(value))
+        if (known?.members !== undefined && isJsonObject(value))
           open.push({ holder: value, outer: steps, members: known.members });
       }
     }

@@ -2,9 +2,10 @@
  * Checks a scanned record against its schema, without parsing it. It only ever says that a record surely fits. For all others, the library
  * decides and names the breach.
  */
+
+import { isJsonObject } from '../../json.ts';
 import { TAG } from '../../kernels/record-scan.ts';
 import { namedValue } from '../../protocol/named-value.ts';
-import { isRecord } from '../onnx/card.ts';
 import { stepsOfPointer } from './declared-fields.ts';
 import type { LayoutName, RecordLayout } from './record-layout.ts';
 import type { ScannedRecord } from './scanned-record.ts';
@@ -43,7 +44,7 @@ function allows({ type }: Data, name: string): boolean {
 /** Follows one reference, as Pydantic writes it for a nested model. */
 function referredBy(schema: RecordSchema, part: Part): Part {
   const { content } = part;
-  if (!isRecord(content) || typeof content.$ref !== 'string' || !hasOnly(content, ['$ref'])) return part;
+  if (!isJsonObject(content) || typeof content.$ref !== 'string' || !hasOnly(content, ['$ref'])) return part;
   const steps = stepsOfPointer(decodeURIComponent(content.$ref));
   return { content: namedValue(schema.document, steps), steps };
 }
@@ -51,7 +52,7 @@ function referredBy(schema: RecordSchema, part: Part): Part {
 /** The check of an object whose names are `members`, or undefined if they are not known. The recursion is as deep as a record. */
 function objectCheck(schema: RecordSchema, part: Part, members: readonly LayoutName[] | undefined): RowCheck {
   const { content, steps } = referredBy(schema, part);
-  if (!isRecord(content) || !allows(content, 'object') || !hasOnly(content, OBJECT_KEYWORDS)) return UNSURE;
+  if (!isJsonObject(content) || !allows(content, 'object') || !hasOnly(content, OBJECT_KEYWORDS)) return UNSURE;
   if (members === undefined) return hasOnly(content, ['type']) ? () => true : UNSURE;
   const { properties = {}, required = [], additionalProperties = true } = content;
   const names = new Set(members.map(({ name }) => name));
@@ -74,7 +75,7 @@ function objectCheck(schema: RecordSchema, part: Part, members: readonly LayoutN
 
 function valueCheck(schema: RecordSchema, part: Part, { slot, members }: LayoutName): RowCheck {
   const { content } = part;
-  if (!isRecord(content)) return () => content === true;
+  if (!isJsonObject(content)) return () => content === true;
   const [fitsObject, fitsScalar] = [objectCheck(schema, part, members), scalarCheck(schema, content, part.steps, slot)];
   const takesList = allows(content, 'array') && hasOnly(content, ['type']);
   return (record) => {

@@ -5,8 +5,8 @@ import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { fullFormats } from 'ajv-formats/dist/formats.js';
 import { isPqError, PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { namedValue } from '../../protocol/named-value.ts';
-import { isRecord } from '../onnx/card.ts';
 import { type JsonType, stepsOfPointer, typesText } from './declared-fields.ts';
 import type { RecordSchema } from './schema.ts';
 import { NUMBER_KEYWORDS, normalizeLimits } from './schema-numbers.ts';
@@ -127,7 +127,7 @@ function checkedCopy(document: Data, unchecked: Set<string>): Data {
   const open = new Set([copy, ...Object.values((copy.components as Data | undefined)?.schemas ?? {})]);
   // The loop also visits the entries that are added while it runs.
   for (const each of open) {
-    if (!isRecord(each)) continue;
+    if (!isJsonObject(each)) continue;
     const part = each as Record<string, unknown>;
     normalizeLimits(part);
     // In OpenAPI 3.0, it has no effect without a type.
@@ -143,12 +143,12 @@ function checkedCopy(document: Data, unchecked: Set<string>): Data {
         refuse(
           `The reference ${JSON.stringify(value)} is not followed: put that part into "$defs", and write "#/$defs/NAME".`,
         );
-      else if (PART_MAPS.includes(keyword) && isRecord(value))
+      else if (PART_MAPS.includes(keyword) && isJsonObject(value))
         for (const inner of Object.values(value)) open.add(inner);
       else if (PARTS.test(keyword)) for (const inner of [value].flat()) open.add(inner);
     }
     if (part.$ref !== undefined) part[COUNTED] = true;
-    if (isRecord(part.properties)) part.properties = withTagsFirst(part.properties, copy);
+    if (isJsonObject(part.properties)) part.properties = withTagsFirst(part.properties, copy);
   }
   return copy;
 }
@@ -157,8 +157,8 @@ function checkedCopy(document: Data, unchecked: Set<string>): Data {
 function withTagsFirst(properties: Data, document: Data): Data {
   const isTag = (part: unknown): boolean => {
     const own =
-      isRecord(part) && typeof part.$ref === 'string' ? namedValue(document, stepsOfPointer(part.$ref)) : part;
-    return isRecord(own) && (own.const ?? own.enum) !== undefined;
+      isJsonObject(part) && typeof part.$ref === 'string' ? namedValue(document, stepsOfPointer(part.$ref)) : part;
+    return isJsonObject(own) && (own.const ?? own.enum) !== undefined;
   };
   return { ...Object.fromEntries(Object.entries(properties).filter(([, part]) => isTag(part))), ...properties };
 }

@@ -1,8 +1,8 @@
 /** The JSON Schema of a kind of records. It is a member's own setting, and nothing about it is agreed. */
 import { PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { readJsonFile } from '../json-file.ts';
 import { hashOfJson } from '../model-source.ts';
-import { isRecord } from '../onnx/card.ts';
 import { type DeclaredField, declaredFields } from './declared-fields.ts';
 import type { Mask } from './mask.ts';
 import type { SchemaCheck } from './reader.ts';
@@ -34,7 +34,7 @@ export type Schemas = ReadonlyMap<string, RecordSchema>;
 export async function schemaOf(document: unknown): Promise<RecordSchema> {
   const form =
     'It must describe the data of a record, such as {"type": "object", "properties": {"amount": {"type": "number"}}}. pq schema writes one from a table.';
-  if (!isRecord(document)) throw new PqError('SCHEMA_INVALID', form);
+  if (!isJsonObject(document)) throw new PqError('SCHEMA_INVALID', form);
   const { compileSchema } = await import('./schema-check.ts');
   const checks = compileSchema(document);
   const fields = declaredFields(document);

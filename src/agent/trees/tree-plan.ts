@@ -1,8 +1,9 @@
 /** Joins the content of a library's file with its card. */
 
 import { PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { isTransformation } from '../features/feature.ts';
-import { type Card, isRecord } from '../onnx/card.ts';
+import type { Card } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
 import { type Category, categoriesIn, type TrainedColumn, type TrainedTrees, type UseTrees } from './trained.ts';
@@ -73,12 +74,12 @@ function columnsOf({ columns }: TrainedTrees, card: Card): TreeColumn[] {
   );
   const { categories: written = {} } = card.facts;
   // LightGBM has no spaces in its names, and the card may use those of the table.
-  const entries = Object.entries(isRecord(written) ? written : {});
+  const entries = Object.entries(isJsonObject(written) ? written : {});
   const given = new Map(entries.map(([name, list]) => [names.includes(name) ? name : withoutSpaces(name), list]));
   const known = [...names, ...columns.map(({ name }) => name)];
   const isList = ([name, list]: [string, unknown]): boolean =>
     known.includes(name) && (list === null || categoriesIn(list) !== undefined);
-  if (!isRecord(written) || ![...given].every(isList)) {
+  if (!isJsonObject(written) || ![...given].every(isList)) {
     const message =
       'The card\'s "categories" must name columns of the model, each with a list of texts or numbers, or with null.';
     throw new PqError('MODEL_CARD', message, { field: 'categories' });

@@ -1,5 +1,5 @@
 /** Every key that `SaveModel` of XGBoost 1.0 to 3.4 writes for a binary classifier. Any other key might change the scores. */
-import { isRecord } from '../onnx/card.ts';
+import { isJsonObject } from '../../json.ts';
 import { damaged, unknownPart } from './ensemble.ts';
 
 /** A check of a value, the shape of a list's entries, or the keys of an object. A key may be absent. */
@@ -59,7 +59,7 @@ const FILE: Shape = {
   version: [Number.isInteger],
   learner: {
     // Users may store any text here with `set_attr`.
-    attributes: isRecord,
+    attributes: isJsonObject,
     feature_names: [isText],
     feature_types: [oneOf('int', 'float', 'i', 'q', 'c')],
     gradient_booster: {
@@ -98,7 +98,7 @@ function check(value: unknown, shape: Shape, path: string): void {
     for (const entry of value) check(entry, shape[0], path);
     return;
   }
-  if (!isRecord(value) || isList(value)) throw damaged(`${path} is no object`);
+  if (!isJsonObject(value) || isList(value)) throw damaged(`${path} is no object`);
   for (const key of Object.keys(value)) {
     const inner = path === '' ? key : `${path}.${key}`;
     if (!Object.hasOwn(shape, key)) throw unknownPart('XGBoost', 'key', inner);

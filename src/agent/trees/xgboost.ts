@@ -1,9 +1,8 @@
 /** Reads the JSON or UBJSON that XGBoost's `save_model` writes. */
 
-import { parseUserJson, RefusedJson } from '../../json.ts';
+import { isJsonObject, parseUserJson, RefusedJson } from '../../json.ts';
 import { decodeText } from '../../text.ts';
 import { MAX_CATEGORIES, MAX_TREE_COLUMNS, MAX_TREE_LIST, MAX_TREE_NODES, MAX_TREES } from '../limits.ts';
-import { isRecord } from '../onnx/card.ts';
 import {
   damaged,
   EnsembleBuilder,
@@ -126,7 +125,7 @@ function parseJson(text: string): unknown {
 }
 
 function at(holder: unknown, ...steps: readonly string[]): unknown {
-  return steps.reduce((value, step) => (isRecord(value) ? value[step] : undefined), holder);
+  return steps.reduce((value, step) => (isJsonObject(value) ? value[step] : undefined), holder);
 }
 
 function textOf(value: unknown): string {

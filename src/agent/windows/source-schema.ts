@@ -1,5 +1,5 @@
 /** History is only counted. So an imported row needs the fields that windows read, and no others. */
-import { isRecord } from '../onnx/card.ts';
+import { isJsonObject } from '../../json.ts';
 import { type RecordSchema, schemaOf } from '../records/schema.ts';
 import type { Data } from '../records/values.ts';
 import { sourcesOf, type WindowSet } from './window-set.ts';
@@ -35,13 +35,13 @@ export async function partSchemaOf(
           Object.entries(object).flatMap(([name, value]) => {
             if (!isRead(before + name)) return [];
             found.set(before + name, value);
-            return [[name, isRecord(value) ? readPart(value, `${before}${name}.`) : value]];
+            return [[name, isJsonObject(value) ? readPart(value, `${before}${name}.`) : value]];
           }),
         );
       const breach = breachOf(readPart(data, ''));
       const missing = required.find(
         (path) =>
-          !found.has(path) && (!path.includes('.') || isRecord(found.get(path.slice(0, path.lastIndexOf('.'))))),
+          !found.has(path) && (!path.includes('.') || isJsonObject(found.get(path.slice(0, path.lastIndexOf('.'))))),
       );
       return missing === undefined ? breach : `${missing} is missing`;
     },
@@ -54,7 +54,7 @@ function withoutRequired(document: Data): Data {
   const open: unknown[] = [copy];
   // The loop also visits the entries that are added while it runs.
   for (const each of open) {
-    if (!isRecord(each)) continue;
+    if (!isJsonObject(each)) continue;
     const part = each as Record<string, unknown>;
     if (part.oneOf !== undefined) part.anyOf ??= part.oneOf;
     for (const keyword of Object.keys(part))

@@ -4,9 +4,9 @@
  */
 
 import { PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import type { Field } from '../features/fields.ts';
 import { readJsonFile } from '../json-file.ts';
-import { isRecord } from '../onnx/card.ts';
 import { KIND_NAME } from '../proposals.ts';
 import { MAX_CONDITION_LENGTH } from '../rules/limits.ts';
 import { type Filter, type FilterCompiler, loadFilterCompiler } from './filter.ts';
@@ -95,14 +95,14 @@ const isField = (value: unknown): value is string =>
 
 /** Checks the content of a file. `compile` is needed if a window has `where`. Throws `WINDOWS_INVALID`. */
 export function parseWindowSet(content: unknown, compile?: FilterCompiler): WindowSet {
-  const { kind, time, late, windows, ...others } = isRecord(content) ? content : {};
+  const { kind, time, late, windows, ...others } = isJsonObject(content) ? content : {};
   const [other] = Object.keys(others);
   if (other !== undefined)
     refuse(`There is no field ${JSON.stringify(other)}: the file has kind, time, late and windows.`);
   if (typeof kind !== 'string' || !KIND_NAME.test(kind) || kind.startsWith('pq.'))
     refuse('"kind" must be the kind of the records, such as "card".');
   if (time !== undefined && !isField(time)) refuse('"time" must be the name of a field, or be left out.');
-  const entries = Object.entries(isRecord(windows) ? windows : {});
+  const entries = Object.entries(isJsonObject(windows) ? windows : {});
   if (entries.length === 0 || entries.length > MAX_WINDOWS)
     refuse(
       `"windows" must name 1 to ${MAX_WINDOWS} windows, such as {"count_1h": {"by": "card", "over": "1h", "value": "count"}}.`,
@@ -137,7 +137,7 @@ function parseWindow(name: string, content: unknown, compile: FilterCompiler | u
     refuse(
       `${JSON.stringify(name)} cannot name a window: use up to 64 letters, digits and _, and begin with a letter.`,
     );
-  const { by, over, value, from = 'all', where, only, for: lookedUp, ...others } = isRecord(content) ? content : {};
+  const { by, over, value, from = 'all', where, only, for: lookedUp, ...others } = isJsonObject(content) ? content : {};
   const wrong = (what: string): never => refuse(`In the window ${name}, ${what}.`);
   const [other] = Object.keys(others);
   if (other !== undefined)

@@ -13,7 +13,7 @@ import { isDevnetSeed } from '../../node/devnet.ts';
 import { checkHome } from '../../node/home/check-home.ts';
 import { enterNetwork, initHome } from '../../node/home/home.ts';
 import type { Log } from '../../node/log.ts';
-import { type Node, type NodeOptions, startNode } from '../../node/node.ts';
+import { type Node, type NodeOptions, openNode } from '../../node/node.ts';
 import { openIdentity, waitForSigner } from '../../node/signer.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { requireEndpoint } from '../../qzmq/endpoint.ts';
@@ -93,7 +93,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       access.openHomeToken();
     }
 
-    const node = await startNode({
+    const node = await openNode({
       ...{ home, genesis, identity, joining, agent, access, log },
       ...parts,
       listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),

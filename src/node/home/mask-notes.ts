@@ -1,6 +1,5 @@
 /** The file `masks.json` remembers how this member has masked each kind, and the kinds named `masked.…` that stay plain. */
 import { existsSync } from 'node:fs';
-import { isRecord } from '../../agent/onnx/card.ts';
 import type { Mask, Mode } from '../../agent/records/mask.ts';
 import type { Schemas } from '../../agent/records/schema.ts';
 import { MASK_FIELD } from '../../app/masked-format.ts';
@@ -8,6 +7,7 @@ import { copyFile } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { type KindUse, kindUsesIn } from '../archive/plain-kinds.ts';
 import { findPrevious, jsonIn, previousHomesOf } from './hand-over/previous-home.ts';
 import type { HomePart } from './part.ts';
@@ -85,7 +85,7 @@ function notesOf(home: string): MaskNotes | undefined {
   if (existsSync(homePaths(home).masks)) {
     const notes = jsonIn(homePaths(home).masks) ?? {};
     const { format, plainKinds, unreadKinds = [], masks } = notes;
-    const hasPins = isRecord(masks) && Object.values(masks).every(isRecord);
+    const hasPins = isJsonObject(masks) && Object.values(masks).every(isJsonObject);
     const isWhole = format === FORMAT && Array.isArray(plainKinds) && Array.isArray(unreadKinds) && hasPins;
     return isWhole ? (notes as unknown as MaskNotes) : undefined;
   }

@@ -4,7 +4,7 @@ import { MAX_CARD_BYTES } from '../../../agent/limits.ts';
 import type { Model } from '../../../agent/model.ts';
 import type { FileModel, OpenModelOptions } from '../../../agent/model-file.ts';
 import type { ModelSource } from '../../../agent/model-source.ts';
-import { parseJson } from '../../../agent/onnx/card.ts';
+import { parseModelJson } from '../../../agent/onnx/card.ts';
 import { readBounded } from '../../../agent/onnx/read-bounded.ts';
 import type { ProposalData } from '../../../agent/proposals.ts';
 import { parseThresholds, type Thresholds } from '../../../agent/thresholds.ts';
@@ -62,7 +62,7 @@ export class LearnedModel implements Model {
   /** Reads a model's file; null if it is a model of another type. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_CARD`, `APP_STATE_INVALID`. */
   static async open(file: string): Promise<LearnedModel | null> {
     const bytes = await readBounded(file, MAX_CARD_BYTES);
-    const content = parseJson(decodeText(bytes, file), file) as Partial<SharedModelSpec> | null;
+    const content = parseModelJson(decodeText(bytes, file), file) as Partial<SharedModelSpec> | null;
     if (typeof content?.features !== 'object') return null;
     return new LearnedModel(file, bytes, parseModelFile(content));
   }
