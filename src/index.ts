@@ -67,7 +67,7 @@ export {
   type Topic,
 } from './connect.ts';
 export { Agent } from './library/agent.ts';
-export type { OwnNode, ReportOptions, TrainingData } from './library/decisions.ts';
+export type { OwnNode, ReportOptions, TrainingData } from './library/own-node.ts';
 export { type OwnApiOptions, type StartNodeOptions, startNode } from './library/start-node.ts';
 export { type InitHomeOptions, initHome } from './node/home/home.ts';
 export { createGenesis, type GenesisDetails, type ValidatorDetails, validatorEntry } from './node/new-genesis.ts';

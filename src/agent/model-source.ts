@@ -1,7 +1,8 @@
 /** The files and the card that a model was made of. With copies of them, a validator can open the model again after it was replaced. */
-import { createHash } from 'node:crypto';
+
 import type { Model } from './model.ts';
 import type { Card } from './onnx/card.ts';
+import { hashOfJson } from './records/json-hash.ts';
 
 export interface ModelSource {
   /** The path of the model's file, or a function that gives its content as JSON. */
@@ -24,13 +25,4 @@ export function modelKeyOf(model: Model): string {
   const key = hashOfJson('sha256', [sha256, kind, thresholds, source?.card, ...(sample?.required ?? [])]).slice(0, 32);
   keys.set(model, { sha256, key });
   return key;
-}
-
-/** The hash of a value's JSON. The order of the names in its objects does not count. */
-export function hashOfJson(algorithm: 'sha256' | 'sha3-256', value: unknown): string {
-  const sorted = (_: string, each: unknown): unknown =>
-    typeof each === 'object' && each !== null && !Array.isArray(each)
-      ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : each;
-  return createHash(algorithm).update(JSON.stringify(value, sorted)).digest('hex');
 }

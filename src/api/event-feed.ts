@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { NodeEvent } from '../client/events.ts';
+import type { Heartbeat, NodeEvent } from '../client/events.ts';
 import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
 import { PqError } from '../errors.ts';
@@ -14,16 +14,6 @@ import type { DecisionQuery, FinalOutcome } from './outcome.ts';
 const DEFAULT_TOPICS: readonly Topic[] = ['prism', 'horizon', 'alarm'];
 /** The topic whose events come from the archive. */
 const DECISION = 'decision';
-
-export interface Heartbeat {
-  readonly type: 'heartbeat';
-  readonly atMs: number;
-  /** All decisions up to here were sent. */
-  readonly cursor?: string;
-  readonly problem?: NodeProblem;
-  /** Only in the first heartbeat: why decisions that were asked for may be missing. It is a text for people. */
-  readonly warning?: string;
-}
 
 export interface DecisionEvent {
   readonly type: typeof DECISION;

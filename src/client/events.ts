@@ -3,6 +3,8 @@
  * can subscribe to them. Digests and ids are hex; `atMs` is the node's wall clock.
  */
 
+import type { NodeProblem } from './messages.ts';
+
 export interface BlockName {
   readonly round: number;
   readonly author: number;
@@ -207,4 +209,14 @@ export interface SignerStats {
   readonly signatures: number;
   /** Sum of the times of these signatures, without failed calls. */
   readonly totalMs: number;
+}
+
+export interface Heartbeat {
+  readonly type: 'heartbeat';
+  readonly atMs: number;
+  /** All decisions up to here were sent. */
+  readonly cursor?: string;
+  readonly problem?: NodeProblem;
+  /** Only in the first heartbeat: why decisions that were asked for may be missing. It is a text for people. */
+  readonly warning?: string;
 }

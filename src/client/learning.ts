@@ -47,3 +47,11 @@ export interface MemberVotes {
   /** The kinds for which that holds. The other figures are over all kinds. */
   readonly notJudgingKinds?: readonly string[];
 }
+
+/** How a person's label is used. */
+export interface Reported {
+  /** Names of the shared models that learn from it at this node. */
+  readonly models: readonly string[];
+  /** Ids of the proposals that publish it, hex: one for each model. Where no model takes it, the id of the record of labels. */
+  readonly published: readonly string[];
+}

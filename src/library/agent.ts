@@ -14,8 +14,9 @@ import { explainedOf, recordData } from '../node/drive/described.ts';
 import { openModelFile } from '../node/features/learning/learned-model.ts';
 import { MAX_ROWS } from '../node/features/learning/private-labels.ts';
 import type { Hallucination } from '../protocol/proofs/model-state.ts';
-import type { Decisions, OwnNode, ProposeOptions, TrainingData } from './decisions.ts';
+import type { Decisions, ProposeOptions } from './decisions.ts';
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
+import type { OwnNode, TrainingData } from './own-node.ts';
 
 type MemorySource = Pick<Decisions, 'syncSharedMemory'>;
 type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'>;

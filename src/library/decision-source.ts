@@ -1,6 +1,7 @@
 /** One node as `follow` and `list` see it. They use no socket and no real time themselves, so a simulator can run them. */
-import type { Heartbeat } from '../api/event-feed.ts';
+
 import type { FinalOutcome } from '../api/outcome.ts';
+import type { Heartbeat } from '../client/events.ts';
 import { PqError } from '../errors.ts';
 import { parseCursor } from '../protocol/cursor.ts';
 

@@ -1,8 +1,9 @@
 /** The decisions of a node's API, as a source for `follow` and `list`. It runs in a browser too. */
-import type { Heartbeat } from '../api/event-feed.ts';
+
 import { FIRST_TIME_MS, LAST_TIME_MS } from '../api/limits.ts';
 import type { DecisionQuery, FinalOutcome } from '../api/outcome.ts';
 import { isRulingKey, RULING_KIND } from '../app/record-format.ts';
+import type { Heartbeat } from '../client/events.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { BEGINNING, cursorOfToken, pageTokenOf } from '../protocol/cursor.ts';

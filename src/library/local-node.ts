@@ -6,12 +6,11 @@ import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/ou
 import type { AnswerReviewOptions, ListReviewsOptions, ReviewAnswer, ReviewCase, ReviewPage } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
-import type { LearnedState } from '../client/learning.ts';
+import type { LearnedState, Reported } from '../client/learning.ts';
 import type { Topic } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
-import type { Reported } from '../node/features/learning/private-labels.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';
@@ -24,18 +23,16 @@ import {
   type GetOptions,
   type LapsedOptions,
   type ListOptions,
-  type OwnNode,
   type ProposeOptions,
-  type ReportOptions,
   requireExpiry,
   requireTimeout,
   type SubmitOptions,
-  type TrainingData,
 } from './decisions.ts';
 import { FollowingVerifier } from './following-verifier.ts';
 import { memoryOf, type ProvenMemory, type SharedMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
 import { lapsedOf } from './lapsed.ts';
 import { despiteOverload } from './overload.ts';
+import type { OwnNode, ReportOptions, TrainingData } from './own-node.ts';
 import type { Validator } from './validator/start.ts';
 
 const POLL_MS = 50;

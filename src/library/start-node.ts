@@ -11,8 +11,8 @@ import { type Log, stderrLog } from '../node/log.ts';
 import type { SignerSetting } from '../node/signer.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { Agent } from './agent.ts';
-import type { OwnNode } from './decisions.ts';
 import { LocalNode } from './local-node.ts';
+import type { OwnNode } from './own-node.ts';
 import { unlockWith } from './password-file.ts';
 import { temporaryHome } from './temporary-home.ts';
 import {

@@ -15,17 +15,10 @@ import type { DecisionRules } from '../protocol/types.ts';
 import { Agent } from './agent.ts';
 import type { StreamSource } from './decision-source.ts';
 import { followNodes } from './decision-stream.ts';
-import type {
-  Decisions,
-  FollowOptions,
-  GetOptions,
-  ListOptions,
-  OwnNode,
-  ProposeOptions,
-  SubmitOptions,
-} from './decisions.ts';
+import type { Decisions, FollowOptions, GetOptions, ListOptions, ProposeOptions, SubmitOptions } from './decisions.ts';
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 import type { LocalNode } from './local-node.ts';
+import type { OwnNode } from './own-node.ts';
 import { untilReviewing } from './review-models.ts';
 import { startNode } from './start-node.ts';
 import { temporaryHome } from './temporary-home.ts';

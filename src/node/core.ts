@@ -46,7 +46,7 @@ import { Reporter } from './monitor/reporter.ts';
 import { ScoreWatch } from './monitor/score-watch.ts';
 import { type OwnReason, SignerWatch } from './monitor/signer-watch.ts';
 import { ownKindsOf, type Shortage, shortageOf } from './monitor/voters.ts';
-import type { NodeParts } from './node-parts.ts';
+import type { CoreParts } from './node-parts.ts';
 import { Decisions } from './notifications/decisions.ts';
 import { PeerRules } from './sessions/peer-rules.ts';
 import { Sessions, type SessionsParts } from './sessions/sessions.ts';
@@ -67,15 +67,15 @@ interface CoreOwner {
 }
 
 /** The parts of the core that exist when the features are built. Call its methods only afterwards. */
-export type FeatureHost = Pick<
-  NodeCore<FeatureHooks>,
+export type CoreHost<Parts extends CoreParts = CoreParts> = Pick<
+  NodeCore<FeatureHooks, Parts>,
   | ('parts' | 'application' | 'reading' | 'consensus' | 'hub' | 'certificates' | 'epochs' | 'sessions' | 'archivist')
   | ('post' | 'submit' | 'isPending' | 'committeeOf' | 'mayLackCommits' | 'alarm' | 'warn')
 >;
 
 /** Builds and connects the parts that every node has: consensus, sessions, archive, history and admission. */
-export class NodeCore<Features extends FeatureHooks> {
-  readonly parts: Omit<NodeParts, 'clock'> & { readonly clock: Timekeeper };
+export class NodeCore<Features extends FeatureHooks, Parts extends CoreParts> {
+  readonly parts: Parts & { readonly clock: Timekeeper };
   readonly application: NodeApplication;
   readonly reading: RecordReading;
   readonly hub: EventHub;
@@ -109,7 +109,7 @@ export class NodeCore<Features extends FeatureHooks> {
   readonly #quorum: QuorumWatch;
   readonly #owner: CoreOwner;
 
-  constructor(given: NodeParts, owner: CoreOwner, createFeatures: (core: FeatureHost) => Features) {
+  constructor(given: Parts, owner: CoreOwner, createFeatures: (core: CoreHost<Parts>) => Features) {
     const parts = { ...given, clock: openTimekeeper(given.clock, given.store, given.committee.genesisTimeMs) };
     const { kernels, committee, identity, store, agent, clock, log } = parts;
     this.parts = parts;

@@ -10,10 +10,18 @@ import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';
-import type { NodeMember } from './node.ts';
 
 const ADDRESSES_VERSION = 1;
 const MAX_JSON_BYTES = 4 * 1024 * 1024;
+
+/** A member of the current committee. Its keys are hex. */
+export interface NodeMember
+  extends Pick<Genesis['validators'][number], 'name' | 'publicKey' | 'ed25519Key' | 'gateKey'> {
+  /** The address at which this node dials it, HOST:PORT. */
+  readonly endpoint?: string | undefined;
+  /** True if its stake is a quorum by itself. */
+  readonly isQuorum?: boolean;
+}
 
 export interface KnownAddress {
   /** The member that was at this address. Absent if it is only known that some validator was. */

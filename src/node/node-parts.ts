@@ -14,15 +14,8 @@ import type { Store } from '../store/store.ts';
 import type { Audit } from './audit-log.ts';
 import type { Clock } from './clock.ts';
 import type { NodeApplication } from './drive/application.ts';
-import type { ForestHost, Forests } from './features/forests/forests.ts';
-import type { LearningOptions } from './features/learning/learner.ts';
-import type { PolicyParts } from './features/policies/policies.ts';
-import type { ReviewOptions } from './features/review/reviews.ts';
-import type { ReviewVoter } from './features/review/votes.ts';
-import type { WindowDatabase } from './features/windows/window-book.ts';
 import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
-import type { HandOver } from './home/hand-over/hand-over.ts';
 import type { Log } from './log.ts';
 import type { Problem } from './problem.ts';
 
@@ -30,7 +23,7 @@ import type { Problem } from './problem.ts';
  * The parts of a running node, which owns them and closes them when it stops. The simulator replaces clock, disk, keys, models and
  * transport, and runs all other code unchanged.
  */
-export interface NodeParts {
+export interface CoreParts {
   readonly kernels: Kernels;
   readonly genesis: Genesis;
   /** The committee of the genesis document. */
@@ -52,34 +45,18 @@ export interface NodeParts {
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;
   readonly archive: ArchiveDisk;
-  /** The folder of the labels. */
-  readonly labels: ArchiveDisk;
   readonly history: HistoryOptions;
-  /** `sets` is asked at the start, and whenever the policy changes. Default: no windows. */
-  readonly windows?: {
-    readonly sets: () => readonly WindowSet[];
-    readonly open: () => Promise<WindowDatabase>;
-    readonly discard?: () => boolean;
-  };
-  /** Default: the node neither trains nor fetches forests. */
-  readonly forests?: ((host: ForestHost) => Forests) | undefined;
   /** The kinds named `masked.…` that this home used before there were masks. Default: none. */
   readonly plainKinds?: ReadonlySet<string> | undefined;
   /** Further problems for the status. */
   readonly problems?: (() => readonly Problem[]) | undefined;
-  /** Without it, the node gives no reasons. */
-  readonly policies?: Pick<PolicyParts, 'agent' | 'disk' | 'models'>;
   /** Encoded closing certificates that lead to a later committee than the store knows. */
   readonly epochs?: Uint8Array | undefined;
   readonly checkpoint?: TrustedCheckpoint | undefined;
-  readonly learning?: LearningOptions;
-  readonly review?: ReviewOptions | undefined;
-  /** Default: the home lacks nothing of a previous one. */
-  readonly handOver?:
-    | Pick<HandOver, 'lacks' | 'isOpen' | 'isUnfinished' | 'needsHistory' | 'missing' | 'problems'>
-    | undefined;
-  /** Replaces this node's votes in reviews. The simulator makes liars with it. */
-  readonly reviewVoter?: ((honest: ReviewVoter) => ReviewVoter) | undefined;
+  /** The core reads only the lengths of the windows. */
+  readonly windows?: { readonly sets: () => readonly WindowSet[] };
+  /** The core reads only the names, which are the reviewed kinds. */
+  readonly review?: Readonly<Record<string, unknown>> | undefined;
   /** Default: every client may make every call. */
   readonly access?: Access | undefined;
   readonly log: Log;

@@ -1,6 +1,6 @@
 import type { LocalParameters } from '../consensus/options.ts';
+import type { NodeParts } from '../node/features/host.ts';
 import type { HistoryOptions } from '../node/history/history.ts';
-import type { NodeParts } from '../node/node-parts.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 import type { DamageSettings } from './damage.ts';
 import type { Stage } from './stage.ts';

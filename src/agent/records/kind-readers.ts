@@ -1,8 +1,8 @@
 /** The reader of each kind under one policy. It knows every field that the policy wants, and the kind's schema. */
 import { BoundedMap } from '../../bounded-map.ts';
 import type { RecordScanKernel } from '../../kernels/record-scan.ts';
+import type { FieldReader } from '../features/fields.ts';
 import { type Field, WHOLE_RECORD } from '../features/fields.ts';
-import type { Model } from '../model.ts';
 import { ANY_KIND, judgesOf, KIND_NAME, type ProposalData } from '../proposals.ts';
 import type { Rulebook } from '../rules/rulebook.ts';
 import { sourcesOf, type WindowSet } from '../windows/window-set.ts';
@@ -18,7 +18,12 @@ const MAX_KINDS = 256;
 /** Kinds that only a model for every kind judges get a scanner while there are fewer than so many. */
 const MAX_UNNAMED_SCANNERS = 16;
 
-export type ReadingModel = Pick<Model, 'name' | 'kind' | 'reader'>;
+/** A model, as far as it reads records. */
+export interface ReadingModel {
+  readonly name: string;
+  readonly kind: string;
+  readonly reader?: Pick<FieldReader, 'fields' | 'missing'>;
+}
 
 /** The parts of a policy that read records. */
 export interface PolicyReaders {

@@ -2,8 +2,8 @@
 import { PqError } from '../../errors.ts';
 import { isJsonObject } from '../../json.ts';
 import { readJsonFile } from '../json-file.ts';
-import { hashOfJson } from '../model-source.ts';
 import { type DeclaredField, declaredFields } from './declared-fields.ts';
+import { hashOfJson } from './json-hash.ts';
 import type { Mask } from './mask.ts';
 import type { SchemaCheck } from './reader.ts';
 import type { Data } from './values.ts';

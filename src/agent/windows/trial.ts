@@ -1,7 +1,7 @@
 /** Checks a change of the windows before it is made. */
 import { PqError } from '../../errors.ts';
-import type { Model } from '../model.ts';
 import { ANY_KIND } from '../proposals.ts';
+import type { ReadingModel } from '../records/kind-readers.ts';
 import type { Rulebook } from '../rules/rulebook.ts';
 import type { WindowSet } from './window-set.ts';
 
@@ -9,7 +9,7 @@ import type { WindowSet } from './window-set.ts';
 export function requireWindows(
   before: readonly WindowSet[],
   after: readonly WindowSet[],
-  models: readonly Pick<Model, 'name' | 'kind' | 'reader'>[],
+  models: readonly ReadingModel[],
   rulebook: Rulebook,
 ): void {
   const readers = [

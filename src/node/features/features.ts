@@ -4,12 +4,12 @@
  * `pq backup` loads this list too, so a feature imports the readers of models only when it needs them.
  */
 import { Screening } from '../admission/screening.ts';
-import type { FeatureHost } from '../core.ts';
 import type { Feature, FeatureHooks } from '../feature.ts';
 import type { HomePart } from '../home/part.ts';
 import { createForests, forestsFeature } from './forests/feature.ts';
 import type { Forests } from './forests/forests.ts';
 import { FORESTS_PART } from './forests/home-part.ts';
+import type { FeatureHost } from './host.ts';
 import { createPublisher, labelsFeature } from './labels/feature.ts';
 import { LABELS_PART } from './labels/home-part.ts';
 import { createLearning, learningFeature } from './learning/feature.ts';

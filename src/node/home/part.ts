@@ -2,7 +2,6 @@
 import type { Store } from '../../store/store.ts';
 import type { Log } from '../log.ts';
 import type { Depth } from './damage.ts';
-import type { PreviousHome } from './hand-over/previous-home.ts';
 
 /** A part with one of these settings is in use only if the setting has an entry. */
 export type PartSettings = { readonly [Name in 'review' | 'windows' | 'forests' | 'privacy']?: object | undefined };
@@ -72,4 +71,30 @@ export interface TakeOverContext {
 
 export function carriersOf({ travel }: HomePart): readonly Carrier[] {
   return 'never' in travel ? [] : travel;
+}
+
+/** A home whose data a home with new keys waits for. Release 0.2.0 wrote only the first three fields. */
+export interface PreviousHome {
+  /** The folder where it was seen last, relative to the new home. */
+  home: string;
+  /** See `keyName`. */
+  readonly key: string;
+  /** The checksum of its clients when they were last copied. */
+  clients?: string;
+  /** The hashes of the tokens that came from it. */
+  tokens?: readonly string[];
+  /** The checksums of its settings, and of the files in it that they name. Empty for a card that a model may get later. */
+  files?: Readonly<Record<string, string>>;
+  /** The checksum of the settings after their paths were rewritten for the copy. A backup rewrites them in the same way. */
+  readonly copiedConfig?: string;
+  /** The system time of the copy. */
+  readonly madeMs?: number;
+  /** True if it had a last-signed record. A restored backup has the same key, but no such record. */
+  readonly signs?: boolean;
+  /** True if its stake was a quorum, so that it may be the only member with the newest history. False once the new home has that history. */
+  owesHistory?: boolean;
+  /** The parts that were taken after its validator had stopped for good. */
+  done?: readonly string[];
+  /** True if the new home is to go on with the data that it can get. */
+  isLost?: boolean;
 }

@@ -12,14 +12,13 @@ import {
   holdStopped,
   memberIn,
   notePreviousHomes,
-  type PreviousHome,
   previousHomesFor,
   retire,
   signsIn,
 } from './hand-over/previous-home.ts';
 import { allLossesOf, noteEmptyData, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
 import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
-import { carriersOf } from './part.ts';
+import { carriersOf, type PreviousHome } from './part.ts';
 import { storeCheckOf } from './stored-values.ts';
 
 /** A draft without a write for so long belongs to no running backup. Milliseconds. */

@@ -9,7 +9,7 @@ import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { BALLOT_CONFIDENCE_BITS, OPINION } from '../../kernels/kernels.ts';
-import type { FeatureHost } from '../core.ts';
+import type { CoreHost } from '../core.ts';
 import type { JudgedRecord } from '../drive/judge.ts';
 import type { Hindrance } from './member-notes.ts';
 
@@ -23,14 +23,14 @@ const MISS_MS = 15 * 60_000;
 type Miss = Readonly<{ models: string; kinds: readonly string[]; policy: string; atMs: number }>;
 
 export class ScoreWatch {
-  readonly #core: Pick<FeatureHost, 'parts' | 'consensus'>;
+  readonly #core: Pick<CoreHost, 'parts' | 'consensus'>;
   readonly #scoring = new BoundedMap<string, true>(MAX_REMEMBERED);
   readonly #missCounts = new BoundedMap<string, number>(MAX_REMEMBERED);
   readonly #missById = new BoundedMap<string, Miss>(MAX_REMEMBERED);
   /** The newest miss that others have approved, by its models. */
   readonly #confirmed = new Map<string, Miss>();
 
-  constructor(core: Pick<FeatureHost, 'parts' | 'consensus'>) {
+  constructor(core: Pick<CoreHost, 'parts' | 'consensus'>) {
     this.#core = core;
   }
 

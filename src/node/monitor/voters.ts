@@ -9,7 +9,7 @@ import type { NodeProblem, Refusal } from '../../client/messages.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import type { Feature } from '../feature.ts';
-import type { NodeParts } from '../node-parts.ts';
+import type { CoreParts } from '../node-parts.ts';
 import { type Hindrance, isClientKind, type MemberNote } from './member-notes.ts';
 
 type Cause = Exclude<Hindrance, 'REVIEW_ONLY'> | 'NODE_NO_MODELS';
@@ -27,8 +27,8 @@ export interface Voters {
   readonly signers: readonly AuthorIndex[];
   /** The newest note of each member, this node included. */
   readonly notes: ReadonlyMap<AuthorIndex, MemberNote>;
-  readonly agent: Pick<NodeParts['agent'], 'isIdle' | 'judgedKinds'>;
-  readonly review: NodeParts['review'];
+  readonly agent: Pick<CoreParts['agent'], 'isIdle' | 'judgedKinds'>;
+  readonly review: CoreParts['review'];
 }
 
 export interface Shortage {
@@ -46,7 +46,7 @@ export interface Shortage {
 
 /** The kinds of this node's note. */
 export function ownKindsOf(
-  { agent, review = {} }: Pick<NodeParts, 'agent' | 'review'>,
+  { agent, review = {} }: Pick<CoreParts, 'agent' | 'review'>,
   features: readonly Pick<Feature, 'kindsWithoutWindows'>[],
 ): Map<string, Hindrance | null> {
   const kinds = new Map<string, Hindrance | null>();

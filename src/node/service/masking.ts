@@ -9,7 +9,7 @@ import { isPqError, PqError } from '../../errors.ts';
 import { FairRate } from '../../qzmq/fair-rate.ts';
 import { BURST_SECONDS } from '../admission/admission.ts';
 import { NO_MASK, UNMASKED } from '../admission/screening.ts';
-import type { NodeParts } from '../node-parts.ts';
+import type { NodeParts } from '../features/host.ts';
 
 type MaskingParts = Pick<NodeParts, 'agent' | 'clock' | 'plainKinds'>;
 

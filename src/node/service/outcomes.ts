@@ -13,12 +13,12 @@ import { cursorText } from '../../protocol/cursor.ts';
 import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
+import type { NodeParts } from '../features/host.ts';
 import type { Owners } from '../features/owners/owners.ts';
 import type { Visibility } from '../features/owners/visibility.ts';
 import { idOf, isUndecided } from '../features/review/rulings.ts';
 import type { Standing, Standings } from '../features/review/standing.ts';
 import type { Proofs } from '../history/proofs.ts';
-import type { NodeParts } from '../node-parts.ts';
 import type { Found } from './lookup.ts';
 
 export interface OutcomeParts extends Pick<NodeParts, 'agent'> {

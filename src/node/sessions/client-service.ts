@@ -26,6 +26,7 @@ import type { ProposalId } from '../../protocol/types.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
 import type { Follower } from '../notifications/followers.ts';
 import type { NodeService } from '../service/service.ts';
+import type { ClientSession } from './sessions.ts';
 
 /** Submits of one client that are checked and logged at once; one more is refused with `CLIENT_BUSY`. */
 const MAX_SUBMITS_IN_FLIGHT = 32;
@@ -39,19 +40,6 @@ const DECISION_QUERIES: readonly ClientMessage['kind'][] = [
   'queryProof',
   'queryVotes',
 ];
-
-/** One client's session, as the transport gives it. */
-export interface ClientSession {
-  readonly name: ClientName;
-  /** The identity that the client proved in the handshake, if any. */
-  readonly nodeId: Uint8Array | undefined;
-  /** Returns false if the message was dropped, because the session is gone or its queue is full. */
-  send(bytes: Uint8Array): boolean;
-  /** Ends the session. The client may connect again. */
-  close(): void;
-  /** Counts this client as a subscriber of events. If there are too many, one of them is disconnected. */
-  listen(): void;
-}
 
 /** Serves one client: its requests, the proposals that it follows, and its subscription. A client that reads too slowly is disconnected. */
 export class ClientService implements Follower {

@@ -13,7 +13,6 @@ import type { CommitteeChange, Transport, TransportHandlers } from '../../qzmq/t
 import { ClientInbox } from '../client-inbox.ts';
 import type { Clock } from '../clock.ts';
 import { PeerChannel } from '../peer-channel.ts';
-import type { ClientService, ClientSession } from './client-service.ts';
 
 /**
  * Clients that may subscribe to events. Each costs time for every event. If one more subscribes, a client of the address with the most
@@ -27,6 +26,27 @@ const MAX_SUBSCRIBERS = 64;
 const PEER_MESSAGES_BURST = 8_000;
 const PEER_MESSAGES_PER_SECOND = 12_000;
 
+/** One client's session, as the transport gives it. */
+export interface ClientSession {
+  readonly name: ClientName;
+  /** The identity that the client proved in the handshake, if any. */
+  readonly nodeId: Uint8Array | undefined;
+  /** Returns false if the message was dropped, because the session is gone or its queue is full. */
+  send(bytes: Uint8Array): boolean;
+  /** Ends the session. The client may connect again. */
+  close(): void;
+  /** Counts this client as a subscriber of events. If there are too many, one of them is disconnected. */
+  listen(): void;
+}
+
+/** Answers one client. */
+interface ClientHandler {
+  readonly name: ClientName;
+  receive(bytes: Uint8Array): void;
+  sendAway(requestId: number, reason: PqError): void;
+  close(): void;
+}
+
 export interface SessionsParts {
   readonly clock: Clock;
   /** Passes the messages of peers to the consensus. */
@@ -37,7 +57,7 @@ export interface SessionsParts {
   readonly onPeer: (peer: number, up: boolean) => void;
   readonly onNotice: (notice: PqError) => void;
   /** Makes the service for a new client. */
-  readonly serve: (session: ClientSession) => ClientService;
+  readonly serve: (session: ClientSession) => ClientHandler;
 }
 
 /** Connects the node with the transport. Messages of peers go to the consensus or the channel, and each client has a service of its own. */
@@ -45,7 +65,7 @@ export class Sessions implements TransportHandlers {
   /** Requests between validators outside the consensus. */
   readonly channel: PeerChannel;
   readonly #parts: SessionsParts;
-  readonly #clients = new Map<number, ClientService>();
+  readonly #clients = new Map<number, ClientHandler>();
   readonly #subscribers = new Crowd<ClientName>();
   readonly #inbox = new ClientInbox((session, bytes) => this.#clients.get(session)?.receive(bytes));
   /** How many messages each peer may still send. A peer that connects again does not get a new budget. */

@@ -5,7 +5,7 @@
 import { Agent } from '../../agent/agent.ts';
 import { parseWindowSet } from '../../agent/windows/window-set.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
+import type { NodeParts } from '../../node/features/host.ts';
 import { SMALL_LEAP_MS } from '../../node/time/time-watch.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { ClockScene } from '../settings.ts';

@@ -5,7 +5,7 @@ import type { ProposalData } from '../../agent/proposals.ts';
 import { KindReaders } from '../../agent/records/kind-readers.ts';
 import { Rulebook } from '../../agent/rules/rulebook.ts';
 import { PqError } from '../../errors.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
+import type { NodeParts } from '../../node/features/host.ts';
 import type { Life } from '../life.ts';
 import type { SimWorld } from '../world.ts';
 import { SerialModels } from './serial-models.ts';

@@ -13,7 +13,7 @@ import { isPqError } from '../../errors.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { Builders } from '../../node/features/forests/builders.ts';
 import { Forests } from '../../node/features/forests/forests.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
+import type { NodeParts } from '../../node/features/host.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { ForestScene } from '../settings.ts';
 import type { SimValidator } from '../validator.ts';

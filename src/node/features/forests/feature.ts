@@ -1,5 +1,5 @@
-import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import type { FeatureHost } from '../host.ts';
 import type { Forests } from './forests.ts';
 
 /** `withholds`: true if this member has spent privacy budgets on its records. */

@@ -1,8 +1,8 @@
 import { confidenceIn, VERDICT_NAMES } from '../../../agent/opinion.ts';
 import { LABELS_CLIENT } from '../../../qzmq/shares.ts';
 import type { DecidedVotes, ValidatorVote } from '../../archive/votes.ts';
-import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import type { FeatureHost } from '../host.ts';
 import type { VoteLog } from '../policies/vote-log.ts';
 import type { Labeller } from './labeller.ts';
 import { LabelPublisher } from './publisher.ts';

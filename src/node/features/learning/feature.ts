@@ -1,7 +1,7 @@
 import { LEARNING_CLIENT } from '../../../qzmq/shares.ts';
 import { inSystemTime } from '../../clock.ts';
-import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import type { FeatureHost } from '../host.ts';
 import { uncountedVote } from '../labels/feature.ts';
 import type { Policies } from '../policies/policies.ts';
 import type { AsJudged, Windows } from '../windows/windows.ts';

@@ -5,14 +5,6 @@ import type { SharedModelSpec } from '../../../app/learning/model-spec.ts';
 import { BoundedMap } from '../../../bounded-map.ts';
 import { SourceReader } from './source-reader.ts';
 
-/** How a person's label is used. */
-export interface Reported {
-  /** Names of the shared models that learn from it at this node. */
-  readonly models: readonly string[];
-  /** Ids of the proposals that publish it, hex: one for each model. Where no model takes it, the id of the record of labels. */
-  readonly published: readonly string[];
-}
-
 /** A labelled item. */
 export interface TrainingItem {
   readonly kind: string;

@@ -1,6 +1,6 @@
-import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
 import { lastCommitMs } from '../../time/kept-time.ts';
+import type { FeatureHost } from '../host.ts';
 import { Owners } from './owners.ts';
 
 export function createOwners({ parts: { store, clock, history, handOver }, archivist }: FeatureHost): Owners {

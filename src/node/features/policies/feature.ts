@@ -1,7 +1,7 @@
 import { isPqError } from '../../../errors.ts';
 import type { Screening } from '../../admission/screening.ts';
-import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import type { FeatureHost } from '../host.ts';
 import type { OutvotedParts } from './outvoted-rules.ts';
 import { Policies } from './policies.ts';
 

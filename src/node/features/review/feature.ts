@@ -1,8 +1,8 @@
 import { fromHex, toHex } from '../../../bytes.ts';
 import { REVIEW_CLIENT } from '../../../qzmq/shares.ts';
 import type { Screening } from '../../admission/screening.ts';
-import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import type { FeatureHost } from '../host.ts';
 import type { Owners } from '../owners/owners.ts';
 import type { Stop } from '../policies/outvoted-rules.ts';
 import type { Policies } from '../policies/policies.ts';

@@ -15,9 +15,9 @@ import type { Store } from '../../../store/store.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
 import { compareCursors } from '../../archive/segment.ts';
-import type { HandOver } from '../../home/hand-over/hand-over.ts';
 import type { ReviewFigures } from '../../metrics/definitions.ts';
 import type { NodeTime } from '../../time/timekeeper.ts';
+import type { HandOverState } from '../host.ts';
 import { type Alarm, ReviewAlarms } from './alarms.ts';
 import { Attempts, type AttemptsParts } from './attempts.ts';
 import { Beginning, type BeginningParts } from './beginning.ts';
@@ -47,7 +47,7 @@ export interface ReviewsParts
   readonly committeeOf: (epoch: number) => Committee | undefined;
   /** The public key of this home, hex. Undefined in a copy that only follows, because it may lack findings. */
   readonly ownKey: string | undefined;
-  readonly handOver?: Pick<HandOver, 'lacks'> | undefined;
+  readonly handOver?: Pick<HandOverState, 'lacks'> | undefined;
   /** Called when a case opens or ends. `by`: the decision that has ended it. */
   readonly onCase: (changed: Case, review: Review, by?: ArchivedDecision) => void;
   /** Called when a record gets a ruling, or when validators have claimed its key. */

@@ -1,8 +1,8 @@
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import { withWindows } from '../../../agent/windows/window-values.ts';
-import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
 import { problemsOf } from '../../problem.ts';
+import type { FeatureHost } from '../host.ts';
 import type { Policies } from '../policies/policies.ts';
 import { type AsJudged, isReadBy, Windows } from './windows.ts';
 

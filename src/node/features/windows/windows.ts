@@ -24,8 +24,8 @@ import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
 import { compareCursors } from '../../archive/segment.ts';
 import type { SeenWindows } from '../../drive/judge.ts';
-import type { HandOver } from '../../home/hand-over/hand-over.ts';
 import type { Log } from '../../log.ts';
+import type { HandOverState } from '../host.ts';
 import { ArchiveFollower, isWaiting } from './archive-follower.ts';
 import { CatchUp, type CatchUpParts, type Waiter } from './catch-up.ts';
 import type { ImportedRecord } from './import-log.ts';
@@ -57,7 +57,7 @@ export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts,
   readonly keepMs: number;
   /** True while this node owes a client the decision on a proposal. */
   readonly isPending?: (id: Uint8Array) => boolean;
-  readonly handOver?: Pick<HandOver, 'lacks' | 'isOpen'> | undefined;
+  readonly handOver?: Pick<HandOverState, 'lacks' | 'isOpen'> | undefined;
   readonly log: Log;
 }
 

@@ -18,7 +18,7 @@ import { areClientsLinked, tokensOf } from '../carried-clients.ts';
 import { unwatchCopies, watchFiles } from '../deleted-files.ts';
 import { allLossesOf, type Loss, LossList, lossWarnings } from '../losses.ts';
 import { HANDED_PARTS, usedParts } from '../manifest.ts';
-import { type Carrier, carriersOf, type HomePart, type PartSettings } from '../part.ts';
+import { type Carrier, carriersOf, type HomePart, type PartSettings, type PreviousHome } from '../part.ts';
 import { storeCheckOf } from '../stored-values.ts';
 import {
   findPrevious,
@@ -29,7 +29,6 @@ import {
   memberIn,
   needsHistory,
   notePreviousHomes,
-  type PreviousHome,
   previousHomesOf,
   retire,
   signsIn,

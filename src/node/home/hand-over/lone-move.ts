@@ -3,8 +3,8 @@
  * previous home must run until the new one, or another member, has fetched the blocks.
  */
 import { PqError } from '../../../errors.ts';
+import type { NodeParts } from '../../features/host.ts';
 import type { StatsSources } from '../../monitor/stats.ts';
-import type { NodeParts } from '../../node-parts.ts';
 import { readStoreOf } from '../stored-values.ts';
 
 export const IN_PLACE_ADVICE =

@@ -1,4 +1,5 @@
 /** The file `previous-home.json` names the homes whose data a home with new keys still waits for. They are known by their keys. */
+
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { homePaths } from '../../../disk/home-layout.ts';
@@ -11,36 +12,11 @@ import { decodeText } from '../../../text.ts';
 import { keyName } from '../../features/review/finding-log.ts';
 import { notedMembers } from '../../known-network.ts';
 import { backupListOf, isBackup } from '../backup-list.ts';
+import type { PreviousHome } from '../part.ts';
 
 const FORMAT = 1;
 /** Folders beside a home among which its previous one is looked for. */
 const MAX_SIBLINGS = 1000;
-
-/** Release 0.2.0 wrote only the first three fields. */
-export interface PreviousHome {
-  /** The folder where it was seen last, relative to the new home. */
-  home: string;
-  /** See `keyName`. */
-  readonly key: string;
-  /** The checksum of its clients when they were last copied. */
-  clients?: string;
-  /** The hashes of the tokens that came from it. */
-  tokens?: readonly string[];
-  /** The checksums of its settings, and of the files in it that they name. Empty for a card that a model may get later. */
-  files?: Readonly<Record<string, string>>;
-  /** The checksum of the settings after their paths were rewritten for the copy. A backup rewrites them in the same way. */
-  readonly copiedConfig?: string;
-  /** The system time of the copy. */
-  readonly madeMs?: number;
-  /** True if it had a last-signed record. A restored backup has the same key, but no such record. */
-  readonly signs?: boolean;
-  /** True if its stake was a quorum, so that it may be the only member with the newest history. False once the new home has that history. */
-  owesHistory?: boolean;
-  /** The parts that were taken after its validator had stopped for good. */
-  done?: readonly string[];
-  /** True if the new home is to go on with the data that it can get. */
-  isLost?: boolean;
-}
 
 /** Newest first. There are several if a home got new keys during its own hand-over. Throws `HAND_OVER_FILE`. */
 export function previousHomesOf(home: string): PreviousHome[] {

@@ -5,15 +5,8 @@ import { homePaths } from '../../../disk/home-layout.ts';
 import { isPqError, UsageError } from '../../../errors.ts';
 import { isBackup, requireWhole } from '../backup-list.ts';
 import { allLossesOf } from '../losses.ts';
-import {
-  findPrevious,
-  holdStopped,
-  isRetired,
-  memberIn,
-  type PreviousHome,
-  previousHomesOf,
-  unfitnessOf,
-} from './previous-home.ts';
+import type { PreviousHome } from '../part.ts';
+import { findPrevious, holdStopped, isRetired, memberIn, previousHomesOf, unfitnessOf } from './previous-home.ts';
 
 export interface HandOverOptions {
   readonly home: string;

@@ -8,7 +8,7 @@ import { checksumOf } from '../../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../../disk/home-layout.ts';
 import { replaceFile } from '../../../disk/replace-file.ts';
 import type { Log } from '../../log.ts';
-import type { PreviousHome } from './previous-home.ts';
+import type { PreviousHome } from '../part.ts';
 
 export const SETTINGS_NOT_MOVED = 'SETTINGS_NOT_MOVED';
 const LACK = 'This home may lack rules, lists or models that its previous one got after pq keys rotate.';
