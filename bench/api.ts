@@ -24,10 +24,10 @@ import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { loadKernels } from '../src/kernels/load.ts';
 import { wallClock } from '../src/node/clock.ts';
-import { devnetGenesis } from '../src/node/devnet.ts';
 import { stderrLog } from '../src/node/log.ts';
-import { NodeService, type ServiceParts } from '../src/node/service/service.ts';
 import { Payload } from '../src/protocol/blocks/payload.ts';
+import { NodeService, type ServiceParts } from '../src/service/service.ts';
+import { devnetGenesis } from '../src/validator/devnet.ts';
 import type { ClientResult, ClientTask, Way } from './api/client.ts';
 
 const { values: options } = parseArgs({

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { generator } from '../src/agent/training/random.ts';
 import { report } from '../src/bench/report.ts';
-import { HttpNode } from '../src/client/http-node.ts';
+import { HttpNode } from '../src/client/http/http-node.ts';
 import { highestRates } from './consensus/records/highest-rate.ts';
 import { RecordsClient } from './consensus/records/load.ts';
 import { RecordsNetwork } from './consensus/records/network.ts';

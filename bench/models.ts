@@ -12,7 +12,6 @@ import { NeuralModel } from '../src/agent/neural-model.ts';
 import { OnnxModel } from '../src/agent/onnx-model.ts';
 import { EnsembleModel } from '../src/agent/pooling/ensemble-model.ts';
 import type { ModelPool } from '../src/agent/processes/pool.ts';
-import type { ProposalData } from '../src/agent/proposals.ts';
 import { SimpleModel } from '../src/agent/simple-model.ts';
 import { TreeModel } from '../src/agent/tree-model.ts';
 import { headline, report } from '../src/bench/report.ts';
@@ -20,6 +19,7 @@ import { loadText, readCpu, shareOfOthers } from '../src/cli/machine-load.ts';
 import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { recordData } from '../src/node/drive/described.ts';
+import type { ProposalData } from '../src/records/proposals.ts';
 import { underChangingLoad } from './models/changing-load.ts';
 import { treeRecords, writeBothForms } from './models/trees.ts';
 

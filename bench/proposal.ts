@@ -10,7 +10,6 @@ import { toHex } from '../src/bytes.ts';
 import { OPINION } from '../src/kernels/kernels.ts';
 import { loadKernels } from '../src/kernels/load.ts';
 import { createApplication } from '../src/node/drive/applications.ts';
-import { RunningNode } from '../src/node/running-node.ts';
 import { HEADER_CONTEXT } from '../src/protocol/blocks/block.ts';
 import { SimArchiveDisk } from '../src/sim/edges/archive-disk.ts';
 import { SimDisk } from '../src/sim/edges/disk.ts';
@@ -22,6 +21,7 @@ import { Life, ProcessClock } from '../src/sim/life.ts';
 import { CALM } from '../src/sim/settings.ts';
 import { SimWorld, START_MS } from '../src/sim/world.ts';
 import { LastSigned } from '../src/store/last-signed.ts';
+import { RunningNode } from '../src/validator/running-node.ts';
 import { applicationOf, ProposalMaker } from './consensus/workload.ts';
 
 const { values: options } = parseArgs({

@@ -1,6 +1,6 @@
 /** The table of a home's parts in docs/reference/operation.md, made from the manifest. `npm run reference:doc` writes it. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { HOME_PARTS } from '../src/node/home/manifest.ts';
+import { HOME_PARTS } from '../src/home/manifest.ts';
 
 export const PAGE = new URL('../docs/reference/operation.md', import.meta.url);
 

@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Node, type ParseResult, parseSync, type Span, type Statement } from 'oxc-parser';
-import { SETTING_NAMES, SETTINGS } from '../src/library/validator/settings.ts';
 import { METRICS, PREFIX } from '../src/node/metrics/definitions.ts';
+import { SETTING_NAMES, SETTINGS } from '../src/validator/settings.ts';
 
 const SOURCES = fileURLToPath(new URL('../src', import.meta.url));
 export const REFERENCE = fileURLToPath(new URL('../docs/reference', import.meta.url));

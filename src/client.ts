@@ -5,10 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import { type JsonRecord, recordProposal, SALT_BYTES } from './app/record-format.ts';
 import { Client, type ClientOptions } from './client/client.ts';
+import { DecisionProver } from './client/http/decision-prover.ts';
 import { linkTo } from './client/qzmq-link.ts';
 import type { Kernels } from './kernels/kernels.ts';
 import { loadKernels } from './kernels/load.ts';
-import { DecisionProver } from './library/decision-prover.ts';
 import { encodeProposal } from './protocol/blocks/proposal.ts';
 import { committeeOf } from './protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from './protocol/committee/genesis.ts';

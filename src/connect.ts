@@ -3,13 +3,28 @@
  * module, without a bundler.
  */
 
-import { type Fetch, HttpNode } from './client/http-node.ts';
+import { AnswerVerifier } from './client/http/answer-verifier.ts';
+import { Connection } from './client/http/connection.ts';
+import { type Fetch, HttpNode } from './client/http/http-node.ts';
 import { PqError } from './errors.ts';
 import { type OpenOptions, openKernels } from './kernels/open.ts';
-import { AnswerVerifier } from './library/answer-verifier.ts';
-import { Connection } from './library/connection.ts';
 import type { Genesis } from './protocol/committee/genesis.ts';
 
+export type { Json, JsonObject, JsonRecord } from './app/record-format.ts';
+export type { NodeEvent } from './client/events.ts';
+export type { Connection } from './client/http/connection.ts';
+export type {
+  Decisions,
+  FollowOptions,
+  GetOptions,
+  LapsedOptions,
+  ListOptions,
+  ProposeOptions,
+  SubmitOptions,
+} from './client/http/decisions.ts';
+export type { ProvenMemory, SyncOptions } from './client/http/hallucinations.ts';
+export type { Fetch } from './client/http/http-node.ts';
+export type { NodeProblem, Topic } from './client/messages.ts';
 export type {
   Act,
   DecisionFilter,
@@ -23,7 +38,7 @@ export type {
   OutcomeState,
   OutcomeVote,
   RecordName,
-} from './api/outcome.ts';
+} from './client/outcome.ts';
 export type {
   AnswerReviewOptions,
   FindingSource,
@@ -35,23 +50,8 @@ export type {
   Reviewing,
   ReviewPage,
   RulingEvidence,
-} from './api/review.ts';
-export type { Json, JsonObject, JsonRecord } from './app/record-format.ts';
-export type { NodeEvent } from './client/events.ts';
-export type { Fetch } from './client/http-node.ts';
-export type { NodeProblem, Topic } from './client/messages.ts';
+} from './client/review.ts';
 export { isPqError, PqError } from './errors.ts';
-export type { Connection } from './library/connection.ts';
-export type {
-  Decisions,
-  FollowOptions,
-  GetOptions,
-  LapsedOptions,
-  ListOptions,
-  ProposeOptions,
-  SubmitOptions,
-} from './library/decisions.ts';
-export type { ProvenMemory, SyncOptions } from './library/hallucinations.ts';
 export type { Hallucination } from './protocol/proofs/model-state.ts';
 
 /** Options of {@link connect}. */

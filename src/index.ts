@@ -12,7 +12,6 @@ export type { Module, ModuleContext, ModuleVerdict } from './agent/modules.ts';
 export { NeuralModel, type NeuralTrainingOptions } from './agent/neural-model.ts';
 export { OnnxModel, type OnnxModelOptions } from './agent/onnx-model.ts';
 export { EnsembleModel, type ModelStanding } from './agent/pooling/ensemble-model.ts';
-export type { ProposalData } from './agent/proposals.ts';
 export type { ForestReasons } from './agent/reasons/forests.ts';
 export type { ShadowStanding } from './agent/shadows.ts';
 export { SimpleModel, type SimpleModelFile } from './agent/simple-model.ts';
@@ -20,7 +19,7 @@ export type { Thresholds, ThresholdsByKind } from './agent/thresholds.ts';
 export type { TrainingOptions } from './agent/training/fit.ts';
 export type { FeedbackRecord, Label, LabelledRecord } from './agent/training/labelled-records.ts';
 export { TreeModel, type TreeModelOptions } from './agent/tree-model.ts';
-export { type ClientCertificate, fetchWithCertificate } from './client/certificate-fetch.ts';
+export { type ClientCertificate, fetchWithCertificate } from './client/http/certificate-fetch.ts';
 export {
   type Act,
   type AnswerReviewOptions,
@@ -66,12 +65,13 @@ export {
   type SyncOptions,
   type Topic,
 } from './connect.ts';
-export { Agent } from './library/agent.ts';
-export type { OwnNode, ReportOptions, TrainingData } from './library/own-node.ts';
-export { type OwnApiOptions, type StartNodeOptions, startNode } from './library/start-node.ts';
-export { type InitHomeOptions, initHome } from './node/home/home.ts';
-export { createGenesis, type GenesisDetails, type ValidatorDetails, validatorEntry } from './node/new-genesis.ts';
+export { type InitHomeOptions, initHome } from './home/home.ts';
+export { createGenesis, type GenesisDetails, type ValidatorDetails, validatorEntry } from './home/new-genesis.ts';
 export type { Genesis, Parameters } from './protocol/committee/genesis.ts';
+export type { ProposalData } from './records/proposals.ts';
+export { Agent } from './validator/agent.ts';
+export type { OwnNode, ReportOptions, TrainingData } from './validator/own-node.ts';
+export { type OwnApiOptions, type StartNodeOptions, startNode } from './validator/start-node.ts';
 export {
   type AnswerVerifier,
   type Checkpoint,

@@ -4,10 +4,10 @@
  */
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { errorText } from './agent/budget.ts';
-import { type PseudonymRequest, pseudonymsOf } from './agent/rules/pseudonym-list.ts';
-import type { ListAnswer, ListRequest } from './library/lists.ts';
+import { errorText } from './records/budget.ts';
+import { type PseudonymRequest, pseudonymsOf } from './records/rules/pseudonym-list.ts';
 import { readListFile } from './tables/list-file.ts';
+import type { ListAnswer, ListRequest } from './validator/policy/lists.ts';
 
 const request = workerData as ListRequest | PseudonymRequest;
 try {

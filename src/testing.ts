@@ -2,9 +2,9 @@
  * `photon-quasar/testing`: a whole network inside a test, with judges of your own. For the tests of programs that submit records, or
  * that use a node in any other way. docs/library.md has examples.
  */
-import { TestNetwork, type TestNetworkOptions } from './library/test-network.ts';
+import { TestNetwork, type TestNetworkOptions } from './validator/test-network.ts';
 
-export type { TestJudge, TestNetwork, TestNetworkOptions, TestVerdict } from './library/test-network.ts';
+export type { TestJudge, TestNetwork, TestNetworkOptions, TestVerdict } from './validator/test-network.ts';
 
 /**
  * Starts real validators in this process, on free ports of the loopback, with their state in a temporary folder. Resolves when all are

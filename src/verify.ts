@@ -2,12 +2,13 @@
  * `photon-quasar/verify` (and `photon-quasar` itself): checks certificates and proofs of decisions anywhere, with nothing
  * but a genesis document that you trust. Runs in any page as an ES module, without a bundler; see docs/verify.md.
  */
-import { type OpenOptions, openKernels } from './kernels/open.ts';
-import { AnswerVerifier } from './library/answer-verifier.ts';
 
+import { AnswerVerifier } from './client/http/answer-verifier.ts';
+import { type OpenOptions, openKernels } from './kernels/open.ts';
+
+export type { AnswerVerifier, ExpectedAnswer, VerifiedAnswer } from './client/http/answer-verifier.ts';
 export { isPqError, PqError } from './errors.ts';
 export type { CoreSource, OpenOptions, WasmSource } from './kernels/open.ts';
-export type { AnswerVerifier, ExpectedAnswer, VerifiedAnswer } from './library/answer-verifier.ts';
 export type { Checkpoint } from './protocol/proofs/checkpoint.ts';
 export type {
   Signer,

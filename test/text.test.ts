@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { openModel } from '../src/agent/model-file.ts';
-import { keysOfHome, passwordFrom } from '../src/cli/own/password.ts';
-import { givenSettings } from '../src/cli/own/settings.ts';
-import { approvals } from '../src/library/approvals.ts';
-import { parseSettings } from '../src/library/validator/settings.ts';
-import { initKeys } from '../src/node/home/home.ts';
+import { keysOfHome, passwordFrom } from '../src/cli/operator/password.ts';
+import { givenSettings } from '../src/cli/operator/settings.ts';
+import { initKeys } from '../src/home/home.ts';
 import { decodeText } from '../src/text.ts';
+import { approvals } from '../src/validator/approvals.ts';
+import { parseSettings } from '../src/validator/settings.ts';
 import { temporaryDirectory } from './node/temporary.ts';
 
 const ENCODINGS = {

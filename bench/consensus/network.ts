@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ChildProcesses } from '../../src/cli/devnet/child-processes.ts';
 import { NODE_ENVIRONMENT, NODE_FLAGS } from '../../src/cli/devnet/launch.ts';
-import type { SignerName } from '../../src/node/signer.ts';
+import type { SignerName } from '../../src/validator/signer.ts';
 import type { Load, LoadOrder } from './client.ts';
 import { anonymousMbOf, FLAGS_GIVEN } from './processes.ts';
 import type { Workload } from './workload.ts';

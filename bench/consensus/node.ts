@@ -1,12 +1,12 @@
 /** One validator as a process of its own: `node node.ts WORKLOAD VALIDATORS INDEX SIGNER HOME PORT PEER`. Says when it is up. */
 import { fileURLToPath } from 'node:url';
 import { Agent } from '../../src/agent/agent.ts';
-import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { PAYMENT_DATA } from '../../src/app/payments-format.ts';
-import { devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home/home.ts';
-import { openNode } from '../../src/node/node.ts';
-import { openIdentity, signerNamed } from '../../src/node/signer.ts';
+import { initHome } from '../../src/home/home.ts';
+import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
+import { devnetSeed } from '../../src/validator/devnet.ts';
+import { openNode } from '../../src/validator/node.ts';
+import { openIdentity, signerNamed } from '../../src/validator/signer.ts';
 import { genesisOf, type Workload } from './workload.ts';
 
 /** The rule of a network without models: whatever passes the checks of the application. */

@@ -6,11 +6,11 @@ import { accountId } from '../../src/app/payments-format.ts';
 import { toHex, utf8 } from '../../src/bytes.ts';
 import { sha3_256 } from '../../src/crypto/bytes.ts';
 import { type MlDsaKeyPair, mlDsa } from '../../src/crypto/mldsa.ts';
+import { withConsensus } from '../../src/home/new-genesis.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
-import { withConsensus } from '../../src/node/new-genesis.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { chainIdOf, type Genesis } from '../../src/protocol/committee/genesis.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { consensusFor } from './rules.ts';
 
 /**

@@ -6,14 +6,12 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Agent } from '../../src/agent/agent.ts';
-import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { recordProposal, SALT_BYTES } from '../../src/app/record-format.ts';
 import { percentiles } from '../../src/cli/statistics.ts';
 import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
+import { initHome, readGenesis } from '../../src/home/home.ts';
+import { createGenesis, validatorEntry } from '../../src/home/new-genesis.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { initHome, readGenesis } from '../../src/node/home/home.ts';
-import { createGenesis, validatorEntry } from '../../src/node/new-genesis.ts';
-import { type Node, openNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';
@@ -26,6 +24,8 @@ import {
 } from '../../src/protocol/committee/upgrade.ts';
 import { encodeUpgrade } from '../../src/protocol/committee/upgrade-codec.ts';
 import type { Proposal, ProposalId } from '../../src/protocol/types.ts';
+import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
+import { type Node, openNode } from '../../src/validator/node.ts';
 import { made, type Row } from './rows.ts';
 
 const EXPIRY_MS = 25_000;

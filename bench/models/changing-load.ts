@@ -5,13 +5,13 @@ import { Agent } from '../../src/agent/agent.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import type { RunBounds } from '../../src/agent/processes/pace.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
-import type { ProposalData } from '../../src/agent/proposals.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { wallClock } from '../../src/node/clock.ts';
 import { Judge } from '../../src/node/drive/judge.ts';
 import { encodePayload, Payload } from '../../src/protocol/blocks/payload.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { MAX_PROPOSALS } from '../../src/protocol/constants.ts';
+import type { ProposalData } from '../../src/records/proposals.ts';
 import type { Row } from '../models.ts';
 
 const kernels = loadKernels();

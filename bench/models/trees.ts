@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { node, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
-import type { ProposalData } from '../../src/agent/proposals.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import type { ProposalData } from '../../src/records/proposals.ts';
 import { SeededRandom } from '../../src/sim/random.ts';
 
 /** LightGBM's default. */

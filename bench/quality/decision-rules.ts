@@ -3,9 +3,9 @@ import { sigmoid } from '../../src/agent/calibration.ts';
 import { type Opinion, opinionOf, STEPS_PER_LOGIT, VERDICT } from '../../src/agent/opinion.ts';
 import { decide, type Rule } from '../../src/cli/rehearsal/count.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { POOLED_MARGIN } from '../../src/protocol/constants.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
 import type { Figures, Split } from './split.ts';
 
 /** The limit of the pooled score. Votes use it too, so that both rules have the same limits. */

@@ -4,7 +4,7 @@ import { DEFAULT_ALARM_BUDGET as BUDGET, outcomesOf } from '../../src/agent/trai
 import { attacksOn } from '../../src/cli/learning/forest-lies.ts';
 import { exchangeOffline, type Lie, OfflineMember, voteOffline } from '../../src/cli/learning/offline-forests.ts';
 import { areaUnderCurve } from '../../src/cli/statistics.ts';
-import type { TrainingItem } from '../../src/node/features/learning/private-labels.ts';
+import type { TrainingItem } from '../../src/member/learning/private-labels.ts';
 import type { Dealing, Figures, Split } from './split.ts';
 
 type Alone = 'review' | 'reject';

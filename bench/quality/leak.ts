@@ -11,8 +11,8 @@ import { learnOffline, offlineMember } from '../../src/cli/learning/offline.ts';
 import { originsTask } from '../../src/cli/learning/origins.ts';
 import { areaUnderCurve } from '../../src/cli/statistics.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { PRIVATE_ROUNDS, type Privacy } from '../../src/node/features/learning/privacy/accountant.ts';
-import { MOMENTUM } from '../../src/node/features/learning/private-gradients.ts';
+import { PRIVATE_ROUNDS, type Privacy } from '../../src/member/learning/privacy/accountant.ts';
+import { MOMENTUM } from '../../src/member/learning/private-gradients.ts';
 
 /** Web addresses of the member that is watched. It holds out a fifth of them. */
 const OWN_RECORDS = 1000;

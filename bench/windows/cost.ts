@@ -1,7 +1,7 @@
 /** The time that windows take in a table and in a network. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MAX_BATCH } from '../../src/api/limits.ts';
+import { MAX_BATCH } from '../../src/client/limits.ts';
 import { highestRates } from '../consensus/records/highest-rate.ts';
 import { RecordsClient } from '../consensus/records/load.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';

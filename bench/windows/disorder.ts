@@ -1,7 +1,8 @@
 /** Sends one day of payments again through the API, because `pq propose` would sort it. */
-import { timeOf } from '../../src/agent/records/time.ts';
+
 import { generator } from '../../src/agent/training/random.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
+import { timeOf } from '../../src/records/time.ts';
 
 const RECORDS_PER_CALL = 200;
 /** Added to keys and customers for each copy of the day. It is above all of those in the table. */

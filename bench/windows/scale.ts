@@ -1,9 +1,9 @@
 /** The cost of a record in one validator whose windows have few or very many customers, or one busy terminal. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { Counter } from '../../src/agent/windows/counter.ts';
-import { readWindowSets } from '../../src/agent/windows/window-set.ts';
-import { openWindows } from '../../src/node/features/windows/database.ts';
-import { WindowBook } from '../../src/node/features/windows/window-book.ts';
+import { openWindows } from '../../src/member/windows/database.ts';
+import { WindowBook } from '../../src/member/windows/window-book.ts';
+import { Counter } from '../../src/records/windows/counter.ts';
+import { readWindowSets } from '../../src/records/windows/window-set.ts';
 import { RecordsClient } from '../consensus/records/load.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';
 import { costsInTurns } from '../consensus/records/record-cost.ts';

@@ -26,19 +26,19 @@ export const SIMULATED_CLOCK_MUTANTS: readonly SimulatedMutant[] = [
   },
   {
     name: "windows are deleted by one machine's clock",
-    file: 'node/features/windows/windows.ts',
+    file: 'member/windows/windows.ts',
     from: 'book.flush(this.#parts.time.passedMs())',
     to: 'book.flush(this.#parts.clock.systemMs())',
   },
   {
     name: "reasons are deleted by one machine's clock",
-    file: 'node/features/policies/feature.ts',
+    file: 'member/policies/feature.ts',
     from: 'clock.passedMs()',
     to: 'clock.systemMs()',
   },
   {
     name: 'commit time alone ends a case',
-    file: 'node/features/review/reviews.ts',
+    file: 'member/review/reviews.ts',
     from: 'time.passedMs() >= deadlineMs',
     to: 'true',
   },

@@ -4,14 +4,14 @@ import type { Mutant } from '../mutants.ts';
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'new keys: the old ones go before the end of their epoch is durable',
-    file: 'node/home/next-keys-watch.ts',
+    file: 'validator/next-keys-watch.ts',
     from: 'await this.#store.sync();',
     to: '',
     tests: ['crash/next-keys.system'],
   },
   {
     name: 'restore: a backup and a new home get the last-signed record',
-    file: 'node/home/manifest.ts',
+    file: 'home/manifest.ts',
     from: "{ never: 'a copy could sign twice' }",
     to: '[plainFiles(AT.record)]',
     tests: ['node/home/transfer'],
@@ -88,7 +88,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'restart: a later start forgets that the disk is an old copy',
-    file: 'node/running-node.ts',
+    file: 'validator/running-node.ts',
     from: "=== 'OWN_BLOCK_UNKNOWN'",
     to: "=== ''",
     tests: ['node/restarts.system'],
@@ -263,7 +263,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'keys from a backup get a first record',
-    file: 'node/home/home.ts',
+    file: 'home/home.ts',
     from: 'if (!existsSync(paths.neverSigned)) return;',
     to: '',
     tests: ['node/home.system'],

@@ -175,14 +175,14 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'members abstain on states that they do not know',
-    file: 'node/features/learning/learner.ts',
+    file: 'member/learning/learner.ts',
     from: 'if (candidate === null || !equalBytes(candidate.hash, body.state)) return REJECT;',
     to: 'if (candidate === null || !equalBytes(candidate.hash, body.state)) return UNDECIDED;',
     tests: ['node/learning/learner'],
   },
   {
     name: 'gradients come before their round can end',
-    file: 'node/features/learning/learner.ts',
+    file: 'member/learning/learner.ts',
     from: 'if (nowMs < dueMs) return dueMs;',
     to: 'if (nowMs < 0) return dueMs;',
     tests: ['node/learning/learner'],

@@ -81,7 +81,7 @@ export const LEARNING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'labels that people give wait for the next commit',
-    file: 'node/features/learning/learner.ts',
+    file: 'member/learning/learner.ts',
     from: `fingerprint),
     );
     this.#alarm.arm(this.#parts.clock.now());`,
@@ -91,14 +91,14 @@ export const LEARNING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'members learn the same labels for ever',
-    file: 'node/features/learning/learner.ts',
+    file: 'member/learning/learner.ts',
     from: 'this.#parts.options.lastRound ?? pupil.lastRound',
     to: 'this.#parts.options.lastRound ?? Number.POSITIVE_INFINITY',
     tests: ['node/learning/learner'],
   },
   {
     name: 'a member does not help others to learn their new labels',
-    file: 'node/features/learning/learner.ts',
+    file: 'member/learning/learner.ts',
     from: '(isOpen || isCalled)',
     to: 'isOpen',
     tests: ['node/learning/learner'],

@@ -151,7 +151,7 @@ export const RULES_3_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "rules 3: the proposer's late vote is not in its track record",
-    file: 'node/features/learning/vote-book.ts',
+    file: 'member/learning/vote-book.ts',
     from: 'if (followed.decision !== undefined)',
     to: 'if (false)',
     tests: NETWORK,

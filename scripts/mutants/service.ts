@@ -5,40 +5,40 @@ import type { SimulatedMutant } from './simulated.ts';
 export const SIMULATED_SERVICE_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: 'service: an approval that was not carried out is accepted',
-    file: 'node/service/outcomes.ts',
+    file: 'service/outcomes.ts',
     from: "isFinal && decision === 'APPROVED' && receipt === RECEIPT.OK",
     to: "isFinal && (decision === 'APPROVED' || decision === 'CONFLICT')",
     scenario: 'callers',
   },
   {
     name: 'service: the approved record is told that its key is taken',
-    file: 'node/service/repeats.ts',
+    file: 'service/repeats.ts',
     from: 'winner.decision && sameIn(salting, winner.decision, proposal)',
     to: 'undefined',
     scenario: 'callers',
   },
   {
     name: 'service: a rejected record is judged again',
-    file: 'node/service/repeats.ts',
+    file: 'service/repeats.ts',
     from: 'decisions.take(MAX_COMPARED_DECISIONS)',
     to: 'decisions.take(0)',
     scenario: 'callers',
   },
   {
     name: 'service: a call is refused after its record was submitted',
-    file: 'node/service/records.ts',
+    file: 'service/records.ts',
     from: '      return answers;\n',
     to: "      this.#parts.freshness.require('this is the newest decision under its key');\n      return answers;\n",
     scenario: 'callers',
   },
 ];
 
-const FRESHNESS = { file: 'node/service/freshness.ts', tests: ['node/service/freshness'] };
+const FRESHNESS = { file: 'node/freshness.ts', tests: ['node/service/freshness'] };
 
 export const SERVICE_MUTANTS: readonly Mutant[] = [
   {
     name: 'service: a node that may be behind repeats a rejection',
-    file: 'node/service/records.ts',
+    file: 'service/records.ts',
     from: "repeat.becomes === 'decided'",
     to: 'false',
     tests: ['node/service/records'],

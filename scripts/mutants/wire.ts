@@ -176,7 +176,7 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a large development network has more leaders than are allowed',
-    file: 'node/new-genesis.ts',
+    file: 'home/new-genesis.ts',
     from: 'Math.min(validators.length, MAX_LEADERS_PER_ROUND)',
     to: 'validators.length',
     tests: ['node/home.system'],

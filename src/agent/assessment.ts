@@ -1,10 +1,10 @@
 /** Asks any model about a list of proposals so that a failure costs only the proposal that caused it. */
 import { PqError } from '../errors.ts';
-import { type Budget, batchLimitMs } from './budget.ts';
+import { type Budget, batchLimitMs } from '../records/budget.ts';
+import { ANY_KIND, type ProposalData } from '../records/proposals.ts';
+import { withOwnData } from '../records/reader.ts';
 import { CallQueue, type Outcome } from './call-queue.ts';
 import type { Model } from './model.ts';
-import { ANY_KIND, type ProposalData } from './proposals.ts';
-import { withOwnData } from './records/reader.ts';
 import type { Thresholds } from './thresholds.ts';
 
 /** Why the opinion of a model on a proposal is missing. When several models judge it, the highest value counts. */

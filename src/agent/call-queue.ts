@@ -3,8 +3,9 @@
  * limit while no other call runs, or while a control call shows that the others do not hold it up. When a call is overdue, no new one
  * starts, so that it soon runs alone.
  */
-import { type Budget, batchLimitMs, type Failure } from './budget.ts';
-import { FairQueue } from './fair-queue.ts';
+
+import { FairQueue } from '../fair-queue.ts';
+import { type Budget, batchLimitMs, type Failure } from '../records/budget.ts';
 import { SILENCE_IS_DOWN_MS, UNAVAILABLE_IS_DOWN_MS } from './limits.ts';
 
 /** Makes one call. Null means that the call gave up because it was late. `attempt` counts its {@link Retry} errors so far. */

@@ -1,9 +1,9 @@
 /** The reasons for one agent's verdict on a record. Nothing certifies them. */
 import { PqError } from '../errors.ts';
+import { type Budget, type Failure, failureText } from '../records/budget.ts';
+import { cannotJudgeText } from '../records/fields.ts';
 import { assess } from './assessment.ts';
-import { type Budget, type Failure, failureText } from './budget.ts';
 import { logit } from './calibration.ts';
-import { cannotJudgeText } from './features/fields.ts';
 import { askPanels, type ForestPanel } from './forest-panel.ts';
 import type { Jury } from './jury.ts';
 import type { Model } from './model.ts';

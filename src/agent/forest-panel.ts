@@ -1,8 +1,8 @@
 /** The interface between the agent and the members' forests. Their code is in `forest/`, which is loaded only where it is used. */
-import type { Budget } from './budget.ts';
-import type { FieldReader } from './features/fields.ts';
+import type { Budget } from '../records/budget.ts';
+import type { FieldReader } from '../records/fields.ts';
+import type { ProposalData } from '../records/proposals.ts';
 import type { Model } from './model.ts';
-import type { ProposalData } from './proposals.ts';
 import type { AlarmBudget } from './training/alarm-budget.ts';
 
 export interface ForestRule extends AlarmBudget {

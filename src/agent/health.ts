@@ -1,4 +1,4 @@
-import { type Budget, errorText, type Failure, failureText } from './budget.ts';
+import { type Budget, errorText, type Failure, failureText } from '../records/budget.ts';
 import type { Jury } from './jury.ts';
 import { ProblemLog } from './problem-log.ts';
 

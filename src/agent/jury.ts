@@ -3,14 +3,14 @@
  * network may vote too.
  */
 import { PqError } from '../errors.ts';
+import type { Budget } from '../records/budget.ts';
+import { ANY_KIND, KIND_NAME, type ProposalData } from '../records/proposals.ts';
 import { type Assessment, NOT_ASKED, unknown, type Voice } from './assessment.ts';
-import type { Budget } from './budget.ts';
 import { LESSON_ITEMS, MAX_LESSONS } from './limits.ts';
 import type { Model } from './model.ts';
 import { EnsembleModel, type ModelProblem, type ModelStanding } from './pooling/ensemble-model.ts';
 import { SharedOrOwn } from './pooling/shared-or-own.ts';
 import type { TrackedItem } from './pooling/track-record.ts';
-import { ANY_KIND, KIND_NAME, type ProposalData } from './proposals.ts';
 import type { Thresholds } from './thresholds.ts';
 
 interface Lesson extends TrackedItem {

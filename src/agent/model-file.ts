@@ -1,3 +1,4 @@
+import { readBounded } from '../disk/read-bounded.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { decodeText } from '../text.ts';
 import { exampleOr } from './example-file.ts';
@@ -5,7 +6,6 @@ import { MAX_CARD_BYTES } from './limits.ts';
 import { LLMModel } from './llm/llm-model.ts';
 import { NeuralModel } from './neural-model.ts';
 import { parseModelJson } from './onnx/card.ts';
-import { readBounded } from './onnx/read-bounded.ts';
 import { OnnxModel, type OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
 import { SimpleModel } from './simple-model.ts';

@@ -1,8 +1,8 @@
 /** The files and the card that a model was made of. With copies of them, a validator can open the model again after it was replaced. */
 
+import { hashOfJson } from '../records/json-hash.ts';
 import type { Model } from './model.ts';
 import type { Card } from './onnx/card.ts';
-import { hashOfJson } from './records/json-hash.ts';
 
 export interface ModelSource {
   /** The path of the model's file, or a function that gives its content as JSON. */

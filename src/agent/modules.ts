@@ -1,14 +1,14 @@
 /** Modules: checks that the operator wrote. Their verdicts are added to the model's, each with a weight. */
 import { createHash } from 'node:crypto';
 import { PqError } from '../errors.ts';
+import { type Budget, failureText } from '../records/budget.ts';
+import { PROTOCOL_DATA, type ProposalData } from '../records/proposals.ts';
+import { ReadRecord, withOwnData } from '../records/reader.ts';
+import { Rulebook, type RuleOutcome } from '../records/rules/rulebook.ts';
+import type { Schemas } from '../records/schema.ts';
 import { reportFailures } from './assessment.ts';
-import { type Budget, failureText } from './budget.ts';
 import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
-import { PROTOCOL_DATA, type ProposalData } from './proposals.ts';
-import { ReadRecord, withOwnData } from './records/reader.ts';
-import type { Schemas } from './records/schema.ts';
-import { Rulebook, type RuleOutcome } from './rules/rulebook.ts';
 
 /** The time that a {@link Module} has. */
 export interface ModuleContext {

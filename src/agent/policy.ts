@@ -1,17 +1,17 @@
 /** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules, rules, lists, windows, schemas and forests. Votes carry its id. */
 import { createHash } from 'node:crypto';
+import { hashOfJson } from '../records/json-hash.ts';
+import { ANY_KIND, KIND_NAME } from '../records/proposals.ts';
+import type { PolicyList, PolicyRule, Rulebook } from '../records/rules/rulebook.ts';
+import type { Schemas } from '../records/schema.ts';
+import type { WindowSet } from '../records/windows/window-set.ts';
 import type { AgentConfig } from './config.ts';
 import type { PolicyForests } from './forest-panel.ts';
 import type { Model } from './model.ts';
 import { modelKeyOf } from './model-source.ts';
 import type { PolicyModule } from './modules.ts';
 import { EnsembleModel } from './pooling/ensemble-model.ts';
-import { ANY_KIND, KIND_NAME } from './proposals.ts';
-import { hashOfJson } from './records/json-hash.ts';
-import type { Schemas } from './records/schema.ts';
-import type { PolicyList, PolicyRule, Rulebook } from './rules/rulebook.ts';
 import type { Thresholds, ThresholdsByKind } from './thresholds.ts';
-import type { WindowSet } from './windows/window-set.ts';
 
 const NO_ID = '00'.repeat(32);
 

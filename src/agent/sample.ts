@@ -5,14 +5,14 @@
 import { existsSync } from 'node:fs';
 import { recordText } from '../app/record-format.ts';
 import { PqError } from '../errors.ts';
+import { cannotJudgeText, type Field } from '../records/fields.ts';
+import { ANY_KIND, LazyData } from '../records/proposals.ts';
 import { readingFor } from '../tables/field-reading.ts';
 import { type TableRow, valueIn, without } from '../tables/row.ts';
 import { type Calibration, calibrate } from './calibration.ts';
 import { samplePathOf } from './card-paths.ts';
-import { cannotJudgeText, type Field } from './features/fields.ts';
 import { GapFinder } from './features/gap-finder.ts';
 import type { Model } from './model.ts';
-import { ANY_KIND, LazyData } from './proposals.ts';
 import { scoresAgree } from './score-agreement.ts';
 
 const SCORE_COLUMN = 'python_p';

@@ -1,12 +1,12 @@
 /** Shadow models score records after the vote, and never vote. They show what a new model would change. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Budget } from './budget.ts';
+import type { Budget } from '../records/budget.ts';
+import type { ProposalData } from '../records/proposals.ts';
 import { Jury } from './jury.ts';
 import type { Model } from './model.ts';
 import { NO_MODULES } from './modules.ts';
 import type { Opinion } from './opinion.ts';
 import type { TrackedItem } from './pooling/track-record.ts';
-import type { ProposalData } from './proposals.ts';
 import type { Thresholds } from './thresholds.ts';
 import { voteOn } from './vote.ts';
 

@@ -1,9 +1,9 @@
 /** Two thresholds that turn a model's probability into a vote. Where bad records are rare, both lie far below one half. */
 import { PqError } from '../errors.ts';
 import { POOLED_MARGIN } from '../protocol/constants.ts';
+import { ANY_KIND, KIND_NAME } from '../records/proposals.ts';
 import { logit, sigmoid } from './calibration.ts';
 import { STEPS_PER_LOGIT, VERDICT, type Verdict } from './opinion.ts';
-import { ANY_KIND, KIND_NAME } from './proposals.ts';
 
 /** Limits for p, the probability that a record should be rejected. Between the two, the validator abstains. */
 export interface Thresholds {

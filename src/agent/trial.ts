@@ -1,12 +1,12 @@
 /** Tries new models on recent records before they replace others. */
 import { isDeepStrictEqual } from 'node:util';
 import { PqError } from '../errors.ts';
-import { cannotJudgeText, WHOLE_RECORD } from './features/fields.ts';
+import { cannotJudgeText, WHOLE_RECORD } from '../records/fields.ts';
+import { ANY_KIND, type ProposalData } from '../records/proposals.ts';
+import { isAbsent } from '../records/values.ts';
 import { kindLost } from './jury.ts';
 import type { Model } from './model.ts';
-import { ANY_KIND, type ProposalData } from './proposals.ts';
 import { leafAt, leavesOf } from './reasons/leaves.ts';
-import { isAbsent } from './records/values.ts';
 
 /** Number of recent records of each kind. */
 export const TRIAL_RECORDS = 100;

@@ -1,9 +1,10 @@
 /** The proofs that come with the answers of `Propose` and `ProposeMany`. */
+
+import { MAX_ANSWER_CERTIFICATE_BYTES, MAX_PAGE_PROOFS } from '../client/limits.ts';
+import type { FinalOutcome, Outcome } from '../client/outcome.ts';
 import { isPqError } from '../errors.ts';
 import type { Proofs } from '../node/history/proofs.ts';
 import { parseCursor } from '../protocol/cursor.ts';
-import { MAX_ANSWER_CERTIFICATE_BYTES, MAX_PAGE_PROOFS } from './limits.ts';
-import type { FinalOutcome, Outcome } from './outcome.ts';
 
 interface SharedProofs {
   readonly certificates: Uint8Array[];

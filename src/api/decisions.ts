@@ -4,15 +4,18 @@ import { type Duration, type Timestamp, timestampFromMs, timestampMs } from '@bu
 import type { JsonRecord } from '../app/record-format.ts';
 import { fileNameOf, withoutFolders } from '../client/file-names.ts';
 import type { MemberVotes } from '../client/learning.ts';
+import { MAX_BATCH } from '../client/limits.ts';
+import type { Outcome } from '../client/outcome.ts';
+import type { ReviewAnswer, ReviewCase } from '../client/review.ts';
 import { PqError } from '../errors.ts';
-import type { Visibility } from '../node/features/owners/visibility.ts';
-import type { Period } from '../node/features/policies/periods.ts';
-import type { TableSpan } from '../node/features/windows/unfinished-imports.ts';
-import type { RecordResult, WaitOptions } from '../node/service/records.ts';
-import type { NodeService } from '../node/service/service.ts';
-import type { Access, Caller } from './access/access.ts';
-import { readsAll, requireRole } from './access/rules.ts';
-import { hasKind } from './access/scope.ts';
+import type { Visibility } from '../member/owners/visibility.ts';
+import type { Period } from '../member/policies/periods.ts';
+import type { TableSpan } from '../member/windows/unfinished-imports.ts';
+import type { Access, Caller } from '../node/access/access.ts';
+import { readsAll, requireRole } from '../node/access/rules.ts';
+import { hasKind } from '../node/access/scope.ts';
+import type { RecordResult, WaitOptions } from '../service/records.ts';
+import type { NodeService } from '../service/service.ts';
 import { isPlain, sharedProofsOf, withoutProof } from './answer-proofs.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, feedRequestOf } from './event-feed.ts';
@@ -64,11 +67,8 @@ import {
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
 import { isReject, labelResultOf, namedLabelOf } from './label-messages.ts';
-import { MAX_BATCH } from './limits.ts';
 import { proposalOf, queryOf } from './messages.ts';
-import type { Outcome } from './outcome.ts';
 import { statusOf } from './problems.ts';
-import type { ReviewAnswer, ReviewCase } from './review.ts';
 import { caseMessageOf } from './review-messages.ts';
 import { setMessagesOf, windowMessagesOf } from './window-messages.ts';
 

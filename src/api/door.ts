@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { cors } from '@connectrpc/connect';
 import { PqError } from '../errors.ts';
+import { type Access, type Caller, isLoopback, type Secret } from '../node/access/access.ts';
+import { cookieOf } from '../node/access/clients-file.ts';
+import { requireRole, suspendedToken } from '../node/access/rules.ts';
+import { isSameScope } from '../node/access/scope.ts';
 import { hostOf } from '../qzmq/endpoint.ts';
-import { type Access, type Caller, isLoopback, type Secret } from './access/access.ts';
-import { cookieOf } from './access/clients-file.ts';
-import { requireRole, suspendedToken } from './access/rules.ts';
-import { isSameScope } from './access/scope.ts';
 import { ERROR_HEADERS } from './problems.ts';
 
 const PREFLIGHT_SECONDS = 7200;

@@ -1,14 +1,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Heartbeat, NodeEvent } from '../client/events.ts';
+import { HEARTBEAT_MS, MAX_UNREAD_EVENTS, PROGRESS_MS } from '../client/limits.ts';
 import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
+import type { DecisionQuery, FinalOutcome } from '../client/outcome.ts';
 import { PqError } from '../errors.ts';
-import type { Visibility } from '../node/features/owners/visibility.ts';
-import type { NodeService } from '../node/service/service.ts';
+import type { Visibility } from '../member/owners/visibility.ts';
+import type { NodeService } from '../service/service.ts';
 import type { WatchRequest } from './gen/pq/v1/pq_pb.ts';
-import { HEARTBEAT_MS, MAX_UNREAD_EVENTS, PROGRESS_MS } from './limits.ts';
 import { queryOf } from './messages.ts';
-import type { DecisionQuery, FinalOutcome } from './outcome.ts';
 
 /** Decisions, certificates, and warnings. */
 const DEFAULT_TOPICS: readonly Topic[] = ['prism', 'horizon', 'alarm'];

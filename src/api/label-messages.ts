@@ -2,7 +2,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { clientMessageOf } from '../client/file-names.ts';
 import { PqError } from '../errors.ts';
-import type { LabelResult, NamedLabel } from '../node/service/labels.ts';
+import type { LabelResult, NamedLabel } from '../service/labels.ts';
 import { escapeControls } from './escape.ts';
 import {
   type ReportManyRequest_Item,

@@ -1,7 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createHttp2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
-import { connectionsAllowed } from '../descriptors.ts';
 import {
   CONNECTIONS_SHARE,
   IDLE_TIMEOUT_MS,
@@ -10,7 +9,8 @@ import {
   PROBE_AFTER_MS,
   REQUEST_TIMEOUT_MS,
   STOP_GRACE_MS,
-} from './limits.ts';
+} from '../client/limits.ts';
+import { connectionsAllowed } from '../descriptors.ts';
 import type { Tls } from './tls.ts';
 
 /** Called for both versions of HTTP: the requests and responses of HTTP/2 have the interface of those of HTTP/1.1. */

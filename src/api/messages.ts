@@ -1,6 +1,8 @@
 /** Converts between the messages of the schema and the types of the service, for all calls that carry decisions. */
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
 import { type Timestamp, timestampFromMs } from '@bufbuild/protobuf/wkt';
+import type { DecisionQuery, Evidence, Outcome, OutcomeDecision } from '../client/outcome.ts';
+import type { Review, ReviewAnswer, RulingEvidence } from '../client/review.ts';
 import {
   type ListRequest,
   Proposal_Act,
@@ -16,8 +18,6 @@ import {
   Vote_Verdict,
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
-import type { DecisionQuery, Evidence, Outcome, OutcomeDecision } from './outcome.ts';
-import type { Review, ReviewAnswer, RulingEvidence } from './review.ts';
 
 /** `knowsRulings`: the client has set `rulings`, so it is newer than release 0.1.0-c. */
 export function proposalOf(outcome: Outcome, knowsRulings = false): MessageInitShape<typeof ProposalSchema> {

@@ -4,8 +4,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo, Socket } from 'node:net';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
-import type { NodeService } from '../node/service/service.ts';
 import { formatEndpoint } from '../qzmq/endpoint.ts';
+import type { NodeService } from '../service/service.ts';
 import { METRICS_TYPE, probe } from './pages.ts';
 
 /** One more connection closes the oldest, so that idle strangers can neither keep out a probe nor take the store's file descriptors. */

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf';
 import { parseJson } from '../json.ts';
-import { RULES } from './access/rules.ts';
+import { RULES } from '../node/access/rules.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
 
 type Schema = Readonly<Record<string, unknown>>;

@@ -5,8 +5,8 @@ import type { NodeProblem, NodeStatus } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
 import { signersOf } from '../client/signers.ts';
 import { CODES } from '../codes.ts';
-import type { NodeService } from '../node/service/service.ts';
-import type { Caller } from './access/access.ts';
+import type { Caller } from '../node/access/access.ts';
+import type { NodeService } from '../service/service.ts';
 import { PAGE_ANSWERS } from './page/answers.ts';
 import { serveEvents } from './server-sent-events.ts';
 

@@ -1,9 +1,9 @@
 /** Converts cases to the messages of the schema. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import type { ReviewCase } from '../client/review.ts';
 import { type Case_FindingSchema, Case_Source, type CaseSchema, Review_Answer } from './gen/pq/v1/pq_pb.ts';
 import { proposalOf } from './messages.ts';
-import type { ReviewCase } from './review.ts';
 
 export function caseMessageOf({ finding, findings = [], ...outcome }: ReviewCase): MessageInitShape<typeof CaseSchema> {
   return {

@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { create, fromJson, toJson } from '@bufbuild/protobuf';
+import { RECONNECT_MS } from '../client/limits.ts';
 import { isRetried } from '../codes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, type FeedEvent, feedRequestOf } from './event-feed.ts';
 import { ProposalSchema, type WatchRequest, WatchRequestSchema } from './gen/pq/v1/pq_pb.ts';
-import { RECONNECT_MS } from './limits.ts';
 import { proposalOf } from './messages.ts';
 import type { PageContext } from './pages.ts';
 

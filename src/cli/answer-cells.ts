@@ -1,5 +1,5 @@
 /** The cells that say how the story of a record has ended. The tables of `pq propose` and `pq decisions` share them. */
-import type { Outcome } from '../api/outcome.ts';
+import type { Outcome } from '../client/outcome.ts';
 
 /** The columns that show a field of an outcome, where they have other names than the field. */
 const COLUMNS_OF: Readonly<Record<string, readonly string[]>> = {

@@ -1,15 +1,15 @@
 /** Asks one node for the answer on a proposal. It uses the node's API where that is known, because QZMQ messages carry no reviews. */
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Outcome } from '../api/outcome.ts';
 import { receiptName } from '../app/application.ts';
 import { toHex } from '../bytes.ts';
+import { Connection, UNPROVEN } from '../client/http/connection.ts';
 import { type DecisionAnswer, NO_COMMIT } from '../client/messages.ts';
+import type { Outcome } from '../client/outcome.ts';
 import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
-import { Connection, UNPROVEN } from '../library/connection.ts';
 import { CONFIDENCE_MAX } from '../protocol/constants.ts';
-import { addressFile, runningAddress } from './own/running.ts';
+import { addressFile, runningAddress } from './operator/running.ts';
 import { findTarget, reachTarget, type TargetOptions } from './propose/target.ts';
 import { type NodeChoice, reach } from './reach.ts';
 

@@ -1,6 +1,6 @@
 /** Measures finality at light load, on a separate network, to compare signers. */
 import { join } from 'node:path';
-import type { SignerName } from '../node/signer.ts';
+import type { SignerName } from '../validator/signer.ts';
 import type { PaymentRecord } from './devnet/records.ts';
 import { replay } from './devnet/replay.ts';
 import { genesisIn, Testbed } from './devnet/testbed.ts';

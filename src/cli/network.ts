@@ -2,12 +2,12 @@
 
 import { parseUserJson, RefusedJson } from '../json.ts';
 import { loadKernels } from '../kernels/load.ts';
-import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis } from '../node/devnet.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import { MAX_CHECKPOINT_BYTES, TrustedCheckpoint } from '../protocol/proofs/checkpoint.ts';
 import { decodeEpochChain } from '../protocol/proofs/epoch-chain.ts';
 import { parseGenesisToRead } from '../protocol/version-1.ts';
+import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis } from '../validator/devnet.ts';
 import { committeesAlong, MAX_CHAIN_BYTES } from './epochs.ts';
 import { UsageError } from './exit.ts';
 import { readBounded, readText } from './files.ts';

@@ -1,7 +1,7 @@
 /** Parsers of option values that several commands share. */
 import type { EventEmitter } from 'node:events';
 import { type Command, Option } from 'commander';
-import * as read from '../library/setting-values.ts';
+import * as read from '../validator/setting-values.ts';
 import { UsageError } from './exit.ts';
 
 const MAX_OFFSET_MS = 24 * 3_600_000;

@@ -5,21 +5,21 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { fromHex } from '../bytes.ts';
 import { Client, type ClientOptions } from '../client/client.ts';
+import { DecisionProver } from '../client/http/decision-prover.ts';
 import { linkTo, type Trusted } from '../client/qzmq-link.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
-import { DecisionProver } from '../library/decision-prover.ts';
-import { allDevnets, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
 import { chainFile } from '../node/known-network.ts';
 import { chainIdOf, type Genesis } from '../protocol/committee/genesis.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
+import { allDevnets, MAX_DEVNET_VALIDATORS } from '../validator/devnet.ts';
 import { UsageError } from './exit.ts';
 import { readToken } from './files.ts';
 import { type Network, networkWith, readGenesis } from './network.ts';
+import { entryOfHome } from './operator/entry.ts';
+import { mayRun, ownTokenFile, runningAddress, runsAt } from './operator/running.ts';
 import { endpoint, integer } from './options.ts';
-import { entryOfHome } from './own/entry.ts';
-import { mayRun, ownTokenFile, runningAddress, runsAt } from './own/running.ts';
 import { shellWord } from './ui/format.ts';
 
 export interface NodeChoice {

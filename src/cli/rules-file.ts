@@ -1,9 +1,9 @@
 /** The option `--rules` of commands that have no home. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { RuleSettings } from '../library/rules.ts';
-import { parseSettings, picked, type Settings } from '../library/validator/settings.ts';
-import { fromFile, fromYaml, withRulesFiles } from './own/settings.ts';
+import type { RuleSettings } from '../validator/policy/rules.ts';
+import { parseSettings, picked, type Settings } from '../validator/settings.ts';
+import { fromFile, fromYaml, withRulesFiles } from './operator/settings.ts';
 
 export const RULES_OPTION = [
   '--rules <file|yaml>',

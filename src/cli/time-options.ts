@@ -1,5 +1,5 @@
-import { duration } from '../library/setting-values.ts';
 import { DEFAULT_PARAMETERS, PARAMETER_BOUNDS } from '../protocol/committee/genesis.ts';
+import { duration } from '../validator/setting-values.ts';
 
 /** The voting window of a new network: flags, help text and parser, as `Command.option` takes them. */
 export const OPEN_MS_OPTION = [

@@ -1,7 +1,7 @@
 /**
  * Chooses the implementation of every operation on every platform: the fastest one that computes it correctly. Nothing else in
  * the project makes this choice. Each choice is backed by a row of `npm run bench:wasm`. The signer is not in the table, because
- * `src/node/signer.ts` leaves that choice to the operator.
+ * `src/validator/signer.ts` leaves that choice to the operator.
  */
 import type { Kernels } from './kernels.ts';
 

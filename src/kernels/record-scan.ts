@@ -1,4 +1,4 @@
-/** The kernel that checks the data of a record and finds its values in one pass. Its twin is the reader of records, in `src/agent/records`. */
+/** The kernel that checks the data of a record and finds its values in one pass. Its twin is the reader of records, in `src/records`. */
 
 /** The type of the value in a slot. A text with escapes is `ESCAPED`. */
 export const TAG = {

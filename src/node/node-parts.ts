@@ -1,6 +1,4 @@
 import type { Agent } from '../agent/agent.ts';
-import type { WindowSet } from '../agent/windows/window-set.ts';
-import type { Access } from '../api/access/access.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
 import type { LocalParameters, ReadBlock } from '../consensus/options.ts';
 import type { Identity } from '../crypto/identity.ts';
@@ -8,9 +6,11 @@ import type { Kernels } from '../kernels/kernels.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import type { TrustedCheckpoint } from '../protocol/proofs/checkpoint.ts';
+import type { WindowSet } from '../records/windows/window-set.ts';
 import type { ArchiveDisk } from '../store/archive-disk.ts';
 import type { LastSigned } from '../store/last-signed.ts';
 import type { Store } from '../store/store.ts';
+import type { Access } from './access/access.ts';
 import type { Audit } from './audit-log.ts';
 import type { Clock } from './clock.ts';
 import type { NodeApplication } from './drive/application.ts';

@@ -1,6 +1,7 @@
 /** Clients that call as users do: they propose records with keys, ask by key and by id, and repeat their calls at any node. */
-import type { Outcome } from '../api/outcome.ts';
+
 import type { JsonRecord } from '../app/record-format.ts';
+import type { Outcome } from '../client/outcome.ts';
 import { isPqError } from '../errors.ts';
 import { BAD_ORIGIN, GOOD_ORIGIN } from './edges/models.ts';
 import type { AnswerRules, Call } from './rules/answer-rules.ts';

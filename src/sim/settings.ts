@@ -1,5 +1,5 @@
 import type { LocalParameters } from '../consensus/options.ts';
-import type { NodeParts } from '../node/features/host.ts';
+import type { NodeParts } from '../member/host.ts';
 import type { HistoryOptions } from '../node/history/history.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 import type { DamageSettings } from './damage.ts';

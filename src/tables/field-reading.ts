@@ -1,7 +1,7 @@
 /** The types of a table's columns, as the fields of models and rules need them. */
-import { type Field, WHOLE_RECORD } from '../agent/features/fields.ts';
-import { exportedName, withoutSpaces } from '../agent/records/spellings.ts';
-import { scalarOf } from '../agent/records/values.ts';
+import { type Field, WHOLE_RECORD } from '../records/fields.ts';
+import { exportedName, withoutSpaces } from '../records/spellings.ts';
+import { scalarOf } from '../records/values.ts';
 import type { TableOptions } from './row.ts';
 
 /** The names by which a model may know a column: its own, that of an ONNX export, and that of LightGBM. */

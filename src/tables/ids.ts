@@ -1,5 +1,5 @@
 /** Reads a column of ids. An id keeps its spelling, and is a number only if that number is spelt in the same way. */
-import { converted, Unusable } from '../agent/records/values.ts';
+import { converted, Unusable } from '../records/values.ts';
 import { type ColumnType, FAILED, Unreadable } from './column-type.ts';
 import { type DecimalMark, fitsRecord, isMissing, rareReadingsOf, readingsOf, truthOf } from './numbers.ts';
 import { quoted } from './problem.ts';

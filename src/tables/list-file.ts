@@ -1,7 +1,8 @@
 /** Reads one column of a table as the entries of a list. */
-import { ListPacker, type PackedList } from '../agent/rules/entry-list.ts';
-import { MAX_LIST_BYTES, MAX_LIST_ENTRIES } from '../agent/rules/limits.ts';
+
 import { isPqError, UsageError } from '../errors.ts';
+import { ListPacker, type PackedList } from '../records/rules/entry-list.ts';
+import { MAX_LIST_BYTES, MAX_LIST_ENTRIES } from '../records/rules/limits.ts';
 import { extentOf, type GridRow, headerIndex } from './grid.ts';
 import { errorOf, listed, quoted } from './problem.ts';
 import { valueIn } from './row.ts';

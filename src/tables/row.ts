@@ -1,9 +1,9 @@
 /** The rows that the readers of all table formats produce. */
 
-import type { RecordSchema } from '../agent/records/schema.ts';
-import { converted } from '../agent/records/values.ts';
 import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../app/record-format.ts';
 import { namedValue } from '../protocol/named-value.ts';
+import type { RecordSchema } from '../records/schema.ts';
+import { converted } from '../records/values.ts';
 import type { ColumnProfile, ColumnType } from './column-type.ts';
 import type { LacksHeader } from './csv.ts';
 import type { Limits } from './limits.ts';

@@ -1,11 +1,11 @@
 /** Fits the rows of a table to the schema of their kind. */
 
-import { type DeclaredField, declaredAt } from '../agent/records/declared-fields.ts';
-import { foldedName } from '../agent/records/names.ts';
-import type { RecordSchema } from '../agent/records/schema.ts';
-import { scalarOf } from '../agent/records/values.ts';
 import type { Json, JsonObject } from '../app/record-format.ts';
 import { namedValue } from '../protocol/named-value.ts';
+import { type DeclaredField, declaredAt } from '../records/declared-fields.ts';
+import { foldedName } from '../records/names.ts';
+import type { RecordSchema } from '../records/schema.ts';
+import { scalarOf } from '../records/values.ts';
 import { listed, type RowProblem } from './problem.ts';
 import {
   type Column,

@@ -4,9 +4,9 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { DeclaredFields } from '../agent/records/declared-fields.ts';
-import { readSchema } from '../agent/records/schema.ts';
 import { UsageError } from '../errors.ts';
+import type { DeclaredFields } from '../records/declared-fields.ts';
+import { readSchema } from '../records/schema.ts';
 import { binaryFormatOf } from '../text.ts';
 import { csvGrid } from './csv.ts';
 import { textOf } from './encoding.ts';

@@ -1,7 +1,8 @@
 /** Reads the times of a table. ISO 8601 goes to the parser of records, and this file knows the other notations. */
-import { timeOf } from '../agent/records/time.ts';
+
 import type { Json } from '../app/record-format.ts';
 import { UsageError } from '../errors.ts';
+import { timeOf } from '../records/time.ts';
 import { quoted } from './problem.ts';
 
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');

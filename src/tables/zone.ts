@@ -1,7 +1,8 @@
 /** The zone of `--zone`. The machine's own zone is never used. */
-import { timeOf } from '../agent/records/time.ts';
+
 import { BoundedMap } from '../bounded-map.ts';
 import { UsageError } from '../errors.ts';
+import { timeOf } from '../records/time.ts';
 import { quoted } from './problem.ts';
 
 const DAY_MS = 86_400_000;

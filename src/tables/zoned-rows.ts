@@ -1,5 +1,5 @@
 /** Writes the times of a table as RFC 3339, for a schema and for `--zone`. */
-import { timeOf } from '../agent/records/time.ts';
+import { timeOf } from '../records/time.ts';
 import { Unreadable } from './column-type.ts';
 import { isMissing } from './numbers.ts';
 import { problemAt, quoted } from './problem.ts';

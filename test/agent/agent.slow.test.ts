@@ -3,11 +3,11 @@ import { Agent } from '../../src/agent/agent.ts';
 import type { Model } from '../../src/agent/model.ts';
 import type { ModuleVerdict } from '../../src/agent/modules.ts';
 import { VERDICT } from '../../src/agent/opinion.ts';
-import { KIND_NAME, PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { SimpleModel } from '../../src/agent/simple-model.ts';
 import type { Json } from '../../src/app/record-format.ts';
 import { protocolData, recordData } from '../../src/node/drive/described.ts';
 import { RECORD_KIND_NAME } from '../../src/protocol/constants.ts';
+import { KIND_NAME, PROTOCOL_DATA } from '../../src/records/proposals.ts';
 
 import { CARD, nanForZero, slowForBigAmounts, transaction, write } from './fixtures.ts';
 

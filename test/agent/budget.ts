@@ -1,4 +1,4 @@
-import type { Budget } from '../../src/agent/budget.ts';
+import type { Budget } from '../../src/records/budget.ts';
 
 /** A budget with enough time for a busy machine. */
 export function budgetOf(changes: Partial<Budget> = {}): Budget {

@@ -5,9 +5,9 @@ import { SILENCE_IS_DOWN_MS } from '../../src/agent/limits.ts';
 import type { Model } from '../../src/agent/model.ts';
 import { VERDICT } from '../../src/agent/opinion.ts';
 import { EnsembleModel } from '../../src/agent/pooling/ensemble-model.ts';
-import type { ProposalData } from '../../src/agent/proposals.ts';
 import { SimpleModel } from '../../src/agent/simple-model.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import type { ProposalData } from '../../src/records/proposals.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,8 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { allocateRows, extractorFor } from '../../src/agent/features/extractor.ts';
-import { FieldReader, fieldText } from '../../src/agent/features/fields.ts';
-
 import { decodeKnown, domainOf, encodeKnown } from '../../src/agent/features/known.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { foldedOf, hostOf, partsOf, skeletonOf } from '../../src/agent/features/origin.ts';
@@ -12,6 +10,7 @@ import { Scorer } from '../../src/agent/processes/scorer.ts';
 import type { Json } from '../../src/app/record-format.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { hash32 } from '../../src/protocol/text-hash.ts';
+import { FieldReader, fieldText } from '../../src/records/fields.ts';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
 

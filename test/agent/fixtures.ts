@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { node, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
-import type { ProposalData } from '../../src/agent/proposals.ts';
 import type { Json } from '../../src/app/record-format.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import type { ProposalData } from '../../src/records/proposals.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 export const CLASSIFIER_OPSETS = { '': 18, 'ai.onnx.ml': 3 };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Jury } from '../../src/agent/jury.ts';
-import type { ProposalData } from '../../src/agent/proposals.ts';
+import type { ProposalData } from '../../src/records/proposals.ts';
 import { budgetOf } from './budget.ts';
 
 const item = (kind: string, isBad: boolean): ProposalData => ({ kind, data: { isBad }, text: '' });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { FieldReader } from '../../src/agent/features/fields.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { isPlainField } from '../../src/agent/forest/format.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { FieldReader } from '../../src/records/fields.ts';
 
 const TABLES = {
   jobs: { keys: ['clerk', 'cook'], values: [4, null] },

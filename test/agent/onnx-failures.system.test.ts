@@ -1,11 +1,11 @@
 /** Rows that hang or crash a real child process. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import type { Failure } from '../../src/agent/budget.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelChild } from '../../src/agent/processes/child.ts';
 import { Pace } from '../../src/agent/processes/pace.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
+import type { Failure } from '../../src/records/budget.ts';
 import { budgetOf } from './budget.ts';
 import { slowForBigAmounts, torchMlp, transaction, write } from './fixtures.ts';
 

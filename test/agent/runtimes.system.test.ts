@@ -6,8 +6,8 @@ import { parse } from 'csv-parse/sync';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
-import { exportedName } from '../../src/agent/records/spellings.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { exportedName } from '../../src/records/spellings.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const tableOf = (file) => parse(readFileSync(join(ROOT, file)), { columns: true, to: 300 });

@@ -6,9 +6,9 @@ import { openModel } from '../../src/agent/model-file.ts';
 import { modelKeyOf } from '../../src/agent/model-source.ts';
 import { tryModels } from '../../src/agent/trial.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
-import { carryNamedFiles } from '../../src/cli/own/named-files.ts';
+import { carryNamedFiles } from '../../src/cli/operator/named-files.ts';
+import { KeptModels } from '../../src/member/policies/kept-models.ts';
 import { recordData } from '../../src/node/drive/described.ts';
-import { KeptModels } from '../../src/node/features/policies/kept-models.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const fixture = (name) => join(import.meta.dirname, 'fixtures/notebooks', name);

@@ -4,15 +4,15 @@ import { describe, expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { allocateRows, extractorFor } from '../../src/agent/features/extractor.ts';
 import { FieldTally } from '../../src/agent/features/field-tally.ts';
-import { FieldReader, unreadText } from '../../src/agent/features/fields.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { NeuralModel } from '../../src/agent/neural-model.ts';
 import { SimpleModel } from '../../src/agent/simple-model.ts';
 import { readSource, sourceOf } from '../../src/app/learning/agreed-features.ts';
+import { LearnedModel } from '../../src/member/learning/learned-model.ts';
+import { PrivateLabels } from '../../src/member/learning/private-labels.ts';
+import { SourceReader } from '../../src/member/learning/source-reader.ts';
 import { recordData } from '../../src/node/drive/described.ts';
-import { LearnedModel } from '../../src/node/features/learning/learned-model.ts';
-import { PrivateLabels } from '../../src/node/features/learning/private-labels.ts';
-import { SourceReader } from '../../src/node/features/learning/source-reader.ts';
+import { FieldReader, unreadText } from '../../src/records/fields.ts';
 
 const item = (data) => recordData({ kind: 'loan', data });
 

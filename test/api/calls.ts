@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 import { onTestFinished } from 'vitest';
-import { Access } from '../../src/api/access/access.ts';
 import { type Api, type ApiOptions, openApi } from '../../src/api/server.ts';
+import { Access } from '../../src/node/access/access.ts';
 import type { LogLine } from '../../src/node/log.ts';
 
 /** For `expect.poll`, on a machine that does other things too. */

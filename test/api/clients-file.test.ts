@@ -2,7 +2,9 @@ import fs, { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } f
 import { syncBuiltinESMExports } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Access } from '../../src/api/access/access.ts';
+import { identityOfToken } from '../../src/client/token.ts';
+import { tokensOf } from '../../src/home/carried-clients.ts';
+import { Access } from '../../src/node/access/access.ts';
 import {
   addClient,
   changeClient,
@@ -10,9 +12,7 @@ import {
   cookieOf,
   readClients,
   removeClient,
-} from '../../src/api/access/clients-file.ts';
-import { identityOfToken } from '../../src/client/token.ts';
-import { tokensOf } from '../../src/node/home/carried-clients.ts';
+} from '../../src/node/access/clients-file.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 /** Lets the next calls of a function of `node:fs` fail with this code of the system. */

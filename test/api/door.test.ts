@@ -6,8 +6,8 @@ import { Code, createClient } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport } from '@connectrpc/connect-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
-import { MAX_REQUEST_BYTES } from '../../src/api/limits.ts';
 import { listen } from '../../src/api/listener.ts';
+import { MAX_REQUEST_BYTES } from '../../src/client/limits.ts';
 import { ask, call, testApi } from './calls.ts';
 
 const TOKEN = 'a-token-of-some-length';

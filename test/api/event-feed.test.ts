@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { eventFeed } from '../../src/api/event-feed.ts';
-import { HEARTBEAT_MS, MAX_UNREAD_EVENTS } from '../../src/api/limits.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
-import type { NodeService } from '../../src/node/service/service.ts';
+import { HEARTBEAT_MS, MAX_UNREAD_EVENTS } from '../../src/client/limits.ts';
+import type { NodeService } from '../../src/service/service.ts';
 
 const EVENT: NodeEvent = { type: 'peer', atMs: 1, validator: 2, up: true };
 

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { addClient } from '../../src/api/access/clients-file.ts';
-import { ROLES } from '../../src/api/access/rules.ts';
 import { TOPICS } from '../../src/client/messages.ts';
 import { connectQzmq } from '../../src/client.ts';
 import { Agent, connect, createGenesis, initHome, startNode, validatorEntry } from '../../src/index.ts';
+import { addClient } from '../../src/node/access/clients-file.ts';
+import { ROLES } from '../../src/node/access/rules.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { call } from './calls.ts';
 

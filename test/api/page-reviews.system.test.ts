@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import { addClient } from '../../src/api/access/clients-file.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
+import { addClient } from '../../src/node/access/clients-file.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { FAMILIES, loans, USUAL } from '../forests/loans.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { viewOf } from '../../src/api/page/view.ts';
 import { ViewRows } from '../../src/api/page/view-rows.ts';
 import { LEARNING_SUMMARY, type NodeEvent } from '../../src/client/events.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
-import type { NodeService } from '../../src/node/service/service.ts';
+import type { NodeService } from '../../src/service/service.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { ask, testApi } from './calls.ts';
 import { judged, recordsNetwork } from './records-network.ts';
 

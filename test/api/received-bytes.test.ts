@@ -2,8 +2,8 @@ import { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { MAX_RECEIVED_BYTES, MAX_REQUEST_BYTES } from '../../src/api/limits.ts';
 import { ReceivedBytes } from '../../src/api/received-bytes.ts';
+import { MAX_RECEIVED_BYTES, MAX_REQUEST_BYTES } from '../../src/client/limits.ts';
 
 it('the bodies that are being received are bounded together, and count no more once they are answered or read', () => {
   const received = new ReceivedBytes();

@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import type { JsonObject } from '../../src/app/record-format.ts';
+import { initHome } from '../../src/home/home.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
-import { initHome } from '../../src/node/home/home.ts';
-import type { Node } from '../../src/node/node.ts';
-import type { NodeService } from '../../src/node/service/service.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';
+import type { NodeService } from '../../src/service/service.ts';
+import type { Node } from '../../src/validator/node.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { seedOf, startTestValidator, testGenesis } from '../node/test-validator.ts';
 

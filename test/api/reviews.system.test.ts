@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { type Connection, connect } from '../../src/connect.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { mainFile } from '../cli/program.ts';

@@ -1,8 +1,8 @@
 /** Two members that review loans. The first has an API and named clients. */
 import { expect, vi } from 'vitest';
-import { addClient } from '../../src/api/access/clients-file.ts';
-import { ROLES } from '../../src/api/access/rules.ts';
 import { Agent, createGenesis, initHome, SimpleModel, startNode, validatorEntry } from '../../src/index.ts';
+import { addClient } from '../../src/node/access/clients-file.ts';
+import { ROLES } from '../../src/node/access/rules.ts';
 import { call, SOON } from './calls.ts';
 
 /** The amounts that the models approve, doubt and reject. */

@@ -4,9 +4,9 @@ import { Modules } from '../../src/app/modules.ts';
 import { recordKey, recordProposal } from '../../src/app/record-format.ts';
 import { toHex } from '../../src/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
 
 const kernels = loadKernels();
 const CONTEXT = { publicKeyOf: () => undefined, dataOf: () => undefined };

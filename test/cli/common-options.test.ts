@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { givenSettings, unsavedRetentionWarnings } from '../../src/cli/own/settings.ts';
-import { SETTINGS_HELP } from '../../src/cli/own/settings-help.ts';
+import { givenSettings, unsavedRetentionWarnings } from '../../src/cli/operator/settings.ts';
+import { SETTINGS_HELP } from '../../src/cli/operator/settings-help.ts';
 import { readRulesFile } from '../../src/cli/rules-file.ts';
-import { parseSettings, SETTING_NAMES } from '../../src/library/validator/settings.ts';
+import { parseSettings, SETTING_NAMES } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const RULES = '{card: [{when: payee in blocked, verdict: veto}]}';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { PATIENCE, Running } from './running.ts';
 
 describe('pq', PATIENCE, () => {

@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { freeRange } from './free-range.ts';
 import { PATIENCE, Running } from './running.ts';

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { carryNamedFiles } from '../../src/cli/own/named-files.ts';
+import { carryNamedFiles } from '../../src/cli/operator/named-files.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 test('a relative path that fits two files gets neither, and one that fits a single file needs no warning', async () => {

@@ -5,7 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { listenAddress } from '../../src/cli/own/listen-address.ts';
+import { listenAddress } from '../../src/cli/operator/listen-address.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { PATIENCE, Running } from './running.ts';
 

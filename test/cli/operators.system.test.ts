@@ -4,7 +4,7 @@ import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, expect, test } from 'vitest';
-import { addClient, readClients } from '../../src/api/access/clients-file.ts';
+import { addClient, readClients } from '../../src/node/access/clients-file.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { runPq } from './members.ts';
 import { mainFile } from './program.ts';

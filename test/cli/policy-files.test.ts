@@ -1,9 +1,9 @@
 import { appendFileSync, chmodSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { givenSettings } from '../../src/cli/own/settings.ts';
-import { PolicyFiles } from '../../src/library/validator/policy-files.ts';
-import { parseSettings } from '../../src/library/validator/settings.ts';
+import { givenSettings } from '../../src/cli/operator/settings.ts';
+import { PolicyFiles } from '../../src/validator/policy/policy-files.ts';
+import { parseSettings } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 function watching() {

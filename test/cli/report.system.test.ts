@@ -5,10 +5,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { contradictionsIn } from '../../src/cli/report/contradictions.ts';
 import { reportFile } from '../../src/cli/report/run.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { PqError } from '../../src/errors.ts';
 import { Agent, startNode } from '../../src/index.ts';
-import { copyLabels } from '../../src/node/features/labels/carried-labels.ts';
+import { copyLabels } from '../../src/member/labels/carried-labels.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 /** A network of one validator, whose module rejects large orders. */

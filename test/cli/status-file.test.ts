@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { keepStatusFile, statusInFile } from '../../src/cli/own/status-file.ts';
+import { keepStatusFile, statusInFile } from '../../src/cli/operator/status-file.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 test('a home has a status only while its validator runs and the signer is down', async () => {

@@ -6,7 +6,7 @@ import { temporaryDirectory } from '../node/temporary.ts';
 
 const source = (path) => JSON.stringify(new URL(`../../src/${path}`, import.meta.url).href);
 const START = `import { writeSync } from 'node:fs';
-const { captureStderr } = await import(${source('cli/own/stderr-capture.ts')});
+const { captureStderr } = await import(${source('cli/operator/stderr-capture.ts')});
 const log = captureStderr('.', (line) => console.log(JSON.stringify(line)));`;
 const WRITE = `const { openLmdb } = await import(${source('store/lmdb-open.ts')});
 try {

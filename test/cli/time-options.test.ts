@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { addSettings, givenSettings } from '../../src/cli/own/settings.ts';
-import { parseSettings } from '../../src/library/validator/settings.ts';
+import { addSettings, givenSettings } from '../../src/cli/operator/settings.ts';
 import { checkTimeoutPhase, openMsFor, timeLimitOf } from '../../src/node/drive/time-limit.ts';
+import { parseSettings } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const optionsOf = (command: Command, ...args: string[]) => command.parse(args, { from: 'user' }).opts();

@@ -1,9 +1,9 @@
 /** The clients and nodes of release 0.3.0 work with those of today. */
 import { createRequire } from 'node:module';
 import { expect, onTestFinished, test } from 'vitest';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { Agent, connect } from '../../src/index.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { call, SOON } from '../api/calls.ts';
 import { jsonFile, minutesAgo } from '../records/policy-node.ts';

@@ -1,7 +1,7 @@
 import { appendFileSync, cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkBackup } from '../../src/node/home/backup-list.ts';
+import { checkBackup } from '../../src/home/backup-list.ts';
 import { runPq } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { testReleasedHome } from './released-home.ts';

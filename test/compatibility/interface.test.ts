@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { publicInterface } from '../../scripts/public-interface.ts';
-import { givenSettings } from '../../src/cli/own/settings.ts';
-import { parseSettings } from '../../src/library/validator/settings.ts';
+import { givenSettings } from '../../src/cli/operator/settings.ts';
+import { parseSettings } from '../../src/validator/settings.ts';
 import { filesOf } from './release.ts';
 
 const lines = publicInterface();

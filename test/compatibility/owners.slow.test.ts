@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { homePaths } from '../../src/disk/home-layout.ts';
-import { OWNERS_CARRIER } from '../../src/node/features/owners/owners-file.ts';
-import { HandOver } from '../../src/node/home/hand-over/hand-over.ts';
+import { HandOver } from '../../src/home/hand-over/hand-over.ts';
+import { OWNERS_CARRIER } from '../../src/member/owners/owners-file.ts';
 import { Database } from '../../src/store/database.ts';
 import { openStore, Store } from '../../src/store/store.ts';
 import { temporaryDirectory } from '../store/temporary.ts';

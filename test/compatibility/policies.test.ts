@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { filesOf } from './release.ts';

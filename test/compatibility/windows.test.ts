@@ -3,13 +3,13 @@ import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'node
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, startNode } from '../../src/index.ts';
-import { openWindows } from '../../src/node/features/windows/database.ts';
-import { ImportLog } from '../../src/node/features/windows/import-log.ts';
-import { ImportsNote } from '../../src/node/features/windows/imports-note.ts';
-import { WindowBook } from '../../src/node/features/windows/window-book.ts';
+import { openWindows } from '../../src/member/windows/database.ts';
+import { ImportLog } from '../../src/member/windows/import-log.ts';
+import { ImportsNote } from '../../src/member/windows/imports-note.ts';
+import { WindowBook } from '../../src/member/windows/window-book.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { numbersOf } from '../windows/pages.ts';
 import { filesOf } from './release.ts';

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

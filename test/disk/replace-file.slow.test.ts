@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { replaceFile } from '../../src/disk/replace-file.ts';
-import { initKeys } from '../../src/node/home/home.ts';
+import { initKeys } from '../../src/home/home.ts';
 import { temporaryDirectory } from '../store/temporary.ts';
 
 const SRC = join(import.meta.dirname, '../../src');

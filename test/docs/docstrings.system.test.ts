@@ -10,9 +10,9 @@ const FILES = [
   'qzmq.ts',
   'testing.ts',
   'verify.ts',
-  'library/agent.ts',
-  'library/start-node.ts',
-  'node/home/home.ts',
+  'validator/agent.ts',
+  'validator/start-node.ts',
+  'home/home.ts',
 ];
 
 /** The names that examples use without saying where they come from. */

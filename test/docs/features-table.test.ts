@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { allocateRows } from '../../src/agent/features/extractor.ts';
-import { FieldReader } from '../../src/agent/features/fields.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { TRANSFORMATION_TEXTS } from '../../src/agent/features/transformations.ts';
 import type { JsonObject } from '../../src/app/record-format.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { FieldReader } from '../../src/records/fields.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../docs/reference/features.md', import.meta.url)), 'utf8');
 const data = JSON.parse(/```json\n(.*)\n```/.exec(page)![1]!) as JsonObject;

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { DEFAULT_AGENT_CONFIG } from '../../src/agent/config.ts';
 import { MAX_RECORD_BYTES } from '../../src/app/record-format.ts';
-import { MAX_WITHIN_MS } from '../../src/node/features/review/limits.ts';
+import { MAX_WITHIN_MS } from '../../src/member/review/limits.ts';
 import { DEFAULT_PARAMETERS } from '../../src/protocol/committee/genesis.ts';
 
 const SECOND = 1000;
@@ -18,7 +18,7 @@ function constant(file: string, name: string): number {
   return product.split('*').reduce((result, factor) => result * Number(factor.replaceAll('_', '')), 1);
 }
 
-const api = (name: string): number => constant('api/limits', name);
+const api = (name: string): number => constant('client/limits', name);
 const numbersIn = (text: string): number[] =>
   [...text.matchAll(/\d+(?: \d{3})*/g)].map(([digits]) => Number(digits.replaceAll(' ', '')));
 
@@ -43,25 +43,25 @@ test('each row of docs/reference/limits.md has the numbers of the source', () =>
     connections: [api('MAX_CONNECTIONS')],
     'waiting calls': [api('MAX_WAITING')],
     'proposals a second, from all its clients together': [DEFAULT_AGENT_CONFIG.maxProposalsPerSec],
-    'named clients': [constant('api/access/clients-file', 'MAX_CLIENTS')],
-    'kinds of one client': [constant('api/access/clients-file', 'MAX_KINDS')],
+    'named clients': [constant('node/access/clients-file', 'MAX_CLIENTS')],
+    'kinds of one client': [constant('node/access/clients-file', 'MAX_KINDS')],
     'lapsed records that it remembers': [
       constant('store/lapsed', 'MAX_LAPSED'),
-      constant('node/features/owners/owners', 'KEEP_LAPSED_MS') / DAY,
+      constant('member/owners/owners', 'KEEP_LAPSED_MS') / DAY,
     ],
     'kinds in `decide`, such as those with a pooled score': [constant('protocol/constants', 'MAX_DECIDED_KINDS')],
     'shared models': [constant('app/learning/model-spec', 'MAX_SHARED_MODELS')],
     'shadow models': [constant('agent/shadows', 'MAX_SHADOW_MODELS')],
     modules: [constant('agent/limits', 'MAX_MODULES')],
-    "a schema's file": [constant('agent/records/schema', 'MAX_SCHEMA_BYTES') / MIB],
-    'windows in one file': [constant('agent/windows/window-set', 'MAX_WINDOWS')],
-    "fields in a window's `by`": [constant('agent/windows/window-set', 'MAX_BY_FIELDS')],
-    'a condition of a rule or a window': [constant('agent/rules/limits', 'MAX_CONDITION_LENGTH')],
-    lists: [constant('agent/rules/limits', 'MAX_LISTS')],
-    'an entry of a list': [constant('agent/rules/limits', 'MAX_ENTRY_LENGTH')],
+    "a schema's file": [constant('records/schema', 'MAX_SCHEMA_BYTES') / MIB],
+    'windows in one file': [constant('records/windows/window-set', 'MAX_WINDOWS')],
+    "fields in a window's `by`": [constant('records/windows/window-set', 'MAX_BY_FIELDS')],
+    'a condition of a rule or a window': [constant('records/rules/limits', 'MAX_CONDITION_LENGTH')],
+    lists: [constant('records/rules/limits', 'MAX_LISTS')],
+    'an entry of a list': [constant('records/rules/limits', 'MAX_ENTRY_LENGTH')],
     '`within`': [MAX_WITHIN_MS / DAY],
-    '`limit`': [constant('node/features/review/limits', 'MAX_CASES')],
-    'a note': [constant('node/features/review/limits', 'MAX_NOTE_BYTES')],
+    '`limit`': [constant('member/review/limits', 'MAX_CASES')],
+    'a note': [constant('member/review/limits', 'MAX_NOTE_BYTES')],
     'waiting proposals': [constant('client/followed', 'MAX_FOLLOWED')],
     programs: [constant('qzmq/topics/limits', 'MEMBERS_MAX')],
     'a message': [constant('qzmq/topics/limits', 'BODY_BYTES_MAX') / MIB],

@@ -4,9 +4,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { toHex } from '../../src/bytes.ts';
-import { devnetGenesis, devnetSeed, ORIGINS } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home/home.ts';
+import { initHome } from '../../src/home/home.ts';
 import { bytesOf } from '../../src/protocol/proofs/model-state.ts';
+import { devnetGenesis, devnetSeed, ORIGINS } from '../../src/validator/devnet.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 interface Head {

@@ -8,8 +8,8 @@ import type { Client } from '../../src/client/client.ts';
 import type { Certified } from '../../src/client/followed-proposal.ts';
 import { isPqError } from '../../src/errors.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { DEVNET_ACCOUNTS, devnetAccount } from '../../src/node/devnet.ts';
 import { identifyProposal } from '../../src/protocol/blocks/proposal.ts';
+import { DEVNET_ACCOUNTS, devnetAccount } from '../../src/validator/devnet.ts';
 import type { Cluster } from './cluster.ts';
 import { until } from './until.ts';
 

@@ -20,9 +20,9 @@ import { fromHex } from '../../src/bytes.ts';
 import { type Client, connectQzmq } from '../../src/client.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { chainIdOf } from '../../src/protocol/committee/genesis.ts';
+import { devnetGenesis, devnetIdentity, devnetSeed } from '../../src/validator/devnet.ts';
 import { seeded } from '../support/random.ts';
 
 interface Options {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { SimpleModel } from '../../src/agent/simple-model.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
-import { withWindows } from '../../src/agent/windows/window-values.ts';
 import { utf8 } from '../../src/bytes.ts';
-import { checkForests } from '../../src/library/validator/forest-settings.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
+import { withWindows } from '../../src/records/windows/window-values.ts';
 import { SimArchiveDisk } from '../../src/sim/edges/archive-disk.ts';
+import { checkForests } from '../../src/validator/policy/forest-settings.ts';
 import { aimedAt, FAMILIES, loans, USUAL } from './loans.ts';
 import { Members } from './members.ts';
 

@@ -11,11 +11,11 @@ import { openModel } from '../../src/agent/model-file.ts';
 import { NO_MODULES } from '../../src/agent/modules.ts';
 import { logitByte, VERDICT } from '../../src/agent/opinion.ts';
 import { meanRarity, rarityOf, referenceOf } from '../../src/agent/pooling/rarity.ts';
-import { Unusable } from '../../src/agent/records/values.ts';
 import { DEFAULT_ALARM_BUDGET as BUDGET } from '../../src/agent/training/alarm-budget.ts';
 import { voteOn } from '../../src/agent/vote.ts';
 import { exchangeOffline, OfflineMember, voteOffline } from '../../src/cli/learning/offline-forests.ts';
 import { POOLED_MARGIN } from '../../src/protocol/constants.ts';
+import { Unusable } from '../../src/records/values.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { FAMILIES, loans, USUAL } from './loans.ts';
 

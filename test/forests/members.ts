@@ -1,10 +1,10 @@
 /** The forests of some members, with real channels between them, on a clock that the test moves. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ForestBuilder } from '../../src/agent/forest/builder.ts';
-import { Agent } from '../../src/library/agent.ts';
-import { Forests } from '../../src/node/features/forests/forests.ts';
+import { Forests } from '../../src/member/forests/forests.ts';
 import { PeerChannel } from '../../src/node/peer-channel.ts';
 import { SimArchiveDisk } from '../../src/sim/edges/archive-disk.ts';
+import { Agent } from '../../src/validator/agent.ts';
 import { ManualClock } from '../node/manual-clock.ts';
 
 export const NAMES = ['alice', 'bob', 'carol', 'dave'];

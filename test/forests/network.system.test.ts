@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { runPq, SOON, startMembers } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
@@ -157,10 +157,10 @@ test('a validator without the setting loads no code of forests', () => {
   const input = `
     import { registerHooks } from 'node:module';
     registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
-    await import('${source('cli/own/start.ts')}');
+    await import('${source('cli/operator/start.ts')}');
     const { Agent, startNode } = await import('${source('index.ts')}');
     await (await startNode({ agent: new Agent(), log() {} })).stop();`;
   const loaded = execFileSync(process.execPath, ['--input-type=module'], { input, encoding: 'utf8' });
-  expect(loaded).toContain('/src/node/running-node.ts');
+  expect(loaded).toContain('/src/validator/running-node.ts');
   expect(loaded).not.toMatch(/\/src\/(agent\/forest|node\/forests)\//);
 });

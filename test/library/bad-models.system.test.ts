@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
 import { Agent, initHome, type Model, OnnxModel, SimpleModel, startNode } from '../../src/index.ts';
-import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
+import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
 import { torchMlp, write } from '../agent/fixtures.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

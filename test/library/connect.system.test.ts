@@ -3,8 +3,8 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from '../../src/connect.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
 import { Verifier } from '../../src/protocol/proofs/verifier.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { signedGenesis } from '../support/signed.ts';
 
 interface Asked {

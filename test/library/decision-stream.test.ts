@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { HttpNode, SILENCE_MS } from '../../src/client/http-node.ts';
-import { OUTAGE_MS } from '../../src/library/witness.ts';
+import { HttpNode, SILENCE_MS } from '../../src/client/http/http-node.ts';
+import { OUTAGE_MS } from '../../src/client/http/witness.ts';
 import { at, decision, endOf, fail, heartbeat, World } from './sources.ts';
 
 const FAR = at(999_999);

@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { EntryList } from '../../src/agent/rules/entry-list.ts';
-import { loadList } from '../../src/library/lists.ts';
+import { EntryList } from '../../src/records/rules/entry-list.ts';
 import { readListFile } from '../../src/tables/list-file.ts';
+import { loadList } from '../../src/validator/policy/lists.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 function fileOf(content: string | Uint8Array): string {

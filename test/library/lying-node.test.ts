@@ -5,12 +5,12 @@ import { printReport, verifyWithGenesis } from '../../src/cli/commands/verify.ts
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { encodeNodeMessage } from '../../src/client/answers.ts';
 import { Client } from '../../src/client/client.ts';
+import { idOf } from '../../src/client/http/answer-verifier.ts';
+import { DecisionProver } from '../../src/client/http/decision-prover.ts';
 import { decodeClientMessage } from '../../src/client/messages.ts';
 import { encodeRecord } from '../../src/client.ts';
 import { connect } from '../../src/connect.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { idOf } from '../../src/library/answer-verifier.ts';
-import { DecisionProver } from '../../src/library/decision-prover.ts';
 import { decisionLeaf, decisionsRootOf } from '../../src/protocol/blocks/commit.ts';
 import { identifyProposals } from '../../src/protocol/blocks/proposal.ts';
 import { encodeCertificate } from '../../src/protocol/proofs/certificate.ts';

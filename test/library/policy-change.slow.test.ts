@@ -1,13 +1,13 @@
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Agent } from '../../src/library/agent.ts';
-import { LocalNode } from '../../src/library/local-node.ts';
-import { Checks } from '../../src/library/validator/checks.ts';
-import { loadPolicy } from '../../src/library/validator/policy.ts';
-import { reload } from '../../src/library/validator/reload.ts';
-import { startValidator } from '../../src/library/validator/start.ts';
-import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
+import { Agent } from '../../src/validator/agent.ts';
+import { Checks } from '../../src/validator/checks.ts';
+import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
+import { LocalNode } from '../../src/validator/local-node.ts';
+import { loadPolicy } from '../../src/validator/policy/policy.ts';
+import { reload } from '../../src/validator/policy/reload.ts';
+import { startValidator } from '../../src/validator/start.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const BLOCK = { when: 'terminal in blocked', verdict: 'reject' };

@@ -2,11 +2,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
-import { untilReviewing } from '../../src/library/review-models.ts';
-import { openRules } from '../../src/library/rules.ts';
-import { Policies, policyFilesIn } from '../../src/node/features/policies/policies.ts';
-import { isKeptForPerson } from '../../src/node/features/policies/vote-reasons.ts';
+import { Policies, policyFilesIn } from '../../src/member/policies/policies.ts';
+import { isKeptForPerson } from '../../src/member/policies/vote-reasons.ts';
 import { startTestNetwork } from '../../src/testing.ts';
+import { untilReviewing } from '../../src/validator/policy/review-models.ts';
+import { openRules } from '../../src/validator/policy/rules.ts';
 import { ManualClock } from '../node/manual-clock.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

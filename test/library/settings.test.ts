@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { addSettings, flagOf, givenSettings, variableOf } from '../../src/cli/own/settings.ts';
+import { addSettings, flagOf, givenSettings, variableOf } from '../../src/cli/operator/settings.ts';
 import { Agent, createGenesis, initHome, startNode, validatorEntry } from '../../src/index.ts';
-import { approvals } from '../../src/library/approvals.ts';
-import * as read from '../../src/library/setting-values.ts';
-import { parseSettings, SETTING_NAMES, SETTINGS } from '../../src/library/validator/settings.ts';
-import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
+import { approvals } from '../../src/validator/approvals.ts';
+import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
+import * as read from '../../src/validator/setting-values.ts';
+import { parseSettings, SETTING_NAMES, SETTINGS } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 test.each(SETTING_NAMES)('%s has the same value as flag, variable, file entry and option', (name) => {

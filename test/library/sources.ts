@@ -1,8 +1,8 @@
 /** Nodes in memory for `followNodes` and `listNodes`, on a virtual clock. All have the same decisions, and each can be made to lie. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { listNodes } from '../../src/client/http/decision-list.ts';
+import { followNodes } from '../../src/client/http/decision-stream.ts';
 import { PqError } from '../../src/errors.ts';
-import { listNodes } from '../../src/library/decision-list.ts';
-import { followNodes } from '../../src/library/decision-stream.ts';
 import { cursorText } from '../../src/protocol/cursor.ts';
 import { VirtualClock } from '../../src/sim/edges/clock.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { unworkableSettings } from '../../src/library/validator/unworkable-settings.ts';
+import { unworkableSettings } from '../../src/validator/unworkable-settings.ts';
 
 const DAY = 86_400_000;
 const network = (days) => ({

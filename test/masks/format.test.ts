@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { looseForm } from '../../src/agent/records/loose-form.ts';
-import { Mask } from '../../src/agent/records/mask.ts';
 import { isPlainOf } from '../../src/app/masked-format.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
+import { looseForm } from '../../src/records/loose-form.ts';
+import { Mask } from '../../src/records/mask.ts';
 // Stored records depend on these values. Never make this file again.
 import vectors from './mask-vectors.json' with { type: 'json' };
 

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, test, vi } from 'vitest';
-import { Mask } from '../../src/agent/records/mask.ts';
-import { maskedSchemaOf } from '../../src/agent/records/masked-schema.ts';
-import { schemaOf } from '../../src/agent/records/schema.ts';
 import { filesIn } from '../../src/disk/folders.ts';
+import { Mask } from '../../src/records/mask.ts';
+import { maskedSchemaOf } from '../../src/records/masked-schema.ts';
+import { schemaOf } from '../../src/records/schema.ts';
 import { CARD_MASK, CARD_SCHEMA, KIND, payment, startMaskedNetwork } from '../support/masked-network.ts';
 import { releasedProgram } from '../support/released-program.ts';
 

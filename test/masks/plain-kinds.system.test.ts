@@ -1,10 +1,10 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { schemaOf } from '../../src/agent/records/schema.ts';
 import { connect } from '../../src/connect.ts';
+import { keepMasks, MASKS_PART } from '../../src/home/mask-notes.ts';
 import { copyArchive } from '../../src/node/archive/stored-archive.ts';
-import { keepMasks, MASKS_PART } from '../../src/node/home/mask-notes.ts';
+import { schemaOf } from '../../src/records/schema.ts';
 import { rowsOf, runPq } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { CARD_SCHEMA, KIND, payment, startMaskedNetwork } from '../support/masked-network.ts';

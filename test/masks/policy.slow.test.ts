@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { policyAdvice } from '../../src/agent/records/policy-check.ts';
-import { tryRules } from '../../src/agent/rules/trial.ts';
 import { specOf } from '../../src/cli/learning/columns.ts';
-import { loadPolicy } from '../../src/library/validator/policy.ts';
-import { requireApprovals } from '../../src/library/validator/policy-change.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { policyAdvice } from '../../src/records/policy-check.ts';
+import { tryRules } from '../../src/records/rules/trial.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
+import { loadPolicy } from '../../src/validator/policy/policy.ts';
+import { requireApprovals } from '../../src/validator/policy/policy-change.ts';
 
 const kind = 'masked.pay';
 const folder = mkdtempSync(join(tmpdir(), 'pq-masks-'));

@@ -1,11 +1,11 @@
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { schemaOf } from '../../src/agent/records/schema.ts';
 import { recordText } from '../../src/app/record-format.ts';
-import { openMasks } from '../../src/library/masks.ts';
-import { PolicyFiles } from '../../src/library/validator/policy-files.ts';
-import { keepMasks, MASKS_PART } from '../../src/node/home/mask-notes.ts';
+import { keepMasks, MASKS_PART } from '../../src/home/mask-notes.ts';
+import { schemaOf } from '../../src/records/schema.ts';
+import { openMasks } from '../../src/validator/policy/masks.ts';
+import { PolicyFiles } from '../../src/validator/policy/policy-files.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import vectors from './mask-vectors.json' with { type: 'json' };
 

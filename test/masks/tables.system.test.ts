@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { PATIENCE } from '../cli/running.ts';

@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, statSync, symlink
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { AUDIT_SUBJECTS, auditOf, type Change, processUser, readAudit } from '../../src/node/audit-log.ts';
 import { Running } from '../cli/running.ts';

@@ -1,19 +1,19 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { SimpleModel, type SimpleModelFile } from '../../src/agent/simple-model.ts';
 import { DOUBLE_SIGNERS } from '../../src/app/learning/evidence.ts';
 import { buildRegister, buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
 import { fromHex } from '../../src/bytes.ts';
+import { initHome } from '../../src/home/home.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home/home.ts';
-import { openNode } from '../../src/node/node.ts';
 import { decodeProposal, encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { chainIdOf } from '../../src/protocol/committee/genesis.ts';
 import type { ProposalId } from '../../src/protocol/types.ts';
+import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
+import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/validator/devnet.ts';
+import { openNode } from '../../src/validator/node.ts';
 import { certified, submit } from './network.ts';
 import { temporaryDirectory } from './temporary.ts';
 

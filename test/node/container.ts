@@ -1,6 +1,6 @@
 /** A process that starts and stops a validator when its parent asks. The argument is JSON: options of `startNode`. */
 import { Agent, startNode } from '../../src/index.ts';
-import { devnetSeed } from '../../src/node/devnet.ts';
+import { devnetSeed } from '../../src/validator/devnet.ts';
 
 const options = JSON.parse(process.argv[2]);
 let node = null;

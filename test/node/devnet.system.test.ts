@@ -2,11 +2,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
+import { initHome } from '../../src/home/home.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home/home.ts';
-import { type Node, openNode } from '../../src/node/node.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
+import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/validator/devnet.ts';
+import { type Node, openNode } from '../../src/validator/node.ts';
 import { certified, submit } from './network.ts';
 import { temporaryDirectory } from './temporary.ts';
 

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { toHex } from '../../src/bytes.ts';
 import type { Execution } from '../../src/consensus/io.ts';
 import type { NodeApplication } from '../../src/node/drive/application.ts';
 import { protocolData } from '../../src/node/drive/described.ts';
 import type { ExecutionAnswer } from '../../src/node/drive/driver.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';
+import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
 
 /** Chains the bodies that it executes into its state root. Nothing conflicts, and nothing fails. */
 export class EchoApplication implements NodeApplication {

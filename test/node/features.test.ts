@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
+import { Labeller } from '../../src/member/labels/labeller.ts';
+import { Policies } from '../../src/member/policies/policies.ts';
+import { Windows } from '../../src/member/windows/windows.ts';
 import { Archivist } from '../../src/node/archive/archivist.ts';
-import { Labeller } from '../../src/node/features/labels/labeller.ts';
-import { Policies } from '../../src/node/features/policies/policies.ts';
-import { Windows } from '../../src/node/features/windows/windows.ts';
 import { Sessions } from '../../src/node/sessions/sessions.ts';
 import { Store } from '../../src/store/store.ts';
 import { makeNetwork } from './network.ts';

@@ -6,7 +6,12 @@ import { Agent } from '../../src/agent/agent.ts';
 import { toHex } from '../../src/bytes.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
+import { enterNetwork, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/home/home.ts';
 import { checkStore } from '../../src/node/check/check-store.ts';
+import type { LogLine } from '../../src/node/log.ts';
+import { parseGenesis } from '../../src/protocol/committee/genesis.ts';
+import { createSignedRecord, openSignedRecord } from '../../src/store/signed-record.ts';
+import { openStore } from '../../src/store/store.ts';
 import {
   devnetAccount,
   devnetGenesis,
@@ -14,13 +19,8 @@ import {
   devnetSeed,
   MAX_DEVNET_VALIDATORS,
   requireLoopback,
-} from '../../src/node/devnet.ts';
-import { enterNetwork, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/node/home/home.ts';
-import type { LogLine } from '../../src/node/log.ts';
-import { openNode } from '../../src/node/node.ts';
-import { parseGenesis } from '../../src/protocol/committee/genesis.ts';
-import { createSignedRecord, openSignedRecord } from '../../src/store/signed-record.ts';
-import { openStore } from '../../src/store/store.ts';
+} from '../../src/validator/devnet.ts';
+import { openNode } from '../../src/validator/node.ts';
 import { temporaryDirectory } from './temporary.ts';
 import { proposalOf, seedOf, testGenesis } from './test-validator.ts';
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, type OwnNode, startNode } from '../../src/index.ts';
-import { Accounts } from '../../src/node/features/learning/privacy/accounts.ts';
+import { Accounts } from '../../src/member/learning/privacy/accounts.ts';
 import { openStore } from '../../src/store/store.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from './temporary.ts';

@@ -3,11 +3,11 @@ import { Agent } from '../../src/agent/agent.ts';
 import { SimpleModel } from '../../src/agent/simple-model.ts';
 import { recordProposal, SALT_BYTES } from '../../src/app/record-format.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
+import { initHome } from '../../src/home/home.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home/home.ts';
-import { openNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
+import { devnetGenesis, devnetIdentity, devnetSeed } from '../../src/validator/devnet.ts';
+import { openNode } from '../../src/validator/node.ts';
 import { certified, submit } from './network.ts';
 import { temporaryDirectory } from './temporary.ts';
 

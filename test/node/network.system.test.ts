@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { verify } from '../../src/crypto/verify.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import type { Node } from '../../src/node/node.ts';
 import { decodeBlock } from '../../src/protocol/blocks/block.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { decodeCertificate, verifyCertificate } from '../../src/protocol/proofs/certificate.ts';
 import { openStoreToRead } from '../../src/store/read-only.ts';
+import type { Node } from '../../src/validator/node.ts';
 import { certified, makeNetwork, submit, type TestNetwork } from './network.ts';
 import { proposalOf } from './test-validator.ts';
 

@@ -4,9 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { ChildProcesses } from '../../src/cli/devnet/child-processes.ts';
-import { devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home/home.ts';
+import { initHome } from '../../src/home/home.ts';
 import { startTestNetwork } from '../../src/testing.ts';
+import { devnetSeed } from '../../src/validator/devnet.ts';
 import { seeded } from '../support/random.ts';
 import { temporaryDirectory } from './temporary.ts';
 

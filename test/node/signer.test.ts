@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { publicIdentity } from '../../src/crypto/identity.ts';
 import { verifySync } from '../../src/crypto/verify.ts';
 import type { LogLine } from '../../src/node/log.ts';
-import { openIdentity, SIGNERS, type SignerName } from '../../src/node/signer.ts';
+import { openIdentity, SIGNERS, type SignerName } from '../../src/validator/signer.ts';
 
 const SEED = new Uint8Array(32).fill(9);
 const MESSAGE = new Uint8Array(32).fill(1);
@@ -38,7 +38,7 @@ describe('a Node.js whose OpenSSL cannot sign with ML-DSA', () => {
       const real = await original<typeof import('../../src/crypto/mldsa.ts')>();
       return { ...real, mlDsa: real.nobleMlDsa };
     });
-    const { openIdentity: open } = await import('../../src/node/signer.ts');
+    const { openIdentity: open } = await import('../../src/validator/signer.ts');
     vi.doUnmock('../../src/crypto/mldsa.ts');
     const { signing } = open(SEED, 'openssl', (line) => lines.push(line));
     expect(lines.map(({ level, code }) => [level, code])).toEqual([['warn', 'SIGNER_FALLBACK']]);
@@ -50,7 +50,7 @@ describe('an engine without WebAssembly', () => {
   it('signs with OpenSSL, and the log says so', async () => {
     vi.stubGlobal('WebAssembly', undefined);
     vi.resetModules();
-    const { openIdentity: open } = await import('../../src/node/signer.ts');
+    const { openIdentity: open } = await import('../../src/validator/signer.ts');
     const lines: LogLine[] = [];
     const { signing } = open(SEED, 'wasm', (line) => lines.push(line));
     vi.unstubAllGlobals();

@@ -1,13 +1,13 @@
 import { Agent } from '../../src/agent/agent.ts';
-import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { encodePair, SET_KIND } from '../../src/app/kv.ts';
 import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
+import { validatorEntry } from '../../src/home/new-genesis.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
 import type { Log } from '../../src/node/log.ts';
-import { validatorEntry } from '../../src/node/new-genesis.ts';
-import { type Node, openNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { DEFAULT_PARAMETERS, type Genesis } from '../../src/protocol/committee/genesis.ts';
+import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
+import { type Node, openNode } from '../../src/validator/node.ts';
 import { EchoApplication } from './echo-application.ts';
 
 /** Validators of tests, in this process or in one of their own. */

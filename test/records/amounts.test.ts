@@ -1,14 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Column } from '../../src/agent/records/column.ts';
-import { KindReaders } from '../../src/agent/records/kind-readers.ts';
-import { checkPolicy } from '../../src/agent/records/policy-check.ts';
-import { schemaOf } from '../../src/agent/records/schema.ts';
-import { ARITHMETIC } from '../../src/agent/rules/arithmetic.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
-import { readWindowSets } from '../../src/agent/windows/window-set.ts';
 import { firstSchema } from '../../src/cli/schema/first-schema.ts';
+import { Column } from '../../src/records/column.ts';
+import { KindReaders } from '../../src/records/kind-readers.ts';
+import { checkPolicy } from '../../src/records/policy-check.ts';
+import { ARITHMETIC } from '../../src/records/rules/arithmetic.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { schemaOf } from '../../src/records/schema.ts';
+import { readWindowSets } from '../../src/records/windows/window-set.ts';
 import { openTable } from '../../src/tables/table.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

@@ -1,13 +1,13 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { checkPolicy, policyAdvice, trySchemas } from '../../src/agent/records/policy-check.ts';
-import { schemaOf } from '../../src/agent/records/schema.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import { PqError } from '../../src/errors.ts';
 import { Agent, SimpleModel } from '../../src/index.ts';
-import { Outcomes } from '../../src/node/service/outcomes.ts';
+import { checkPolicy, policyAdvice, trySchemas } from '../../src/records/policy-check.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { schemaOf } from '../../src/records/schema.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
+import { Outcomes } from '../../src/service/outcomes.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { jsonFile, minutesAgo, policyNode } from './policy-node.ts';
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Column } from '../../src/agent/records/column.ts';
-import { RecordReader } from '../../src/agent/records/reader.ts';
-import { Unusable } from '../../src/agent/records/values.ts';
-import { withWindows } from '../../src/agent/windows/window-values.ts';
+import { Column } from '../../src/records/column.ts';
+import { RecordReader } from '../../src/records/reader.ts';
+import { Unusable } from '../../src/records/values.ts';
+import { withWindows } from '../../src/records/windows/window-values.ts';
 
 const UNUSABLE = expect.any(Unusable);
 

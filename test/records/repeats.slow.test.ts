@@ -1,10 +1,10 @@
 /** A record that comes again, or that shares a key with an imported row, must not pass as counted when no window has it. */
 import { expect, test } from 'vitest';
-import { Counter } from '../../src/agent/windows/counter.ts';
-import { seriesFor } from '../../src/agent/windows/series.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { TablePages } from '../../src/cli/windows/table-pages.ts';
-import { CountedRecords } from '../../src/node/features/windows/counted-records.ts';
+import { CountedRecords } from '../../src/member/windows/counted-records.ts';
+import { Counter } from '../../src/records/windows/counter.ts';
+import { seriesFor } from '../../src/records/windows/series.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { minutesAgo, policyNode } from './policy-node.ts';
 
 const SET = { kind: 'card', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };

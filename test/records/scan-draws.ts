@@ -1,12 +1,12 @@
 /** Draws policies and records, and compares the reader's quick path with the reader. */
 import { isDeepStrictEqual } from 'node:util';
-import { Column } from '../../src/agent/records/column.ts';
-import { KindReaders } from '../../src/agent/records/kind-readers.ts';
-import { schemaOf } from '../../src/agent/records/schema.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
 import { readRecord, recordProposal, recordText } from '../../src/app/record-format.ts';
 import { loadKernels, loadRecordScan } from '../../src/kernels/load.ts';
 import { RecordReading } from '../../src/node/drive/record-reading.ts';
+import { Column } from '../../src/records/column.ts';
+import { KindReaders } from '../../src/records/kind-readers.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { schemaOf } from '../../src/records/schema.ts';
 import { seeded } from '../support/random.ts';
 
 const kernels = loadKernels();

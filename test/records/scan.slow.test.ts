@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Column } from '../../src/agent/records/column.ts';
-import { RecordReader, withOwnData } from '../../src/agent/records/reader.ts';
-import { MAX_LAYOUT_NAMES } from '../../src/agent/records/record-layout.ts';
-import { schemaOf } from '../../src/agent/records/schema.ts';
+import { Column } from '../../src/records/column.ts';
+import { RecordReader, withOwnData } from '../../src/records/reader.ts';
+import { MAX_LAYOUT_NAMES } from '../../src/records/record-layout.ts';
+import { schemaOf } from '../../src/records/schema.ts';
 import { differencesOf, proposalOf, readingOf } from './scan-draws.ts';
 
 const AMOUNT = { path: 'amount', wants: 'number' };

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { kindReaderOf } from '../../src/agent/records/kind-readers.ts';
-import { readSchema, schemaOf } from '../../src/agent/records/schema.ts';
-import { linearPattern } from '../../src/agent/records/schema-patterns.ts';
-import { readWindowSets } from '../../src/agent/windows/window-set.ts';
+import { kindReaderOf } from '../../src/records/kind-readers.ts';
+import { readSchema, schemaOf } from '../../src/records/schema.ts';
+import { linearPattern } from '../../src/records/schema-patterns.ts';
+import { readWindowSets } from '../../src/records/windows/window-set.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'pq-schema-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -2,13 +2,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { schemaOf } from '../../src/agent/records/schema.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Agent, connect } from '../../src/index.ts';
+import { ImportLog } from '../../src/member/windows/import-log.ts';
 import { NodeCore } from '../../src/node/core.ts';
-import { ImportLog } from '../../src/node/features/windows/import-log.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { schemaOf } from '../../src/records/schema.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { enterNetwork, initKeys } from '../../src/node/home/home.ts';
-import { entryOf } from '../../src/node/new-genesis.ts';
-import { openIdentity } from '../../src/node/signer.ts';
+import { enterNetwork, initKeys } from '../../src/home/home.ts';
+import { entryOf } from '../../src/home/new-genesis.ts';
 import { initSigner } from '../../src/signer/home.ts';
 import { SealRecord } from '../../src/signer/seal-record.ts';
+import { openIdentity } from '../../src/validator/signer.ts';
 import { PATIENCE } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { seedOf, startTestValidator, testGenesis } from '../node/test-validator.ts';

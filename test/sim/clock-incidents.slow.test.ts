@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { eventFeed } from '../../src/api/event-feed.ts';
 import { probe } from '../../src/api/pages.ts';
 import { receivedStatusOf, sentStatusOf } from '../../src/client/node-problems.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { CALM } from '../../src/sim/settings.ts';
 import { simulate } from './run.ts';
 

@@ -1,11 +1,11 @@
 /** Readiness in an idle network of four, whose members differ in their models, rules and windows. */
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { utf8 } from '../../src/bytes.ts';
 import { isInConsensus, sentStatusOf } from '../../src/client/node-problems.ts';
 import { decodeNote, encodeNote } from '../../src/node/monitor/member-notes.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { CALM } from '../../src/sim/settings.ts';
 import { simulate } from './run.ts';
 

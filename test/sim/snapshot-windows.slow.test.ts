@@ -1,7 +1,7 @@
 /** A validator with windows returns by a snapshot. Its peers have deleted decisions that are older than the window. */
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { CALM } from '../../src/sim/settings.ts';
 import { simulate } from './run.ts';
 

@@ -1,7 +1,7 @@
 /** A network of four in which some models cannot read the records. */
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { CALM } from '../../src/sim/settings.ts';
 import { simulate } from './run.ts';
 

@@ -5,12 +5,12 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { initHome } from '../../src/home/home.ts';
 import { connect } from '../../src/index.ts';
-import { Agent } from '../../src/library/agent.ts';
-import { untilReviewing } from '../../src/library/review-models.ts';
-import { startNode } from '../../src/library/start-node.ts';
-import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home/home.ts';
+import { Agent } from '../../src/validator/agent.ts';
+import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
+import { untilReviewing } from '../../src/validator/policy/review-models.ts';
+import { startNode } from '../../src/validator/start-node.ts';
 
 export const KIND = 'masked.card';
 export const CARD_MASK = { open: ['amount'], own: ['customer'], shared: ['terminal'] };

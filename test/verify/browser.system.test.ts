@@ -141,7 +141,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     expect(urls.filter((url) => !url.startsWith(`${web.origin}/`))).toEqual([]);
     // Nothing of the node, and one core.
     const folders = new Set(web.requested.map((path) => /^\/package\/(\w+)\//.exec(path)?.[1]));
-    expect(folders).toEqual(new Set([undefined, 'app', 'kernels', 'library', 'protocol']));
+    expect(folders).toEqual(new Set([undefined, 'app', 'client', 'kernels', 'protocol']));
     expect(new Set(web.requested.filter((path) => path.endsWith('.wasm')))).toEqual(new Set(['/package/core.wasm']));
     expect(await page.evaluate('kernelsName()')).toBe('wasm');
   });

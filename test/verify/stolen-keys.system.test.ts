@@ -18,7 +18,6 @@ import {
   validatorEntry,
 } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { devnetGenesis } from '../../src/node/devnet.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { consentDigest, UPGRADE_CONTEXT } from '../../src/protocol/committee/upgrade.ts';
 import {
@@ -28,6 +27,7 @@ import {
   SEAL_CONTEXT,
   sealDigest,
 } from '../../src/protocol/proofs/seal.ts';
+import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { PATIENCE, Running } from '../cli/running.ts';
 import { seedOf } from '../node/test-validator.ts';
 import { makeUpgrade } from '../support/upgrades.ts';

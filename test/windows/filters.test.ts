@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { RecordReader } from '../../src/agent/records/reader.ts';
-import { Rulebook } from '../../src/agent/rules/rulebook.ts';
-import { decimalSum } from '../../src/agent/windows/decimal-sum.ts';
-import { readWindowSets } from '../../src/agent/windows/window-set.ts';
-import { withWindows } from '../../src/agent/windows/window-values.ts';
 import { openWindowed } from '../../src/cli/windows/windowed-table.ts';
+import { RecordReader } from '../../src/records/reader.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { decimalSum } from '../../src/records/windows/decimal-sum.ts';
+import { readWindowSets } from '../../src/records/windows/window-set.ts';
+import { withWindows } from '../../src/records/windows/window-values.ts';
 import { fileOf } from '../cli/table/files.ts';
 import { seeded } from '../support/random.ts';
 import { recount, seededPayments } from './recount.ts';

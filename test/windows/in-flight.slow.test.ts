@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { Counter } from '../../src/agent/windows/counter.ts';
-import { seriesFor } from '../../src/agent/windows/series.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { TablePages } from '../../src/cli/windows/table-pages.ts';
-import { GroupMap } from '../../src/node/features/windows/group-map.ts';
-import { InFlight } from '../../src/node/features/windows/in-flight.ts';
+import { GroupMap } from '../../src/member/windows/group-map.ts';
+import { InFlight } from '../../src/member/windows/in-flight.ts';
+import { Counter } from '../../src/records/windows/counter.ts';
+import { seriesFor } from '../../src/records/windows/series.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { seeded } from '../support/random.ts';
 
 const NOW = 1_800_000_000_000;

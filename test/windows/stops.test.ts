@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Counter } from '../../src/agent/windows/counter.ts';
-import { Rows } from '../../src/agent/windows/page.ts';
-import { seriesFor } from '../../src/agent/windows/series.ts';
-import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { Counter } from '../../src/records/windows/counter.ts';
+import { Rows } from '../../src/records/windows/page.ts';
+import { seriesFor } from '../../src/records/windows/series.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 
 const [HOUR, START] = [3_600_000, Date.parse('2030-01-01T00:00Z')];
 const window = (value) => ({ by: 'card', over: '1d', value });

@@ -1,18 +1,18 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { recordTimeOf } from '../../src/agent/records/time.ts';
 import { generator } from '../../src/agent/training/random.ts';
-import { Counter } from '../../src/agent/windows/counter.ts';
-import { seriesFor } from '../../src/agent/windows/series.ts';
-import { parseWindowSet, readWindowSets } from '../../src/agent/windows/window-set.ts';
 import { DelayedLabels } from '../../src/cli/windows/delayed-labels.ts';
 import { counterOf } from '../../src/cli/windows/placed-rows.ts';
 import { TablePages } from '../../src/cli/windows/table-pages.ts';
 import { TemporaryPages } from '../../src/cli/windows/temporary-pages.ts';
 import { openWindowed } from '../../src/cli/windows/windowed-table.ts';
-import { PageTable } from '../../src/node/features/windows/pages/page-table.ts';
-import { RunLog } from '../../src/node/features/windows/pages/run-log.ts';
+import { PageTable } from '../../src/member/windows/pages/page-table.ts';
+import { RunLog } from '../../src/member/windows/pages/run-log.ts';
+import { recordTimeOf } from '../../src/records/time.ts';
+import { Counter } from '../../src/records/windows/counter.ts';
+import { seriesFor } from '../../src/records/windows/series.ts';
+import { parseWindowSet, readWindowSets } from '../../src/records/windows/window-set.ts';
 import { SimArchiveDisk } from '../../src/sim/edges/archive-disk.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

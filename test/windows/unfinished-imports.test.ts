@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ImportRuns } from '../../src/node/features/windows/unfinished-imports.ts';
+import { ImportRuns } from '../../src/member/windows/unfinished-imports.ts';
 
 const TABLE = { fromMs: 1, toMs: 2, rows: 3 };
 const NOTED = { ...TABLE, row: 7 };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { updatedValues } from '../../src/agent/windows/updated-values.ts';
+import { updatedValues } from '../../src/records/windows/updated-values.ts';
 
 test.each([
   ['count', 3, 1, 3],

@@ -1,7 +1,7 @@
 /** Raw bytes of a text as a model reads them: its beginning and its end, with padding between them. */
 import { PqError } from '../../errors.ts';
+import { WHOLE_RECORD } from '../../records/fields.ts';
 import type { Extractor } from './extractor.ts';
-import { WHOLE_RECORD } from './fields.ts';
 
 /** Largest value of `head`, and of `tail`. */
 const MAX_BYTES = 16_384;

@@ -3,8 +3,8 @@
  * with a version, because a model is only right with the features it was trained on.
  */
 import { PqError } from '../../errors.ts';
+import type { Field, Refusal, Row } from '../../records/fields.ts';
 import { bytesExtractor } from './bytes.ts';
-import type { Field, Refusal, Row } from './fields.ts';
 import { listExtractor } from './list.ts';
 import { originNgrams } from './origin-ngrams.ts';
 import { textNgrams } from './text-ngrams.ts';

@@ -1,7 +1,7 @@
 /** Reads the text of a feature: a field by its name, or a function of fields and of other features. */
 import { PqError } from '../../errors.ts';
-import { scalarOf, Unusable, type Wanted } from '../records/values.ts';
-import { type Field, WHOLE_RECORD } from './fields.ts';
+import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
+import { scalarOf, Unusable, type Wanted } from '../../records/values.ts';
 import { TABLE_FEATURES } from './lookup.ts';
 import { TRANSFORMATIONS } from './transformations.ts';
 

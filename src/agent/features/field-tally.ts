@@ -1,7 +1,8 @@
 /** Counts why a model cannot read the records of a file. Its memory does not grow with the number of records. */
-import type { ProposalData } from '../proposals.ts';
-import { withoutSpaces } from '../records/spellings.ts';
-import { type Field, type FieldReader, fieldText, fieldValue, unreadText } from './fields.ts';
+
+import { type Field, type FieldReader, fieldText, fieldValue, unreadText } from '../../records/fields.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import { withoutSpaces } from '../../records/spellings.ts';
 
 type Reader = Pick<FieldReader, 'fields' | 'missing'>;
 

@@ -1,7 +1,7 @@
 /** Finds the fields that a model could do without, but that no row of a table lacks. Such a table shows nothing about their gaps. */
-import { Column } from '../records/column.ts';
-import type { Data } from '../records/values.ts';
-import type { Field } from './fields.ts';
+import { Column } from '../../records/column.ts';
+import type { Field } from '../../records/fields.ts';
+import type { Data } from '../../records/values.ts';
 
 export class GapFinder {
   readonly #unseen = new Map<string, Column>();

@@ -1,9 +1,9 @@
 /** A list of features, written into the inputs of a model in order. */
 import { PqError } from '../../errors.ts';
-import { Unusable } from '../records/values.ts';
+import type { Field, Row } from '../../records/fields.ts';
+import { Unusable } from '../../records/values.ts';
 import type { Extractor, FeatureTensor, InputSlot } from './extractor.ts';
 import { type Feature, numberFeature, textFeature } from './feature.ts';
-import type { Field, Row } from './fields.ts';
 
 /** Maximum number of features of one model. */
 const MAX_FEATURES = 4096;

@@ -1,7 +1,7 @@
 /** The features `lookup` and `dummy`, which read a field through a table in the card's `parameters`. */
 import { PqError } from '../../errors.ts';
 import { namedValue } from '../../protocol/named-value.ts';
-import { Unusable } from '../records/values.ts';
+import { Unusable } from '../../records/values.ts';
 import type { Feature } from './feature.ts';
 
 const UNKNOWN = new Unusable('has a value that the model was not trained on');

@@ -1,7 +1,7 @@
 import { PqError } from '../../errors.ts';
+import { FieldReader, type Row, type Unread } from '../../records/fields.ts';
 import type { Card } from '../onnx/card.ts';
 import { allocateRows, type Extractor, extractorFor } from './extractor.ts';
-import { FieldReader, type Row, type Unread } from './fields.ts';
 
 /** Reads the list `field` of a card. Throws `MODEL_CARD` unless it has `length` finite numbers. */
 export function numbersOf(value: unknown, field: string, length: number): readonly number[] {

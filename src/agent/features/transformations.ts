@@ -1,6 +1,6 @@
 /** The functions that a card can apply to fields. They do not depend on the time. */
 import { isDeepStrictEqual } from 'node:util';
-import { isScalar, scalarOf, Unusable, type Wanted, wrongType } from '../records/values.ts';
+import { isScalar, scalarOf, Unusable, type Wanted, wrongType } from '../../records/values.ts';
 
 interface Transformation {
   /** The type of each argument. */

@@ -1,7 +1,7 @@
 /** Keeps a member's labelled records of one kind, trains its forest, and measures all forests on its good records. It takes seconds. */
 import { hash } from 'node:crypto';
 import { isPqError, PqError } from '../../errors.ts';
-import type { Row } from '../features/fields.ts';
+import type { Row } from '../../records/fields.ts';
 import { type Reference, referenceOf } from '../pooling/rarity.ts';
 import { generator } from '../training/random.ts';
 import { type Column, type LabelledRow, type Layout, type Lesson, layoutOf, rowsOf } from './columns.ts';

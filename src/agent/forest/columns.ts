@@ -1,7 +1,7 @@
 /** A member's labelled records as a table: which fields its forests may read, and the values of these fields. */
 import { crc32 } from 'node:zlib';
-import { type Field, FieldReader, type Row } from '../features/fields.ts';
-import { isAbsent, isScalar } from '../records/values.ts';
+import { type Field, FieldReader, type Row } from '../../records/fields.ts';
+import { isAbsent, isScalar } from '../../records/values.ts';
 import { isPlainField, MAX_INPUTS, MAX_TEXT } from './format.ts';
 
 /** Records that a field, a category or a leaf needs. A forest names its categories, so none may stand for one record. */

@@ -4,9 +4,9 @@
  */
 import { PqError } from '../../errors.ts';
 import { parseUserJson, RefusedJson } from '../../json.ts';
+import { WHOLE_RECORD } from '../../records/fields.ts';
+import { KIND_NAME } from '../../records/proposals.ts';
 import { isTransformation } from '../features/feature.ts';
-import { WHOLE_RECORD } from '../features/fields.ts';
-import { KIND_NAME } from '../proposals.ts';
 import { EnsembleBuilder, READING, type TreeNode } from '../trees/ensemble.ts';
 import type { TrainedTrees } from '../trees/trained.ts';
 

@@ -1,10 +1,11 @@
 /** The forests of all members for one kind, as one validator judges by them. A panel never changes: a new forest makes a new one. */
+
+import { cannotJudgeText, type FieldReader, type Row } from '../../records/fields.ts';
+import type { ProposalData } from '../../records/proposals.ts';
 import { GAP } from '../assessment.ts';
-import { cannotJudgeText, type FieldReader, type Row } from '../features/fields.ts';
 import type { ForestOpinion, ForestPanel, ForestRule, PolicyForests } from '../forest-panel.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { type Reference, rarityOf } from '../pooling/rarity.ts';
-import type { ProposalData } from '../proposals.ts';
 import type { TreeModel } from '../tree-model.ts';
 import type { ForestScorer } from './scorer.ts';
 import { type Weighed, Weigher } from './weigher.ts';

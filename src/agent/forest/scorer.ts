@@ -1,7 +1,7 @@
 /** Runs a forest on rows that a validator has read by its own columns. So a peer's forest has no say in whether a record is readable. */
 import { PqError } from '../../errors.ts';
 import { childOf } from '../../kernels/twin/leaf-sums.ts';
-import type { Row } from '../features/fields.ts';
+import type { Row } from '../../records/fields.ts';
 import type { Ensemble } from '../trees/ensemble.ts';
 import { marginScorer, readInputs } from '../trees/margins.ts';
 import type { TrainedColumn } from '../trees/trained.ts';

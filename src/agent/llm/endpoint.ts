@@ -2,7 +2,7 @@
 import { unescape as percentDecoded } from 'node:querystring';
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
-import { errorText } from '../budget.ts';
+import { errorText } from '../../records/budget.ts';
 import { Retry } from '../call-queue.ts';
 import { type Choice, probabilityOfYes, writtenYes } from './answer.ts';
 import { type Message, mayBeCut } from './prompt.ts';

@@ -1,14 +1,14 @@
 /** A model's card: what it judges, which features it reads, how its output becomes P(should be rejected), and where it comes from. */
 import type { ModelProto } from 'onnx-buf';
+import { readBounded } from '../../disk/read-bounded.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { isJsonObject, parseJson } from '../../json.ts';
+import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../../records/proposals.ts';
 import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
 import { cardPathsOf, onnxCardPathsOf } from '../card-paths.ts';
 import { MAX_CARD_BYTES } from '../limits.ts';
-import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../proposals.ts';
 import { treeFormOf } from '../trees/forms.ts';
-import { readBounded } from './read-bounded.ts';
 
 /** - `classifier`: probabilities or a logit; `anomaly`: a score of its own scale; `autoencoder`: the input, rebuilt. */
 export type Task = 'classifier' | 'anomaly' | 'autoencoder';

@@ -1,5 +1,5 @@
 /** Writes a complete card for a model, which a person then corrects. */
-import { ANY_KIND } from '../proposals.ts';
+import { ANY_KIND } from '../../records/proposals.ts';
 import { findMistakes, unlessRefused } from './card-mistakes.ts';
 import type { GraphFacts } from './graph.ts';
 import { draftOutput, resolveHead } from './head.ts';

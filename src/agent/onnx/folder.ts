@@ -2,10 +2,10 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type TensorProto, TensorProto_DataLocation } from 'onnx-buf';
+import { readBounded } from '../../disk/read-bounded.ts';
 import { PqError } from '../../errors.ts';
 import { MAX_DATA_FILES, MAX_MODEL_BYTES } from '../limits.ts';
 import { sha256 } from './parse.ts';
-import { readBounded } from './read-bounded.ts';
 
 /**
  * SHA-256 of the model's file, if it has no other file. Otherwise SHA-256 of the hashes of all files in the order of reading, each in hex

@@ -3,10 +3,10 @@
  * only one makes sense.
  */
 import { PqError } from '../../errors.ts';
+import { rejectColumns } from '../../records/class-names.ts';
 import type { Calibration, OutputScale } from '../calibration.ts';
 import type { Card, Task } from './card.ts';
 import type { GraphFacts } from './graph.ts';
-import { rejectColumns } from './labels.ts';
 import { type TensorFacts, tensorText } from './tensor-facts.ts';
 
 /** How each row of an output becomes one number. */

@@ -1,8 +1,8 @@
 /** Decides which feature of a card goes into which input of a graph. */
 import { PqError } from '../../errors.ts';
+import { WHOLE_RECORD } from '../../records/fields.ts';
+import { exportedName } from '../../records/spellings.ts';
 import { isTextDefault, numberFeature, TRANSFORMATION_CALL, textFeature } from '../features/feature.ts';
-import { WHOLE_RECORD } from '../features/fields.ts';
-import { exportedName } from '../records/spellings.ts';
 import { findMistakes } from './card-mistakes.ts';
 import type { OnnxFile } from './load.ts';
 import { type TensorFacts, widthOf } from './tensor-facts.ts';

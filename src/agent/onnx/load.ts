@@ -1,6 +1,7 @@
 /** Loads an ONNX file from an untrusted source. Every refusal is an error with a code, and says what to change. */
 import { toBinary } from '@bufbuild/protobuf';
 import { ModelProtoSchema } from 'onnx-buf';
+import { readBounded } from '../../disk/read-bounded.ts';
 import { MAX_MODEL_BYTES } from '../limits.ts';
 import { type Card, type FoundCard, findCard, requireHash } from './card.ts';
 import { classesOf } from './classes.ts';
@@ -8,7 +9,6 @@ import { scaledIntegerWarnings } from './element-types.ts';
 import { inlineExternalData, ModelFolder } from './folder.ts';
 import { type GraphFacts, graphFacts } from './graph.ts';
 import { checkModel, parseModel } from './parse.ts';
-import { readBounded } from './read-bounded.ts';
 import { rewriteGraph } from './rewrite.ts';
 import { readTokenizer, TOKENS, type TokenizerFiles, tokenizerWarnings, withClassColumns } from './tokens.ts';
 import { patternWarnings } from './vectorizers.ts';

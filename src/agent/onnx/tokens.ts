@@ -2,9 +2,9 @@
 import { Tokenizer } from '@huggingface/tokenizers';
 import { PqError } from '../../errors.ts';
 import { isJsonObject } from '../../json.ts';
+import { WHOLE_RECORD } from '../../records/fields.ts';
 import { decodeText } from '../../text.ts';
 import type { Extractor } from '../features/extractor.ts';
-import { WHOLE_RECORD } from '../features/fields.ts';
 import { MAX_CARD_BYTES, MAX_TOKENIZER_BYTES, MAX_TOKENS } from '../limits.ts';
 import { type Card, parseModelJson } from './card.ts';
 import type { ModelFolder } from './folder.ts';

@@ -1,11 +1,11 @@
 /** Pools several models into one. Each is weighted by how well it judged labelled proposals. */
 import { createHash } from 'node:crypto';
 import { PqError } from '../../errors.ts';
+import { type Budget, failureText, withinDeadline } from '../../records/budget.ts';
+import { ANY_KIND, type ProposalData } from '../../records/proposals.ts';
 import { type Assessment, assess, GAP, mergeGaps, voicesOf } from '../assessment.ts';
-import { type Budget, failureText, withinDeadline } from '../budget.ts';
 import { LATE_ANSWER_MS, LEARNING_MS, MAX_MODELS_PER_KIND } from '../limits.ts';
 import type { Model } from '../model.ts';
-import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import { meanThresholds, type Thresholds } from '../thresholds.ts';
 import { pooledOpinion, weightsOf } from './pooled-opinion.ts';
 import { type TrackedItem, TrackRecord } from './track-record.ts';

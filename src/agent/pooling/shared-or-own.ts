@@ -1,8 +1,8 @@
+import type { Budget } from '../../records/budget.ts';
+import type { ProposalData } from '../../records/proposals.ts';
 import { type Assessment, assess, GAP, mergeGaps, unknown } from '../assessment.ts';
-import type { Budget } from '../budget.ts';
 import { LESSON_ITEMS } from '../limits.ts';
 import type { LabelledItem, Model } from '../model.ts';
-import type { ProposalData } from '../proposals.ts';
 import { pooledOpinion } from './pooled-opinion.ts';
 import type { TrackedItem } from './track-record.ts';
 

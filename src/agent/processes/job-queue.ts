@@ -1,5 +1,5 @@
 /** Chooses the jobs of the next run. Owners take turns, and an owner whose rows hang never gets the last child. */
-import { FairQueue } from '../fair-queue.ts';
+import { FairQueue } from '../../fair-queue.ts';
 import { MAX_QUEUED_RUNS, SHARED_RUN_ROWS } from '../limits.ts';
 import type { ModelChild } from './child.ts';
 import type { Children } from './children.ts';

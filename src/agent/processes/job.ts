@@ -1,5 +1,5 @@
 /** One question for a child process, from the time when it is queued until it is answered. */
-import type { Budget } from '../budget.ts';
+import type { Budget } from '../../records/budget.ts';
 import type { ModelChild } from './child.ts';
 import type { Answer, Question } from './protocol.ts';
 

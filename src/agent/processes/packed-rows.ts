@@ -1,5 +1,5 @@
 /** Rows on their way to a child process. One typed array is much faster to send than an array for each row. */
-import type { Row } from '../features/fields.ts';
+import type { Row } from '../../records/fields.ts';
 
 export type PackedRows = readonly Row[] | { readonly width: number; readonly numbers: Float64Array };
 

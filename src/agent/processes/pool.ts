@@ -4,8 +4,8 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PqError } from '../../errors.ts';
-import { type Budget, batchLimitMs, OPERATOR } from '../budget.ts';
-import type { Row } from '../features/fields.ts';
+import { type Budget, batchLimitMs, OPERATOR } from '../../records/budget.ts';
+import type { Row } from '../../records/fields.ts';
 import { LATE_RUN_KILL_MS_MAX, LATE_RUN_KILL_MS_MIN, MAX_POOL_CHILDREN, MODEL_LOAD_MS, RUN_MS } from '../limits.ts';
 import type { ModelChild } from './child.ts';
 import { Children } from './children.ts';

@@ -1,5 +1,5 @@
 /** Messages between the pool and its child processes. Sent with `advanced` serialization: typed arrays stay typed arrays. */
-import type { Row } from '../features/fields.ts';
+import type { Row } from '../../records/fields.ts';
 import type { TreePlan } from '../trees/tree-scorer.ts';
 import type { PackedRows } from './packed-rows.ts';
 import type { ScorePlan } from './scorer.ts';

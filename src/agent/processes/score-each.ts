@@ -1,6 +1,6 @@
 /** Scores rows in runs, and finds the row that is to blame if a run is late or fails. */
-import type { Budget } from '../budget.ts';
-import type { Row } from '../features/fields.ts';
+import type { Budget } from '../../records/budget.ts';
+import type { Row } from '../../records/fields.ts';
 import { RUN_MS, STEPWISE_ROWS } from '../limits.ts';
 import { LATE, RUN_SHARE, type Watch } from './job.ts';
 import type { Pace } from './pace.ts';

@@ -4,6 +4,7 @@
  * probe the model.
  */
 import { PqError } from '../../errors.ts';
+import type { Row } from '../../records/fields.ts';
 import { calibrate, sigmoid } from '../calibration.ts';
 import {
   allocateRows,
@@ -12,7 +13,6 @@ import {
   type FeatureArray,
   type InputSlot,
 } from '../features/extractor.ts';
-import type { Row } from '../features/fields.ts';
 import { featuresIn, refusingUnknown } from '../onnx/encoded-features.ts';
 import type { GraphFacts } from '../onnx/graph.ts';
 import type { Head } from '../onnx/head.ts';

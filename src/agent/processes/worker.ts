@@ -8,7 +8,7 @@ import { flushCompileCache } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import type { InferenceSession, OnnxValue } from 'onnxruntime-web';
 import { isPqError } from '../../errors.ts';
-import type { Row } from '../features/fields.ts';
+import type { Row } from '../../records/fields.ts';
 import { TreeScorer } from '../trees/tree-scorer.ts';
 import { loadRuntime } from './load-runtime.ts';
 import { unpackRows } from './packed-rows.ts';

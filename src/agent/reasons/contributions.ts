@@ -1,11 +1,12 @@
 /** The share of each field in one model's score of a record. */
+
+import type { Budget } from '../../records/budget.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import { ReadRecord } from '../../records/reader.ts';
+import { isAbsent } from '../../records/values.ts';
 import { assess } from '../assessment.ts';
-import type { Budget } from '../budget.ts';
 import { logit } from '../calibration.ts';
 import type { Model } from '../model.ts';
-import type { ProposalData } from '../proposals.ts';
-import { ReadRecord } from '../records/reader.ts';
-import { isAbsent } from '../records/values.ts';
 import { type Data, leafAt, leavesOf, plainName, type Steps, withLeaf } from './leaves.ts';
 
 /** Number of changed records that a model gets at once. Votes on other records take turns with these calls. */

@@ -2,15 +2,16 @@
  * Reasons: why an agent voted as it did on a record. This folder holds the facts of a vote, the contributions of a record's fields, and the
  * reference that they are measured against. Nothing here runs while a vote waits, except {@link Basis.detailsAt}.
  */
+
+import type { RuleOutcome } from '../../records/rules/rulebook.ts';
+import type { WindowValue } from '../../records/windows/window-values.ts';
 import { NOT_ASKED, type Voice } from '../assessment.ts';
 import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
 import { modelsFor, type Policy, thresholdsIn } from '../policy.ts';
-import type { RuleOutcome } from '../rules/rulebook.ts';
 import type { Thresholds } from '../thresholds.ts';
 import type { Answers } from '../vote.ts';
-import type { WindowValue } from '../windows/window-values.ts';
 
 /** One model's part in a vote. */
 export interface Score {

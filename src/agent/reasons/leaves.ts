@@ -1,8 +1,8 @@
 /** The single values of a record, and the fields of a model that read them. */
 
 import { isJsonObject } from '../../json.ts';
-import { type Field, WHOLE_RECORD } from '../features/fields.ts';
-import type { ProposalData } from '../proposals.ts';
+import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
+import type { ProposalData } from '../../records/proposals.ts';
 
 /** Further fields of a record cannot be reasons. */
 const MAX_FIELDS = 512;

@@ -2,7 +2,7 @@
 
 import { PqError } from '../../errors.ts';
 import { isJsonObject } from '../../json.ts';
-import { type Field, WHOLE_RECORD } from '../features/fields.ts';
+import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
 import { type Data, plainName } from './leaves.ts';
 
 export const MAX_CODE_LENGTH = 32;

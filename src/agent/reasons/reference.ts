@@ -1,7 +1,7 @@
 /** The usual record that a model's reasons are measured against. It is made once from approved records, and then stays as it is. */
-import type { Field } from '../features/fields.ts';
-import { hashOfJson } from '../records/json-hash.ts';
-import { decimalOf, isAbsent } from '../records/values.ts';
+import type { Field } from '../../records/fields.ts';
+import { hashOfJson } from '../../records/json-hash.ts';
+import { decimalOf, isAbsent } from '../../records/values.ts';
 import { type Data, leafAt, leavesOf, plainName, withLeaf } from './leaves.ts';
 
 /** Number of approved records that a reference is made from, at most. */

@@ -2,10 +2,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PqError } from '../../errors.ts';
 import type { NeuralNetworkKernel, TrainingBatch } from '../../kernels/learning/learning.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { unreadText } from '../../records/fields.ts';
+import { ANY_KIND } from '../../records/proposals.ts';
 import { sigmoid } from '../calibration.ts';
-import { unreadText } from '../features/fields.ts';
 import { NumericInput } from '../features/numeric-input.ts';
-import { ANY_KIND } from '../proposals.ts';
 import { type LabelledRecord, labelledItem } from './labelled-records.ts';
 import { generator, shuffle } from './random.ts';
 

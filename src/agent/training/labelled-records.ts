@@ -1,8 +1,8 @@
 /** Training: records with known outcomes, and the fit of the models. The result depends only on the records and a seed. */
 import { PqError } from '../../errors.ts';
+import { LazyData, type ProposalData } from '../../records/proposals.ts';
+import { ReadRecord } from '../../records/reader.ts';
 import type { LabelledItem } from '../model.ts';
-import { LazyData, type ProposalData } from '../proposals.ts';
-import { ReadRecord } from '../records/reader.ts';
 
 /** The correct decision on an item. 1 stands for `approve`, −1 for `reject`. */
 export type Label = 'approve' | 'reject' | 1 | -1;

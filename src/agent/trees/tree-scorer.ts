@@ -1,10 +1,11 @@
 /** Computes probabilities and contributions from the values of proposals with trees. It runs in the validator's process or in a child process. */
+
+import type { Field, Row, Unread } from '../../records/fields.ts';
+import { Unusable } from '../../records/values.ts';
 import { type Calibration, calibrate, sigmoid } from '../calibration.ts';
 import type { Extractor } from '../features/extractor.ts';
 import { type Feature, numberFeature } from '../features/feature.ts';
-import type { Field, Row, Unread } from '../features/fields.ts';
 import { placeOf } from '../features/list.ts';
-import { Unusable } from '../records/values.ts';
 import type { Ensemble } from './ensemble.ts';
 import { marginScorer } from './margins.ts';
 import { contributionsOf } from './shap.ts';

@@ -13,9 +13,9 @@
 
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { hasKind } from '../access/scope.ts';
-import { RECONNECT_MS } from '../limits.ts';
-import type { Details, Outcome } from '../outcome.ts';
+import { RECONNECT_MS } from '../../client/limits.ts';
+import type { Details, Outcome } from '../../client/outcome.ts';
+import { hasKind } from '../../node/access/scope.ts';
 import type { PageContext } from '../pages.ts';
 import { View, viewOf } from './view.ts';
 

@@ -5,10 +5,10 @@ import type { NodeEvent } from '../../client/events.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
-import type { Visibility } from '../../node/features/owners/visibility.ts';
+import type { Visibility } from '../../member/owners/visibility.ts';
+import type { Submitter } from '../../node/access/scope.ts';
 import type { Listener } from '../../node/monitor/event-hub.ts';
-import type { NodeService } from '../../node/service/service.ts';
-import type { Submitter } from '../access/scope.ts';
+import type { NodeService } from '../../service/service.ts';
 import { type Rows, setOf, type ValidatorSet, VIEW_TOPICS, ViewRows } from './view-rows.ts';
 
 /** The first message. Its values stay the same until the next `hello`. */

@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { RECEIPT, receiptName } from '../../app/application.ts';
 import { toHex } from '../../bytes.ts';
+import { toBase64 } from '../../client/http/json-outcome.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { toBase64 } from '../../library/json-outcome.ts';
 import { KeptCertificates } from '../../node/archive/kept-certificates.ts';
 import type { Range } from '../../node/archive/ranges.ts';
 import { readSeal } from '../../node/archive/seal-file.ts';

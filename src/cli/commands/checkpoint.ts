@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { MAX_WAIT_MS } from '../../api/limits.ts';
 import { toHex } from '../../bytes.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
+import { fromBase64, type JsonProposal } from '../../client/http/json-outcome.ts';
+import { MAX_WAIT_MS } from '../../client/limits.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { fromBase64, type JsonProposal } from '../../library/json-outcome.ts';
 import { spansOf, TrustedCheckpoint } from '../../protocol/proofs/checkpoint.ts';
 import { decodeArchiveProof, isArchiveProof } from '../../protocol/proofs/seal.ts';
 import { requireFolderOf } from '../files.ts';

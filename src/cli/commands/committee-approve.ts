@@ -3,15 +3,15 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { approvalsFile, hasApproval } from '../../library/approvals.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ALL_LEAD, PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
 import { applyUpgrade, emptyUpgrade } from '../../protocol/committee/upgrade.ts';
 import { storageError } from '../../store/durable-file.ts';
 import { decodeText, unicodeEncodingOf } from '../../text.ts';
+import { approvalsFile, hasApproval } from '../../validator/approvals.ts';
 import { UsageError } from '../exit.ts';
-import { auditCommand } from '../own/audit.ts';
-import { entryOfHome } from '../own/entry.ts';
+import { auditCommand } from '../operator/audit.ts';
+import { entryOfHome } from '../operator/entry.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import {
   addChangeOptions,

@@ -3,7 +3,6 @@ import type { Command } from 'commander';
 import { fromHex } from '../../bytes.ts';
 import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { approvalLine } from '../../library/approvals.ts';
 import { checkUpgrade, describeUpgrade } from '../../node/drive/upgrades.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ALL_LEAD, PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
@@ -21,6 +20,7 @@ import {
 import { encodeUpgrade } from '../../protocol/committee/upgrade-codec.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import type { AuthorIndex, Proposal } from '../../protocol/types.ts';
+import { approvalLine } from '../../validator/approvals.ts';
 import { type ConsensusRules, consensusRules } from '../consensus-option.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';

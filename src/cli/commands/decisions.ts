@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { type Command, Option } from 'commander';
 import { escapeControls } from '../../api/escape.ts';
-import type { FinalOutcome, OutcomeDecision } from '../../api/outcome.ts';
+import { Connection } from '../../client/http/connection.ts';
+import type { FinalOutcome, OutcomeDecision } from '../../client/outcome.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { Connection } from '../../library/connection.ts';
-import { duration } from '../../library/setting-values.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
+import { duration } from '../../validator/setting-values.ts';
 import { answerCells } from '../answer-cells.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';

@@ -1,23 +1,23 @@
 /** `pq mask`: prints the part of a masked kind that other members get, as a table or as a schema. It needs no running node. */
 import type { Command } from 'commander';
 import { stringify } from 'csv-stringify/sync';
-import type { Mask } from '../../agent/records/mask.ts';
-import type { RecordSchema } from '../../agent/records/schema.ts';
-import { valueAt } from '../../agent/records/values.ts';
-import { partSchemaOf } from '../../agent/windows/source-schema.ts';
 import { recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
-import { openSchemas } from '../../library/masks.ts';
-import { parseSettings } from '../../library/validator/settings.ts';
-import { checkMasks } from '../../node/home/mask-notes.ts';
+import { checkMasks } from '../../home/mask-notes.ts';
+import type { Mask } from '../../records/mask.ts';
+import type { RecordSchema } from '../../records/schema.ts';
+import { valueAt } from '../../records/values.ts';
+import { partSchemaOf } from '../../records/windows/source-schema.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { hideCells, listed, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
 import { keyOf, kindIn, valueIn } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
+import { openSchemas } from '../../validator/policy/masks.ts';
+import { parseSettings } from '../../validator/settings.ts';
 import { UsageError } from '../exit.ts';
 import { batchesOf } from '../model/file.ts';
 import { printLines, printRemarks } from '../model/output.ts';
-import { givenSettings } from '../own/settings.ts';
+import { givenSettings } from '../operator/settings.ts';
 import { addLabelOptions, addTypeOptions, TABLE_HELP, type TableFlags } from '../table-options.ts';
 import { harmless } from '../ui/terminal.ts';
 

@@ -65,7 +65,7 @@ export function addModelCommand(program: Command): void {
     .requiredOption('--home <folder>', 'home that pq init made')
     .option('--force', 'take the policy even if a card or most of a list is gone, or it fits no recent record')
     .action(async ({ home, force }: { readonly home: string; readonly force?: boolean }) =>
-      (await import('../own/reload.ts')).askToReload(home, force),
+      (await import('../operator/reload.ts')).askToReload(home, force),
     );
   addReading('features')
     .description('print the numbers that a model gets for each record, as CSV: train on them')

@@ -3,14 +3,20 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ModuleVerdict } from '../../agent/modules.ts';
-import { ANY_KIND, PROTOCOL_DATA } from '../../agent/proposals.ts';
 import { equalBytes } from '../../bytes.ts';
 import type { Topic } from '../../client/messages.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { readGenesis } from '../../home/home.ts';
+import { withConsensus } from '../../home/new-genesis.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { Agent } from '../../library/agent.ts';
-import { parseSettings, requireLoopbackSettings, type Settings } from '../../library/validator/settings.ts';
-import type { Validator } from '../../library/validator/start.ts';
+import { LEARN, type LearnData } from '../../member/learning/progress-log.ts';
+import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
+import type { Log } from '../../node/log.ts';
+import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
+import { ALL_LEAD, chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
+import { formatEndpoint, isSameEndpoint } from '../../qzmq/endpoint.ts';
+import { ANY_KIND, PROTOCOL_DATA } from '../../records/proposals.ts';
+import { Agent } from '../../validator/agent.ts';
 import {
   DEFAULT_DEVNET_VALIDATORS,
   devnetGenesis,
@@ -19,22 +25,16 @@ import {
   MAX_DEVNET_VALIDATORS,
   requireLoopback,
   withOpenMs,
-} from '../../node/devnet.ts';
-import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
-import { LEARN, type LearnData } from '../../node/features/learning/progress-log.ts';
-import { readGenesis } from '../../node/home/home.ts';
-import type { Log } from '../../node/log.ts';
-import { withConsensus } from '../../node/new-genesis.ts';
-import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
-import { ALL_LEAD, chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
-import { formatEndpoint, isSameEndpoint } from '../../qzmq/endpoint.ts';
+} from '../../validator/devnet.ts';
+import { parseSettings, requireLoopbackSettings, type Settings } from '../../validator/settings.ts';
+import type { Validator } from '../../validator/start.ts';
 import { NO_MODEL, shippedModel } from '../devnet/launch.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { addMember, learningOf, reportRefusal, reportStates, teach } from '../learning/member.ts';
 import { readGenesis as readGenesisFile } from '../network.ts';
+import { startReloadable } from '../operator/reload.ts';
+import { addSettings, givenSettings } from '../operator/settings.ts';
 import { integer, offsetMs } from '../options.ts';
-import { startReloadable } from '../own/reload.ts';
-import { addSettings, givenSettings } from '../own/settings.ts';
 import { devnetAt } from '../reach.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
 import { learnLine, PHASE_TOPICS, PhasePrinter } from '../ui/phases.ts';

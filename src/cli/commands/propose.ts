@@ -3,9 +3,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
 import { isPqError } from '../../errors.ts';
+import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { labelColumnOf } from '../../tables/labels.ts';
 import { STREAMED } from '../../tables/limits.ts';

@@ -2,13 +2,13 @@
 import type { Command } from 'commander';
 import { EXPLANATION_MS } from '../../agent/explanation.ts';
 import { escapeControls } from '../../api/escape.ts';
-import type { ReviewAnswer, ReviewCase } from '../../api/review.ts';
 import { toHex } from '../../bytes.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
+import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from '../../client/http/json-review.ts';
+import { OutcomeChecker } from '../../client/http/outcome-checker.ts';
+import type { ReviewAnswer, ReviewCase } from '../../client/review.ts';
 import { isPqError } from '../../errors.ts';
-import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from '../../library/json-review.ts';
-import { OutcomeChecker } from '../../library/outcome-checker.ts';
-import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from '../../node/features/review/limits.ts';
+import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from '../../member/review/limits.ts';
 import { UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget, reachTarget, type Target, type TargetOptions } from '../propose/target.ts';

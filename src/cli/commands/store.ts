@@ -1,9 +1,9 @@
 /** `pq store`: checks or exports the store of a stopped validator. Only `give-up` changes it. */
 
 import { type Command, Option } from 'commander';
+import { readGenesis as genesisOfHome, version1Genesis } from '../../home/home.ts';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
-import { readGenesis as genesisOfHome, version1Genesis } from '../../node/home/home.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { readGenesis, readGenesisToRead } from '../network.ts';

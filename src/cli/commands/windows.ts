@@ -1,9 +1,9 @@
 /** `pq windows`: gives a node's windows the history from before the network, and shows their values. */
 
 import type { Command } from 'commander';
-import { recordTimeOf } from '../../agent/records/time.ts';
-import { converted, Unusable } from '../../agent/records/values.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
+import { recordTimeOf } from '../../records/time.ts';
+import { converted, Unusable } from '../../records/values.ts';
 import { UsageError } from '../exit.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { withSurroundings } from '../surroundings.ts';

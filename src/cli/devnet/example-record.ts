@@ -1,9 +1,10 @@
 /** The record that `pq testnet start` suggests. */
-import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
-import { fieldUsersOf } from '../../agent/records/kind-readers.ts';
-import { withAnyWindows } from '../../agent/windows/window-values.ts';
+
 import type { JsonObject, JsonRecord } from '../../app/record-format.ts';
 import { recordData } from '../../node/drive/described.ts';
+import { fieldUsersOf } from '../../records/kind-readers.ts';
+import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
+import { withAnyWindows } from '../../records/windows/window-values.ts';
 import { EXAMPLE_TIME, exampleData, fittedTo } from '../model/example-data.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
 import { harmless } from '../ui/terminal.ts';

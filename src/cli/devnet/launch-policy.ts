@@ -1,11 +1,11 @@
 /** The policy of a test network. Its nodes log to files, so `pq testnet start` loads it too, and shows its warnings. */
 
-import { Checks } from '../../library/validator/checks.ts';
-import type { LoadedPolicy } from '../../library/validator/policy.ts';
-import { loadPolicy } from '../../library/validator/policy.ts';
-import { picked, SETTINGS } from '../../library/validator/settings.ts';
-import { openModelFile } from '../../node/features/learning/learned-model.ts';
+import { openModelFile } from '../../member/learning/learned-model.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { Checks } from '../../validator/checks.ts';
+import type { LoadedPolicy } from '../../validator/policy/policy.ts';
+import { loadPolicy } from '../../validator/policy/policy.ts';
+import { picked, SETTINGS } from '../../validator/settings.ts';
 import { NO_MODEL, type NodeLaunch } from './launch.ts';
 
 type Models = readonly Awaited<ReturnType<typeof openModelFile>>[];

@@ -4,11 +4,11 @@ import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { requireModelRuntime } from '../../agent/runtime.ts';
-import { SETTING_NAMES, type SettingName, type SettingOptions } from '../../library/validator/settings.ts';
+import { SETTING_NAMES, type SettingName, type SettingOptions } from '../../validator/settings.ts';
 import { UsageError } from '../exit.ts';
 import { HEAP_GROWTH_FLAG } from '../heap.ts';
 import type { MemberOptions } from '../learning/member.ts';
-import { flagOf, variableOf } from '../own/settings.ts';
+import { flagOf, variableOf } from '../operator/settings.ts';
 
 /**
  * Flags of the runtime for several validators on one machine. The objects of a block live for some rounds. A young generation of 1 MB moves

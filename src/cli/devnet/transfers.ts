@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { buildTransfer } from '../../app/payments-client.ts';
 import { accountId } from '../../app/payments-format.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { DEVNET_ACCOUNTS, devnetAccount } from '../../node/devnet.ts';
+import { DEVNET_ACCOUNTS, devnetAccount } from '../../validator/devnet.ts';
 import { UsageError } from '../exit.ts';
 import type { Network } from '../network.ts';
 import type { PaymentRecord } from './records.ts';

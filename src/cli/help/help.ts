@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { type Command, Help, type Option } from 'commander';
 import { UsageError } from '../exit.ts';
-import { SETTINGS_HELP } from '../own/settings-help.ts';
+import { SETTINGS_HELP } from '../operator/settings-help.ts';
 import { TOPICS, type Topic } from './topics.ts';
 
 const MANUAL = fileURLToPath(new URL('../../../docs', import.meta.url));

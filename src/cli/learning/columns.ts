@@ -14,7 +14,7 @@ import {
   stepsBelow,
 } from '../../app/learning/column-features.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import { UsageError } from '../exit.ts';
 import { quantile } from '../statistics.ts';
 

@@ -2,7 +2,7 @@ import { sigmoid } from '../../agent/calibration.ts';
 import { batchOf, kernelsFor } from '../../app/learning/evidence.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { PrivateLabels, type TrainingItem } from '../../node/features/learning/private-labels.ts';
+import { PrivateLabels, type TrainingItem } from '../../member/learning/private-labels.ts';
 import { areaUnderCurve, type Judgement } from '../statistics.ts';
 
 /** Rows that are judged at once. */

@@ -1,8 +1,8 @@
 /** Divides records into families of similar ones, by k-means on the rows of a shared model. */
 import { rowLength, type Source, writeRow } from '../../app/learning/agreed-features.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
-import { SourceReader } from '../../node/features/learning/source-reader.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
+import { SourceReader } from '../../member/learning/source-reader.ts';
 
 const STARTS = 3;
 const STEPS = 20;

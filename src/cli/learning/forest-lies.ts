@@ -2,7 +2,7 @@
 import { rarityLimits } from '../../agent/pooling/rarity.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { generator } from '../../agent/training/random.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import type { Lie, OfflineMember } from './offline-forests.ts';
 
 /** The attack `edge` lifts records from this share of the rarity that rejects. */

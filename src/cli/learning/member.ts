@@ -2,21 +2,21 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { fieldText } from '../../agent/features/fields.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
-import type { Settings } from '../../library/validator/settings.ts';
-import type { LearningOptions } from '../../node/features/learning/learner.ts';
-import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
-import type { LearnData } from '../../node/features/learning/progress-log.ts';
-import { fieldsOf, SourceReader } from '../../node/features/learning/source-reader.ts';
-import type { NodeService } from '../../node/service/service.ts';
+import type { LearningOptions } from '../../member/learning/learner.ts';
+import type { Privacy } from '../../member/learning/privacy/accountant.ts';
+import type { LearnData } from '../../member/learning/progress-log.ts';
+import { fieldsOf, SourceReader } from '../../member/learning/source-reader.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
+import { fieldText } from '../../records/fields.ts';
+import type { NodeService } from '../../service/service.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { labelColumnOf } from '../../tables/labels.ts';
 import { KEPT } from '../../tables/limits.ts';
 import { typeOfExpected } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
+import type { Settings } from '../../validator/settings.ts';
 import { UsageError } from '../exit.ts';
 import { columnNotes } from '../model/columns.ts';
 import { DEFAULT_LABEL, type RecordOptions, soundRecords } from '../model/records.ts';

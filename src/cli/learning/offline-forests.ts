@@ -1,6 +1,5 @@
 /** The exchange of forests without a network: training, references and votes are those of real validators. */
 import { unknown } from '../../agent/assessment.ts';
-import type { Row } from '../../agent/features/fields.ts';
 import { type Built, ForestBuilder } from '../../agent/forest/builder.ts';
 import { readerOf, valuesOf } from '../../agent/forest/columns.ts';
 import { readForest } from '../../agent/forest/format.ts';
@@ -14,7 +13,8 @@ import { leastGoodFor, rarityOf, referenceOf } from '../../agent/pooling/rarity.
 import { SCALED_THRESHOLD } from '../../agent/thresholds.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { voteOn } from '../../agent/vote.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
+import type { Row } from '../../records/fields.ts';
 import { UsageError } from '../exit.ts';
 
 type Items = readonly TrainingItem[];

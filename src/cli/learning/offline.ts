@@ -2,10 +2,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { SharedModel } from '../../app/learning/shared-model.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { LIE } from '../../node/features/learning/learner.ts';
-import type { BudgetStore } from '../../node/features/learning/privacy/accounts.ts';
-import { type GradientOptions, PrivateGradients } from '../../node/features/learning/private-gradients.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import { LIE } from '../../member/learning/learner.ts';
+import type { BudgetStore } from '../../member/learning/privacy/accounts.ts';
+import { type GradientOptions, PrivateGradients } from '../../member/learning/private-gradients.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import type { LearningTask } from './task.ts';
 
 type OfflineTask = Omit<LearningTask, 'heldOut'>;

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
-import { ORIGINS } from '../../node/devnet.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import { openTable } from '../../tables/table.ts';
+import { ORIGINS } from '../../validator/devnet.ts';
 import type { PaymentRecord } from '../devnet/records.ts';
 import { DEFAULT_LABEL, soundRecords } from '../model/records.ts';
 import type { LearningTask } from './task.ts';

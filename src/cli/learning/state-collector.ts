@@ -3,7 +3,7 @@ import { weightsOf } from '../../app/learning/model-spec.ts';
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { toHex } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import type { LearnData } from '../../node/features/learning/progress-log.ts';
+import type { LearnData } from '../../member/learning/progress-log.ts';
 import { decodeState, type ModelState, stateHash } from '../../protocol/proofs/model-state.ts';
 import type { Testbed } from '../devnet/testbed.ts';
 import type { Evaluation } from './evaluation.ts';

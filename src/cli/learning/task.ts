@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import type { Privacy } from '../../member/learning/privacy/accountant.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import type { MemberOptions } from './member.ts';
 
 export const DEFAULT_ROUNDS = 400;

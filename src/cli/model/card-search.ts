@@ -1,6 +1,7 @@
 /** `pq model score --expect`: searches for the entries of a card with which a model of trees gives the expected scores. */
-import { fieldValue } from '../../agent/features/fields.ts';
+
 import type { TreeModel } from '../../agent/tree-model.ts';
+import { fieldValue } from '../../records/fields.ts';
 import { plural } from '../ui/format.ts';
 import { ExpectedScores } from './expected.ts';
 import { inBatches } from './file.ts';

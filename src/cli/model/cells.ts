@@ -1,6 +1,6 @@
 /** Finds columns whose cells a model takes as missing, although it judges the rows. */
-import type { Field } from '../../agent/features/fields.ts';
-import { converted, isAbsent } from '../../agent/records/values.ts';
+import type { Field } from '../../records/fields.ts';
+import { converted, isAbsent } from '../../records/values.ts';
 import { quoted } from '../../tables/problem.ts';
 import { valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';

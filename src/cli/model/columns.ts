@@ -1,7 +1,7 @@
 /** The one check of a table's columns against the fields that models read. */
 import { Option } from 'commander';
-import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
-import { exportedName, withoutSpaces } from '../../agent/records/spellings.ts';
+import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
+import { exportedName, withoutSpaces } from '../../records/spellings.ts';
 import { listed } from '../../tables/problem.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';

@@ -1,7 +1,7 @@
 /** The columns of `pq model score --contributions`. */
 import type { Model } from '../../agent/model.ts';
-import type { ProposalData } from '../../agent/proposals.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
+import type { ProposalData } from '../../records/proposals.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
 import { harmless } from '../ui/terminal.ts';

@@ -1,8 +1,9 @@
 /** Invented data, to show what a record may look like. */
-import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
-import { stepsOfPointer } from '../../agent/records/declared-fields.ts';
-import type { RecordSchema } from '../../agent/records/schema.ts';
+
 import type { Json, JsonObject } from '../../app/record-format.ts';
+import { stepsOfPointer } from '../../records/declared-fields.ts';
+import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
+import type { RecordSchema } from '../../records/schema.ts';
 import { type MutableObject, put, stepsOf } from '../../tables/row.ts';
 
 export const EXAMPLE_TIME = '2024-03-31T08:20:00Z';

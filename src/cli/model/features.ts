@@ -3,10 +3,10 @@
 import { allocateRows, type Extractor, type FeatureArray, type InputSlot } from '../../agent/features/extractor.ts';
 import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/feature.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
-import { FieldReader } from '../../agent/features/fields.ts';
 import { listExtractor } from '../../agent/features/list.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
-import { LearnedModel, openModelFile } from '../../node/features/learning/learned-model.ts';
+import { LearnedModel, openModelFile } from '../../member/learning/learned-model.ts';
+import { FieldReader } from '../../records/fields.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { labelReader } from '../../tables/labels.ts';
 import { errorOf, ProblemSummary } from '../../tables/problem.ts';

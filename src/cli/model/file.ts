@@ -1,8 +1,8 @@
 /** Scores records with a model for `pq model`, without a network. */
 import { VERDICT, verdictOf } from '../../agent/opinion.ts';
-import type { ProposalData } from '../../agent/proposals.ts';
 import { type Thresholds, verdictBy } from '../../agent/thresholds.ts';
 import { PqError } from '../../errors.ts';
+import type { ProposalData } from '../../records/proposals.ts';
 
 /** Number of records that a model gets at once. */
 const BATCH = 1000;

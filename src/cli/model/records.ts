@@ -1,8 +1,9 @@
 /** The rows of a table as records for a model, with their labels. */
-import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
-import { RecordReader } from '../../agent/records/reader.ts';
+
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
+import { ANY_KIND, type ProposalData } from '../../records/proposals.ts';
+import { RecordReader } from '../../records/reader.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
 import { type TableRow, valueIn, without } from '../../tables/row.ts';

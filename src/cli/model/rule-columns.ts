@@ -1,6 +1,6 @@
 /** Finds the columns and cells that rules and windows read, and that a table lacks. */
-import type { Field } from '../../agent/features/fields.ts';
-import { plainText, valueAt } from '../../agent/records/values.ts';
+import type { Field } from '../../records/fields.ts';
+import { plainText, valueAt } from '../../records/values.ts';
 import { listed } from '../../tables/problem.ts';
 import type { TableRow } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';

@@ -2,12 +2,12 @@
 
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
-import { IF_CODED, unreadText } from '../../agent/features/fields.ts';
 import { GapFinder } from '../../agent/features/gap-finder.ts';
 import type { Model } from '../../agent/model.ts';
 import { printDoubts, uncomparedNotes } from '../../agent/model-doubt.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
-import { openModelFile } from '../../node/features/learning/learned-model.ts';
+import { openModelFile } from '../../member/learning/learned-model.ts';
+import { IF_CODED, unreadText } from '../../records/fields.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { listed, ProblemSummary } from '../../tables/problem.ts';
 import type { Table } from '../../tables/table.ts';

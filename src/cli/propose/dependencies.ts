@@ -1,8 +1,9 @@
 /** A window with `only` counts decisions. So a row gets the values of a rehearsal only if the earlier rows of its groups are decided. */
-import { Column } from '../../agent/records/column.ts';
-import { looseForm } from '../../agent/records/loose-form.ts';
+
 import { isMaskedKind } from '../../app/masked-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
+import { Column } from '../../records/column.ts';
+import { looseForm } from '../../records/loose-form.ts';
 import type { KindTerms } from './readings.ts';
 
 /** With more remembered groups, the next row waits too. */

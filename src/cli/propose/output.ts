@@ -17,7 +17,7 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
 import { ifSupported, syncFolder } from '../../disk/replace-file.ts';
-import { isRunning } from '../../library/temporary-home.ts';
+import { isRunning } from '../../validator/temporary-home.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';

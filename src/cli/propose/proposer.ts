@@ -4,14 +4,14 @@
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { DEFAULT_EXPIRY_MS } from '../../api/limits.ts';
-import type { Outcome } from '../../api/outcome.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+import { UNPROVEN } from '../../client/http/connection.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
+import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../client/http/json-outcome.ts';
+import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../client/http/outcome-checker.ts';
+import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
+import type { Outcome } from '../../client/outcome.ts';
 import { isRetried } from '../../codes.ts';
 import { isPqError, PqError } from '../../errors.ts';
-import { UNPROVEN } from '../../library/connection.ts';
-import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../library/json-outcome.ts';
-import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../library/outcome-checker.ts';
 import { hasLostKey, hasTimedOut, type Row, type RowAnswer } from './row.ts';
 import type { Network } from './target.ts';
 import { BATCH_RECORDS, Window } from './window.ts';

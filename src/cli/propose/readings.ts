@@ -1,13 +1,13 @@
 /** Finds out which fields the models of a network read: from their files, and from the nodes. */
 
-import type { Field } from '../../agent/features/fields.ts';
-import type { Column } from '../../agent/records/column.ts';
-import { kindReaderOf } from '../../agent/records/kind-readers.ts';
-import type { RecordReader } from '../../agent/records/reader.ts';
-import { type RecordSchema, schemaOf } from '../../agent/records/schema.ts';
-import type { Window } from '../../agent/windows/window-set.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import type { Column } from '../../records/column.ts';
+import type { Field } from '../../records/fields.ts';
+import { kindReaderOf } from '../../records/kind-readers.ts';
+import type { RecordReader } from '../../records/reader.ts';
+import { type RecordSchema, schemaOf } from '../../records/schema.ts';
+import type { Window } from '../../records/windows/window-set.ts';
 import { hideCells } from '../../tables/problem.ts';
 import { errorLine } from '../exit.ts';
 import { vetoFields } from '../model/rule-columns.ts';
@@ -22,7 +22,7 @@ export interface Reading {
 }
 
 export async function readingOf(file: string): Promise<Reading> {
-  const { openModelFile } = await import('../../node/features/learning/learned-model.ts');
+  const { openModelFile } = await import('../../member/learning/learned-model.ts');
   const { kind, reader } = await openModelFile(file, {});
   return { kind, fields: reader.fields };
 }

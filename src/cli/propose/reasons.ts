@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { EXPLANATION_MS } from '../../agent/explanation.ts';
 import { MAX_SENTENCE_LENGTH } from '../../agent/reasons/reason-card.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
 import { isPqError, type PqError } from '../../errors.ts';
 import { adverseFields, type JsonReasons, valueText } from '../ui/reasons.ts';
 import { shorten } from '../ui/terminal.ts';

@@ -1,11 +1,11 @@
 /** One row on its way to a decision. */
 import { randomBytes } from 'node:crypto';
-import type { Outcome } from '../../api/outcome.ts';
 import type { Plain } from '../../app/masked-format.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
-import type { JsonProposal } from '../../library/json-outcome.ts';
-import type { Masked } from '../../library/mask-calls.ts';
+import type { JsonProposal } from '../../client/http/json-outcome.ts';
+import type { Masked } from '../../client/http/mask-calls.ts';
+import type { Outcome } from '../../client/outcome.ts';
 import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
 import { answerCells } from '../answer-cells.ts';
 import { type Cells, COLUMNS } from './output.ts';

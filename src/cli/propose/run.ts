@@ -1,8 +1,8 @@
 /** One run of `pq propose`: reads the records a little ahead, sends them in the order of time, and writes their rows in the order of the file. */
 
 import { join } from 'node:path';
+import { type JsonProposal, toBase64 } from '../../client/http/json-outcome.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { type JsonProposal, toBase64 } from '../../library/json-outcome.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
 import { errorLine } from '../exit.ts';
 import { Progress } from '../ui/progress.ts';

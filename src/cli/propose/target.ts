@@ -3,23 +3,23 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { fetchWithCertificate } from '../../client/certificate-fetch.ts';
-import { type Fetch, HttpNode } from '../../client/http-node.ts';
+import { AnswerVerifier, idOf, type Submission } from '../../client/http/answer-verifier.ts';
+import { fetchWithCertificate } from '../../client/http/certificate-fetch.ts';
+import { type Fetch, HttpNode } from '../../client/http/http-node.ts';
+import { MaskCalls } from '../../client/http/mask-calls.ts';
+import { isUndeclared } from '../../client/http/veto-kinds.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
-import { MaskCalls } from '../../library/mask-calls.ts';
-import { parseSettings } from '../../library/validator/settings.ts';
-import { isUndeclared } from '../../library/veto-kinds.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
+import { parseSettings } from '../../validator/settings.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync, readToken } from '../files.ts';
 import { readGenesis } from '../network.ts';
+import { ownTokenFile, runningSettings } from '../operator/running.ts';
+import { givenSettings } from '../operator/settings.ts';
 import { collect } from '../options.ts';
-import { ownTokenFile, runningSettings } from '../own/running.ts';
-import { givenSettings } from '../own/settings.ts';
 
 const DEFAULT_API = 'http://127.0.0.1:8101';
 

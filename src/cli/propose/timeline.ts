@@ -1,9 +1,10 @@
 /** The times of a table's records. Windows count records as they come, so a table is sent in the order of time. */
-import { Column } from '../../agent/records/column.ts';
-import { RecordReader } from '../../agent/records/reader.ts';
-import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
-import { Unusable } from '../../agent/records/values.ts';
+
 import type { JsonRecord } from '../../app/record-format.ts';
+import { Column } from '../../records/column.ts';
+import { RecordReader } from '../../records/reader.ts';
+import { MAX_AHEAD_MS } from '../../records/time.ts';
+import { Unusable } from '../../records/values.ts';
 import { UsageError } from '../exit.ts';
 import type { KindTerms } from './readings.ts';
 

@@ -5,11 +5,11 @@
 
 import type { Agent } from '../../agent/agent.ts';
 import { GAP } from '../../agent/assessment.ts';
-import { type Field, fieldValue } from '../../agent/features/fields.ts';
 import type { ModuleSum } from '../../agent/modules.ts';
-import { judgesOf } from '../../agent/proposals.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import type { Answers } from '../../agent/vote.ts';
+import { type Field, fieldValue } from '../../records/fields.ts';
+import { judgesOf } from '../../records/proposals.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
 import { UsageError } from '../exit.ts';

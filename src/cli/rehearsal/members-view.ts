@@ -1,11 +1,12 @@
 /** The rows of a table as the members see them, if all rows are sent to the first member. */
-import type { ProposalData } from '../../agent/proposals.ts';
-import type { RecordReader } from '../../agent/records/reader.ts';
-import type { RecordSchema } from '../../agent/records/schema.ts';
-import type { Data } from '../../agent/records/values.ts';
-import { emptyValueOf, type Outcome, type WindowSet } from '../../agent/windows/window-set.ts';
-import { type WindowValue, withWindows } from '../../agent/windows/window-values.ts';
+
 import { recordData } from '../../node/drive/described.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import type { RecordReader } from '../../records/reader.ts';
+import type { RecordSchema } from '../../records/schema.ts';
+import type { Data } from '../../records/values.ts';
+import { emptyValueOf, type Outcome, type WindowSet } from '../../records/windows/window-set.ts';
+import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
 import { without } from '../../tables/row.ts';
 import { DEFAULT_KIND, type RowRecord } from '../model/records.ts';
 import type { Receiver, WindowedRow } from '../windows/windowed-table.ts';

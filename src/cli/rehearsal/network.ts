@@ -1,13 +1,13 @@
 /** Asks the members of a rehearsal. A window with `only` needs the decision on each row before the next row is judged. */
 import type { Agent } from '../../agent/agent.ts';
-import { OPERATOR } from '../../agent/budget.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import { type Opinion, VERDICT } from '../../agent/opinion.ts';
-import type { ProposalData } from '../../agent/proposals.ts';
 import { type Answers, voteOn } from '../../agent/vote.ts';
-import type { Outcome } from '../../agent/windows/window-set.ts';
 import { PqError } from '../../errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import { OPERATOR } from '../../records/budget.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import type { Outcome } from '../../records/windows/window-set.ts';
 import { BATCH_MS } from '../model/file.ts';
 import { decide, type Rule } from './count.ts';
 

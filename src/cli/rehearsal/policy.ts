@@ -1,10 +1,10 @@
 /** Checks the policy of a rehearsal as a validator would, and says what the rehearsal assumes about the network. */
 import type { Agent } from '../../agent/agent.ts';
-import { ANY_KIND } from '../../agent/proposals.ts';
-import { fieldUsersOf, KindReaders, type PolicyReaders } from '../../agent/records/kind-readers.ts';
-import { checkPolicy } from '../../agent/records/policy-check.ts';
-import { readSchema } from '../../agent/records/schema.ts';
-import type { WindowSet } from '../../agent/windows/window-set.ts';
+import { fieldUsersOf, KindReaders, type PolicyReaders } from '../../records/kind-readers.ts';
+import { checkPolicy } from '../../records/policy-check.ts';
+import { ANY_KIND } from '../../records/proposals.ts';
+import { readSchema } from '../../records/schema.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
 import { UsageError } from '../exit.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
 

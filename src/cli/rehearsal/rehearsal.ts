@@ -1,7 +1,6 @@
 /** The figures of a rehearsal: for each member, for both decision rules, with one member down, and for larger budgets. */
 import type { Agent } from '../../agent/agent.ts';
 import { type Opinion, VERDICT } from '../../agent/opinion.ts';
-import { ANY_KIND } from '../../agent/proposals.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import {
   type AlarmBudget,
@@ -12,6 +11,7 @@ import {
 } from '../../agent/training/alarm-budget.ts';
 import { voteOn } from '../../agent/vote.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import { ANY_KIND } from '../../records/proposals.ts';
 import { type Amounts, amountsOf } from './amounts.ts';
 import type { Judged } from './answers.ts';
 import { decide, type Rule } from './count.ts';

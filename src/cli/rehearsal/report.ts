@@ -1,6 +1,7 @@
 /** A rehearsal as tables for the terminal, and as a picture. */
-import { ANY_KIND } from '../../agent/proposals.ts';
+
 import { letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
+import { ANY_KIND } from '../../records/proposals.ts';
 import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
 import { escaped } from '../ui/svg.ts';

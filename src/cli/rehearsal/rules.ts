@@ -1,5 +1,5 @@
 /** How often each rule fires in a rehearsal, and how often rightly. */
-import type { PolicyRule, Rulebook } from '../../agent/rules/rulebook.ts';
+import type { PolicyRule, Rulebook } from '../../records/rules/rulebook.ts';
 import { percent, plural } from '../ui/format.ts';
 import { fittingTable } from '../ui/table.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';

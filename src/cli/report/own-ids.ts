@@ -1,5 +1,5 @@
 /** A node of release 0.2.0 gives a label to any member's record under its key. So the command finds the member's own record, and sends its id. */
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { willNotTell } from '../propose/readings.ts';

@@ -1,5 +1,5 @@
 /** Reads a label for a key or an id from each row of a table. This folder has the parts of `pq report FILE`. */
-import { rejects } from '../../agent/onnx/labels.ts';
+import { rejects } from '../../records/class-names.ts';
 import {
   type LabelFlags,
   type LabelReader,

@@ -1,7 +1,8 @@
 /** One run of `pq report FILE`. It holds one batch of rows at a time. */
-import { MAX_BATCH } from '../../api/limits.ts';
+
 import { isMaskedKind } from '../../app/masked-format.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
+import { MAX_BATCH } from '../../client/limits.ts';
 import { isPqError } from '../../errors.ts';
 import { hideCells, ProblemSummary } from '../../tables/problem.ts';
 import { csvText } from '../csv.ts';

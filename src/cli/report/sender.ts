@@ -1,7 +1,7 @@
 /** Sends labels to a node, and repeats them while the node cannot answer. A repeated label changes nothing, so that is safe. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
 import { isRetried } from '../../codes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { memberNameOf, ownIdOf } from './own-ids.ts';

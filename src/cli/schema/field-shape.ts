@@ -1,7 +1,7 @@
 /** Finds the JSON Schema that a table's records suggest. This folder has the parts of `pq schema`. */
 
-import type { Field } from '../../agent/features/fields.ts';
 import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import type { Field } from '../../records/fields.ts';
 import { isIdName } from '../../tables/ids.ts';
 import { isObject } from '../../tables/row.ts';
 import { DayOrder, readingsOf } from '../../tables/times.ts';

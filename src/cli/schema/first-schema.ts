@@ -1,8 +1,8 @@
 /** Chooses the columns and rows of a table from which a first schema is made. */
 
-import { schemaOf } from '../../agent/records/schema.ts';
-import { readWindowSets, sourcesOf } from '../../agent/windows/window-set.ts';
 import type { JsonObject } from '../../app/record-format.ts';
+import { schemaOf } from '../../records/schema.ts';
+import { readWindowSets, sourcesOf } from '../../records/windows/window-set.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { holdsAmounts } from '../../tables/ids.ts';
 import { labelColumnOf } from '../../tables/labels.ts';

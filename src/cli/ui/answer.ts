@@ -1,6 +1,6 @@
 /** Whether to act on a record, and the review or the winner that this rests on, for people. */
-import type { Outcome } from '../../api/outcome.ts';
-import type { Review } from '../../api/review.ts';
+import type { Outcome } from '../../client/outcome.ts';
+import type { Review } from '../../client/review.ts';
 
 /** The fields that these lines show. */
 const SHOWN = /^(?:act|winner|copyOf|review(?:\..*)?)$/;

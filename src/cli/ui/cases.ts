@@ -1,7 +1,7 @@
 /** The cases of undecided records, for people. */
 import { escapeControls } from '../../api/escape.ts';
-import type { FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../api/review.ts';
 import { isMaskedKind, needsMask, withoutBox } from '../../app/masked-format.ts';
+import type { FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../client/review.ts';
 import { answerLines, timeOf } from './answer.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
 

@@ -1,7 +1,8 @@
 /** The results of records as lines. */
-import type { Outcome as Answer } from '../../api/outcome.ts';
+
 import { receiptName } from '../../app/application.ts';
 import { type DecidedProposal, NO_COMMIT } from '../../client/messages.ts';
+import type { Outcome as Answer } from '../../client/outcome.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { countDecisions, countFailures, hasFailed, latenciesOf } from '../client-report.ts';
 import type { Outcome } from '../devnet/replay.ts';

@@ -1,7 +1,7 @@
 /** Finds the rows of a rehearsal whose windows differ from those in a running network. */
-import type { Field } from '../../agent/features/fields.ts';
-import type { Placed } from '../../agent/windows/counter.ts';
-import { sourcesOf, type TimedSet, type Window } from '../../agent/windows/window-set.ts';
+import type { Field } from '../../records/fields.ts';
+import type { Placed } from '../../records/windows/counter.ts';
+import { sourcesOf, type TimedSet, type Window } from '../../records/windows/window-set.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
 import type { TableRow } from '../../tables/row.ts';
 import { Absences } from '../model/rule-columns.ts';

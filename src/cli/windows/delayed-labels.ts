@@ -1,6 +1,6 @@
 /** The labels of a table, which its windows see only after `--label-delay`. */
-import type { Counter, Placed } from '../../agent/windows/counter.ts';
-import { countsLabels, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import type { Counter, Placed } from '../../records/windows/counter.ts';
+import { countsLabels, sourcesOf, type WindowSet } from '../../records/windows/window-set.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';

@@ -1,6 +1,7 @@
 /** The table of `--history`. Its rows fill the windows before the first row of the main table. */
-import type { Counter, Placed } from '../../agent/windows/counter.ts';
+
 import { isPqError } from '../../errors.ts';
+import type { Counter, Placed } from '../../records/windows/counter.ts';
 import { dateText } from '../../tables/grid.ts';
 import { STREAMED } from '../../tables/limits.ts';
 import { ProblemSummary } from '../../tables/problem.ts';

@@ -1,11 +1,11 @@
 /** How an import reads its table. */
 
-import { judgesOf } from '../../agent/proposals.ts';
-import { RecordReader } from '../../agent/records/reader.ts';
-import { readSchema } from '../../agent/records/schema.ts';
-import { sourceSchemaOf } from '../../agent/windows/source-schema.ts';
-import { sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+import type { HttpNode } from '../../client/http/http-node.ts';
+import { judgesOf } from '../../records/proposals.ts';
+import { RecordReader } from '../../records/reader.ts';
+import { readSchema } from '../../records/schema.ts';
+import { sourceSchemaOf } from '../../records/windows/source-schema.ts';
+import { sourcesOf, type WindowSet } from '../../records/windows/window-set.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import type { TableOptions } from '../../tables/row.ts';
 import { askForReadings, hideCellsFor, willNotTell } from '../propose/readings.ts';

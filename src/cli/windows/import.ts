@@ -1,15 +1,15 @@
 /** `pq windows import`: sends the rows of a table to one node, a batch at a time. They are not proposed, and no other member sees them. */
 
 import { randomInt } from 'node:crypto';
-import { Column } from '../../agent/records/column.ts';
-import type { RecordReader } from '../../agent/records/reader.ts';
-import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
-import { converted, Unusable } from '../../agent/records/values.ts';
-import { countsLabels, sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
-import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
+import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../client/limits.ts';
 import { isPqError } from '../../errors.ts';
+import { Column } from '../../records/column.ts';
+import type { RecordReader } from '../../records/reader.ts';
+import { MAX_AHEAD_MS } from '../../records/time.ts';
+import { converted, Unusable } from '../../records/values.ts';
+import { countsLabels, sourcesOf, type TimedSet } from '../../records/windows/window-set.ts';
 import { isFormattedNumber } from '../../tables/ids.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { ProblemSummary, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';

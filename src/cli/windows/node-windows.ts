@@ -1,6 +1,7 @@
 /** Asks a node which windows it has. */
-import type { WindowSet } from '../../agent/windows/window-set.ts';
-import type { HttpNode } from '../../client/http-node.ts';
+
+import type { HttpNode } from '../../client/http/http-node.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
 import { UsageError } from '../exit.ts';
 
 /** `method`: a request without a kind gives the node's sets. Throws `WINDOWS_NONE`, `USAGE_KIND`, and the node's errors. */

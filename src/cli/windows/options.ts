@@ -1,6 +1,6 @@
 /** This folder gives tables their windows, and has the parts of `pq windows`. This file has the options that several commands share. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { durationOf } from '../../agent/windows/window-set.ts';
+import { durationOf } from '../../records/windows/window-set.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
 
 export interface WindowFlags extends LabelFlags {

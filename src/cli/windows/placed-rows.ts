@@ -1,9 +1,9 @@
 /** Reads from each row of a table what its windows count. */
 import { randomBytes } from 'node:crypto';
-import { RecordReader } from '../../agent/records/reader.ts';
-import { Counter, type Placed } from '../../agent/windows/counter.ts';
-import { seriesFor } from '../../agent/windows/series.ts';
-import { sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
+import { RecordReader } from '../../records/reader.ts';
+import { Counter, type Placed } from '../../records/windows/counter.ts';
+import { seriesFor } from '../../records/windows/series.ts';
+import { sourcesOf, type TimedSet } from '../../records/windows/window-set.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { errorOf, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
 import { kindIn, type TableRow, valueIn } from '../../tables/row.ts';

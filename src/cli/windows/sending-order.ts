@@ -1,9 +1,9 @@
 /** Lets windows count the rows of a table in the order in which `pq propose` would send them. */
 
-import { Column } from '../../agent/records/column.ts';
-import type { RecordReader } from '../../agent/records/reader.ts';
-import { countsLabels, type TimedSet } from '../../agent/windows/window-set.ts';
 import { isPqError } from '../../errors.ts';
+import { Column } from '../../records/column.ts';
+import type { RecordReader } from '../../records/reader.ts';
+import { countsLabels, type TimedSet } from '../../records/windows/window-set.ts';
 import { kindIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';

@@ -1,10 +1,10 @@
 /** The columns of a table that windows read. */
 
-import type { Field } from '../../agent/features/fields.ts';
-import { Column } from '../../agent/records/column.ts';
-import type { ReadRecord } from '../../agent/records/reader.ts';
-import { Unusable } from '../../agent/records/values.ts';
-import { sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import { Column } from '../../records/column.ts';
+import type { Field } from '../../records/fields.ts';
+import type { ReadRecord } from '../../records/reader.ts';
+import { Unusable } from '../../records/values.ts';
+import { sourcesOf, type WindowSet } from '../../records/windows/window-set.ts';
 import type { TableOptions } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';

@@ -2,8 +2,8 @@
  * The pages of a table's windows, packed outside the heap. A sorted table needs only the two newest spans of each series. So when the
  * memory is full, the spans that were used longest ago go to the disk whole.
  */
-import type { Pages } from '../../agent/windows/counter.ts';
-import { NO_PAGE, type OpenPage, type Page, pageOf, Rows } from '../../agent/windows/page.ts';
+import type { Pages } from '../../records/windows/counter.ts';
+import { NO_PAGE, type OpenPage, type Page, pageOf, Rows } from '../../records/windows/page.ts';
 
 export interface PageDisk {
   get(key: Uint8Array): Uint8Array | undefined;

@@ -1,7 +1,7 @@
 /** A table with one more column for each window. Its rows are counted in the order of time, and come out in the order of the file. */
-import type { RecordReader } from '../../agent/records/reader.ts';
-import { type Outcome, readWindowSets, type TimedSet, type WindowSet } from '../../agent/windows/window-set.ts';
-import { dataWithWindows, unusableIn, type WindowValue } from '../../agent/windows/window-values.ts';
+import type { RecordReader } from '../../records/reader.ts';
+import { type Outcome, readWindowSets, type TimedSet, type WindowSet } from '../../records/windows/window-set.ts';
+import { dataWithWindows, unusableIn, type WindowValue } from '../../records/windows/window-values.ts';
 import type { TableOptions, TableRow } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';

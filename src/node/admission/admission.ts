@@ -1,4 +1,3 @@
-import { hasKind, KIND_DENIED, type Submitter } from '../../api/access/scope.ts';
 import type { Refusal, Submitted } from '../../client/messages.ts';
 import type { Input, Submission } from '../../consensus/io.ts';
 import { MAX_LANES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
@@ -13,6 +12,7 @@ import type { IdentifiedProposal, ProposalId } from '../../protocol/types.ts';
 import { FairRate } from '../../qzmq/fair-rate.ts';
 import { type ClientName, LOCAL_CLIENT, Shares } from '../../qzmq/shares.ts';
 import type { Store } from '../../store/store.ts';
+import { hasKind, KIND_DENIED, type Submitter } from '../access/scope.ts';
 import type { Clock } from '../clock.ts';
 import { type Judge, OWN } from '../drive/judge.ts';
 import { mark } from '../marks.ts';

@@ -1,8 +1,5 @@
 /** Refuses the records of this member's clients that lack its mask, break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
-import type { KindReaders } from '../../agent/records/kind-readers.ts';
-import type { ReadRecord } from '../../agent/records/reader.ts';
-import type { Rulebook } from '../../agent/rules/rulebook.ts';
-import { type WindowValue, withWindows } from '../../agent/windows/window-values.ts';
+
 import { isMaskedKind } from '../../app/masked-format.ts';
 import { MASKED_PREFIX, recordIn } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';
@@ -11,6 +8,10 @@ import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { type ClientName, LABELS_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import type { KindReaders } from '../../records/kind-readers.ts';
+import type { ReadRecord } from '../../records/reader.ts';
+import type { Rulebook } from '../../records/rules/rulebook.ts';
+import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';

@@ -1,4 +1,3 @@
-import type { ProposalData } from '../../agent/proposals.ts';
 import type { QueryAnswer, VotingContext } from '../../app/application.ts';
 import type { Source } from '../../app/learning/agreed-features.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
@@ -8,6 +7,7 @@ import type { Execution } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import type { DecisionRules, IdentifiedProposal, KeysOf } from '../../protocol/types.ts';
+import type { ProposalData } from '../../records/proposals.ts';
 import type { ExecutionAnswer } from './driver.ts';
 
 /** An application as a node uses it. */

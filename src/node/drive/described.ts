@@ -1,13 +1,13 @@
 /** Proposals as models and modules see them. */
 
 import type { Explained } from '../../agent/explanation.ts';
-import { LazyData, PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { DescribedTransfer, ProposalDescription } from '../../app/application.ts';
 import { ROLLBACK_KIND } from '../../app/learning/learning-format.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import { parseJson } from '../../json.ts';
+import { LazyData, PROTOCOL_DATA, type ProposalData } from '../../records/proposals.ts';
 
 /** A record as models see it, also outside of a network. */
 export function recordData(record: JsonRecord): ProposalData {

@@ -1,5 +1,4 @@
 import type { Agent } from '../../agent/agent.ts';
-import { FairQueue } from '../../agent/fair-queue.ts';
 import {
   type Opinion as AgentOpinion,
   logitByte,
@@ -7,15 +6,11 @@ import {
   type Verdict,
   verdictOf,
 } from '../../agent/opinion.ts';
-import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
-import { ScannedRecord } from '../../agent/records/scanned-record.ts';
-import type { WindowSet } from '../../agent/windows/window-set.ts';
-import type { WindowValue } from '../../agent/windows/window-values.ts';
-import { withWindows } from '../../agent/windows/window-values.ts';
 import type { MissingCause } from '../../client/events.ts';
 import type { Opinion } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
+import { FairQueue } from '../../fair-queue.ts';
 import { OPINION } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
@@ -23,6 +18,11 @@ import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
+import { PROTOCOL_DATA, type ProposalData } from '../../records/proposals.ts';
+import { ScannedRecord } from '../../records/scanned-record.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
+import type { WindowValue } from '../../records/windows/window-values.ts';
+import { withWindows } from '../../records/windows/window-values.ts';
 import type { KeyProblem } from '../archive/approved-keys.ts';
 import type { Clock } from '../clock.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';

@@ -1,13 +1,14 @@
 /** Reads the records of proposals by the reader's quick path. */
-import type { KindReaders } from '../../agent/records/kind-readers.ts';
-import type { ScannedRecord } from '../../agent/records/scanned-record.ts';
-import type { ReadCounts } from '../../agent/records/scanner.ts';
+
 import { recordKindOf } from '../../app/decision-rules.ts';
 import { hasRecordTail, quickKindIn, RECORD_ENCODING, readRecord } from '../../app/record-format.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadRecordScan } from '../../kernels/load.ts';
 import type { RecordScanKernel } from '../../kernels/record-scan.ts';
 import type { DecisionRules, Proposal } from '../../protocol/types.ts';
+import type { KindReaders } from '../../records/kind-readers.ts';
+import type { ScannedRecord } from '../../records/scanned-record.ts';
+import type { ReadCounts } from '../../records/scanner.ts';
 
 export interface ReadingParts {
   readonly kernels: Kernels;

@@ -1,5 +1,5 @@
 /** Upgrades of the committee and its parameters. The node handles them, so applications do not know them. */
-import { PROTOCOL_DATA } from '../../agent/proposals.ts';
+
 import { toHex } from '../../bytes.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
 import { isX25519Key } from '../../crypto/curves.ts';
@@ -21,6 +21,7 @@ import {
 } from '../../protocol/committee/upgrade.ts';
 import { MAX_NEW_KEYS } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, Proposal } from '../../protocol/types.ts';
+import { PROTOCOL_DATA } from '../../records/proposals.ts';
 import type { NodeApplication } from './application.ts';
 import { protocolData } from './described.ts';
 import type { ExecutionAnswer } from './driver.ts';

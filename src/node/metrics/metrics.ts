@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { Caller } from '../../api/access/access.ts';
 import { ID_BYTES, type Submitted } from '../../client/messages.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
 import { type ClientName, LABELS_CLIENT, LEARNING_CLIENT, LOCAL_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import type { Caller } from '../access/access.ts';
 import type { Clock } from '../clock.ts';
 import { type Definition, type Figures, METRICS, type MetricName, PREFIX } from './definitions.ts';
 import { type DiskUse, diskUseOf } from './disk-use.ts';

@@ -1,8 +1,8 @@
 /** Refuses the records that could only expire. */
 import { crc32 } from 'node:zlib';
-import { ANY_KIND } from '../../agent/proposals.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import type { Refusal } from '../../client/messages.ts';
+import { ANY_KIND } from '../../records/proposals.ts';
 import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
 import type { Shortage } from './voters.ts';

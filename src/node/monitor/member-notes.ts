@@ -1,7 +1,8 @@
 /** The note that a validator adds to its reports on signing. Earlier releases send none, and ignore it. None of this is an input of the consensus. */
-import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../../agent/proposals.ts';
+
 import { utf8 } from '../../bytes.ts';
 import { parseJson } from '../../json.ts';
+import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../../records/proposals.ts';
 
 /** `REVIEW_ONLY`: it has no model or rule for the kind, but its people review it. Release 0.3.0 reads `NO_SCORES` as no hindrance. */
 const HINDRANCES = ['MODEL_UNREACHABLE', 'WINDOWS_UNKNOWN', 'REVIEW_ONLY', 'NO_SCORES'] as const;

@@ -3,11 +3,12 @@
  *
  * A note only takes its author's own stake out of the count of a kind. So a liar stops no kind that it could not stop by not voting.
  */
-import { ANY_KIND, PROTOCOL_DATA } from '../../agent/proposals.ts';
+
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import type { NodeProblem, Refusal } from '../../client/messages.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
+import { ANY_KIND, PROTOCOL_DATA } from '../../records/proposals.ts';
 import type { Feature } from '../feature.ts';
 import type { CoreParts } from '../node-parts.ts';
 import { type Hindrance, isClientKind, type MemberNote } from './member-notes.ts';

@@ -6,9 +6,10 @@
  * leap. They hold only to within ten minutes, because a shorter leap across a restart looks like an ordinary stop. A record that was decided
  * while commit time was behind looks older by that much. The third cannot hold for a record that is open when commit time leaps.
  */
-import type { Outcome } from '../../api/outcome.ts';
+
 import { fromHex } from '../../bytes.ts';
-import { VoteLog } from '../../node/features/policies/vote-log.ts';
+import type { Outcome } from '../../client/outcome.ts';
+import { VoteLog } from '../../member/policies/vote-log.ts';
 import type { Invariants } from '../rules/invariants.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';

@@ -3,10 +3,10 @@
  * This folder may import what the rest of the simulator may.
  */
 import { Agent } from '../../agent/agent.ts';
-import { parseWindowSet } from '../../agent/windows/window-set.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
-import type { NodeParts } from '../../node/features/host.ts';
+import type { NodeParts } from '../../member/host.ts';
 import { SMALL_LEAP_MS } from '../../node/time/time-watch.ts';
+import { parseWindowSet } from '../../records/windows/window-set.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { ClockScene } from '../settings.ts';
 import type { SimValidator } from '../validator.ts';

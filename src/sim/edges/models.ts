@@ -1,11 +1,11 @@
 import type { Agent } from '../../agent/agent.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { opinionOf } from '../../agent/opinion.ts';
-import type { ProposalData } from '../../agent/proposals.ts';
-import { KindReaders } from '../../agent/records/kind-readers.ts';
-import { Rulebook } from '../../agent/rules/rulebook.ts';
 import { PqError } from '../../errors.ts';
-import type { NodeParts } from '../../node/features/host.ts';
+import type { NodeParts } from '../../member/host.ts';
+import { KindReaders } from '../../records/kind-readers.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import { Rulebook } from '../../records/rules/rulebook.ts';
 import type { Life } from '../life.ts';
 import type { SimWorld } from '../world.ts';
 import { SerialModels } from './serial-models.ts';

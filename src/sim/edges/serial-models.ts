@@ -1,6 +1,6 @@
-import { FairQueue } from '../../agent/fair-queue.ts';
 import { RUN_MS } from '../../agent/limits.ts';
-import type { ProposalData } from '../../agent/proposals.ts';
+import { FairQueue } from '../../fair-queue.ts';
+import type { ProposalData } from '../../records/proposals.ts';
 import type { Life } from '../life.ts';
 import type { SimWorld } from '../world.ts';
 

@@ -1,6 +1,6 @@
 /** The orders that simulated members label and judge, and the forests of the liar. */
 import { forestText } from '../../agent/forest/format.ts';
-import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import type { SeededRandom } from '../random.ts';
 
 export const ORDER = 'order';

@@ -2,7 +2,7 @@
 import { type JsonRecord, RULING_KIND, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import { CLIENT_OVERFLOW, rulingRecord } from '../../app/ruling-format.ts';
 import { utf8 } from '../../bytes.ts';
-import { ABSTAIN, AGAINST, FOR } from '../../node/features/review/votes.ts';
+import { ABSTAIN, AGAINST, FOR } from '../../member/review/votes.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { parseCursor } from '../../protocol/cursor.ts';

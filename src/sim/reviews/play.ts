@@ -4,7 +4,7 @@
  */
 import { SALT_BYTES } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
-import { previousFindingsIn } from '../../node/features/review/finding-log.ts';
+import { previousFindingsIn } from '../../member/review/finding-log.ts';
 import type { Callers } from '../callers.ts';
 import type { AnswerRules } from '../rules/answer-rules.ts';
 import type { Invariants } from '../rules/invariants.ts';

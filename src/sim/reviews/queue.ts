@@ -1,4 +1,4 @@
-import type { ReviewPage } from '../../api/review.ts';
+import type { ReviewPage } from '../../client/review.ts';
 import { isPqError } from '../../errors.ts';
 import type { SimValidator } from '../validator.ts';
 

@@ -1,12 +1,12 @@
 /** Checks the answers that callers get from honest nodes about records with keys. */
 
-import type { Outcome } from '../../api/outcome.ts';
 import { RECEIPT } from '../../app/application.ts';
 import { type JsonRecord, recordKey, recordText } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
+import type { Outcome } from '../../client/outcome.ts';
 import { isPqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
-import type { NodeService } from '../../node/service/service.ts';
+import type { NodeService } from '../../service/service.ts';
 import type { SimWorld } from '../world.ts';
 import type { Invariants } from './invariants.ts';
 

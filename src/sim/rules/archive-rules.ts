@@ -1,9 +1,9 @@
-import type { DecisionQuery, FinalOutcome } from '../../api/outcome.ts';
 import { toHex } from '../../bytes.ts';
 import type { WantedHistory } from '../../client/messages.ts';
-import type { NodeService } from '../../node/service/service.ts';
+import type { DecisionQuery, FinalOutcome } from '../../client/outcome.ts';
 import { BEGINNING } from '../../protocol/cursor.ts';
 import { isArchiveProof } from '../../protocol/proofs/seal.ts';
+import type { NodeService } from '../../service/service.ts';
 import type { Settings } from '../settings.ts';
 import { SEGMENT_COMMITS, type SimValidator } from '../validator.ts';
 import type { Invariants } from './invariants.ts';

@@ -1,14 +1,15 @@
 /** Checks what honest members say and do about reviewed records. It knows the rules, and what people have answered, but not how nodes keep cases. */
-import type { Outcome } from '../../api/outcome.ts';
-import type { ReviewAnswer, ReviewCase } from '../../api/review.ts';
+
 import { type JsonRecord, RULING_KIND, recordText } from '../../app/record-format.ts';
 import { readRuling } from '../../app/ruling-format.ts';
 import { toHex } from '../../bytes.ts';
-import { AnswerVerifier } from '../../library/answer-verifier.ts';
-import { FollowingVerifier } from '../../library/following-verifier.ts';
-import type { NodeService } from '../../node/service/service.ts';
+import { AnswerVerifier } from '../../client/http/answer-verifier.ts';
+import { FollowingVerifier } from '../../client/http/following-verifier.ts';
+import type { Outcome } from '../../client/outcome.ts';
+import type { ReviewAnswer, ReviewCase } from '../../client/review.ts';
 import type { ArchiveEntry } from '../../protocol/proofs/archive-entry.ts';
 import { verdictOfBallot } from '../../protocol/proofs/archive-entry.ts';
+import type { NodeService } from '../../service/service.ts';
 import { LIFETIME_MS } from '../callers.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';

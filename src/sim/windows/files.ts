@@ -1,5 +1,5 @@
 /** The windows of simulated validators. Cards state their time. Loans have that of their decision, and people review them. */
-import { parseWindowSet, type WindowSet } from '../../agent/windows/window-set.ts';
+import { parseWindowSet, type WindowSet } from '../../records/windows/window-set.ts';
 import type { WindowFile } from './naive-count.ts';
 
 export const CARDS: WindowFile = {

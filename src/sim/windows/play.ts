@@ -6,11 +6,11 @@ import { LABELS_KIND, labelsDigest, labelsRecord } from '../../app/labels-format
 import { type JsonRecord, recordProposal, SALT_BYTES, saltIn } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
+import { LABELS_CONTEXT } from '../../member/labels/published.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
-import { LABELS_CONTEXT } from '../../node/features/labels/published.ts';
-import type { NodeService } from '../../node/service/service.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Proposal } from '../../protocol/types.ts';
+import type { NodeService } from '../../service/service.ts';
 import { cheapSignature } from '../edges/signatures.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { Settings } from '../settings.ts';

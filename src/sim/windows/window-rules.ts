@@ -1,7 +1,7 @@
 /** Checks the windows of honest validators against a naive count over their archives. */
 import type { JsonRecord } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
-import type { NodeService } from '../../node/service/service.ts';
+import type { NodeService } from '../../service/service.ts';
 import type { Invariants } from '../rules/invariants.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
-import { EntryList, ListPacker } from '../../../src/agent/rules/entry-list.ts';
-import { Rulebook, type RuleVerdict } from '../../../src/agent/rules/rulebook.ts';
-import { parseWindowSet } from '../../../src/agent/windows/window-set.ts';
+import { EntryList, ListPacker } from '../../../src/records/rules/entry-list.ts';
+import { Rulebook, type RuleVerdict } from '../../../src/records/rules/rulebook.ts';
+import { parseWindowSet } from '../../../src/records/windows/window-set.ts';
 
 type Data = Record<string, unknown>;
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
 import { logitByte, VERDICT } from '../../../src/agent/opinion.ts';
-import { Unusable } from '../../../src/agent/records/values.ts';
-import { tryRules } from '../../../src/agent/rules/trial.ts';
 import { SimpleModel } from '../../../src/agent/simple-model.ts';
-import { openRules, ruleWarnings } from '../../../src/library/rules.ts';
-import { parseSettings } from '../../../src/library/validator/settings.ts';
+import { tryRules } from '../../../src/records/rules/trial.ts';
+import { Unusable } from '../../../src/records/values.ts';
+import { openRules, ruleWarnings } from '../../../src/validator/policy/rules.ts';
+import { parseSettings } from '../../../src/validator/settings.ts';
 
 const LISTS = { blocked: ['4711', '000815', 'Müller', '99.0'] };
 const UNKNOWN = new Unusable('is unknown');

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { addApproval, checkedLine } from '../../../src/cli/commands/committee-approve.ts';
 import { changeOf } from '../../../src/cli/commands/committee-changes.ts';
+import { withConsensus } from '../../../src/home/new-genesis.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { approvals, approvalsFile } from '../../../src/library/approvals.ts';
-import { devnetGenesis, devnetIdentity } from '../../../src/node/devnet.ts';
 import { consentTo } from '../../../src/node/drive/upgrades.ts';
-import { withConsensus } from '../../../src/node/new-genesis.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
+import { approvals, approvalsFile } from '../../../src/validator/approvals.ts';
+import { devnetGenesis, devnetIdentity } from '../../../src/validator/devnet.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 
 const committee = committeeOf(loadKernels(), devnetGenesis(4));

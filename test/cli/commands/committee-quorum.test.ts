@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { lackOfHistory, shortfallOf } from '../../../src/cli/commands/committee-quorum.ts';
 import { publicIdentity } from '../../../src/crypto/identity.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { devnetGenesis, devnetIdentity } from '../../../src/node/devnet.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { applyUpgrade, emptyUpgrade } from '../../../src/protocol/committee/upgrade.ts';
+import { devnetGenesis, devnetIdentity } from '../../../src/validator/devnet.ts';
 
 const keys = publicIdentity(devnetIdentity(9));
 const join = (stake) => ({ joins: [{ ...keys, name: 'new', stake }] });

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { teach } from '../../../src/cli/learning/member.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { parseSettings } from '../../../src/library/validator/settings.ts';
-import { ORIGINS } from '../../../src/node/devnet.ts';
+import { ORIGINS } from '../../../src/validator/devnet.ts';
+import { parseSettings } from '../../../src/validator/settings.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 
 test('a member whose records all have the same label says why it does not begin to learn', async () => {

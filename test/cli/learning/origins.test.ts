@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { originsTask } from '../../../src/cli/learning/origins.ts';
-import { PrivateLabels } from '../../../src/node/features/learning/private-labels.ts';
+import { PrivateLabels } from '../../../src/member/learning/private-labels.ts';
 
 test('the shared model of the demonstration can read every origin that members learn from, and every one that judges it', async () => {
   const records = [

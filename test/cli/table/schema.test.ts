@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { schemaOf } from '../../../src/agent/records/schema.ts';
 import { Timeline } from '../../../src/cli/propose/timeline.ts';
 import { firstSchema } from '../../../src/cli/schema/first-schema.ts';
+import { schemaOf } from '../../../src/records/schema.ts';
 import { valueIn } from '../../../src/tables/row.ts';
 import { fileOf, read } from './files.ts';
 

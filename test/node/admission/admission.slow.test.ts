@@ -8,12 +8,12 @@ import { loadKernels } from '../../../src/kernels/load.ts';
 import { Admission, type AdmissionParts } from '../../../src/node/admission/admission.ts';
 import { BURST_WAIT_MS } from '../../../src/node/admission/backlog.ts';
 import type { Judgement } from '../../../src/node/drive/judge.ts';
-import { submitList } from '../../../src/node/service/submit-queue.ts';
 import { countProposals, encodePayload, Payload } from '../../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposal, identifyProposals } from '../../../src/protocol/blocks/proposal.ts';
 import { UPGRADE_KIND } from '../../../src/protocol/committee/upgrade.ts';
 import { MAX_PROPOSAL_BYTES } from '../../../src/protocol/constants.ts';
 import { type ClientName, LOCAL_CLIENT } from '../../../src/qzmq/shares.ts';
+import { submitList } from '../../../src/service/submit-queue.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { temporaryStore } from '../temporary.ts';
 

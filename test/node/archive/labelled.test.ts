@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { labelledOf } from '../../../src/node/service/labelled.ts';
+import { labelledOf } from '../../../src/service/labelled.ts';
 import { Archives, COMMIT_MS, kernels, proposalOf } from './archives.ts';
 
 test('a label for a deleted record needs the record with its salt and expiry, and stays private', async () => {

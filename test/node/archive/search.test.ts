@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
 import { readState, useNextState, writeNextState } from '../../../src/node/archive/state-file.ts';
-import { DecisionFinder } from '../../../src/node/service/finder.ts';
 import { cursorText, pageTokenOf } from '../../../src/protocol/cursor.ts';
+import { DecisionFinder } from '../../../src/service/finder.ts';
 import { Archives, COMMIT_MS, idsOf, kernels, type Member, proposalOf } from './archives.ts';
 
-vi.mock('../../../src/api/limits.ts', async (actual) => ({
+vi.mock('../../../src/client/limits.ts', async (actual) => ({
   ...(await actual()),
   MAX_SCANNED_DECISIONS: 7,
   MAX_PAGE_BYTES: 20_000,

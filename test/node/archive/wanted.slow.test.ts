@@ -6,8 +6,8 @@ import { giveUp, type Loss } from '../../../src/node/archive/give-up.ts';
 import { decodeRows, encodeRow } from '../../../src/node/archive/messages.ts';
 import { rowBytes } from '../../../src/node/archive/segment.ts';
 import { readState, useNextState, writeNextState } from '../../../src/node/archive/state-file.ts';
-import { DecisionFinder } from '../../../src/node/service/finder.ts';
 import { BEGINNING } from '../../../src/protocol/cursor.ts';
+import { DecisionFinder } from '../../../src/service/finder.ts';
 import { Archives, COMMIT_MS, idsOf, kernels, type Member, proposalOf } from './archives.ts';
 
 const ROW = rowBytes(4);

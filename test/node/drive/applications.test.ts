@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { ADOPTION_KIND, GRADIENT_KIND, learningProposal } from '../../../src/app/learning/learning-format.ts';
 import { ADOPTION_ROUNDS } from '../../../src/app/learning/shared-model.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { devnetGenesis } from '../../../src/node/devnet.ts';
 import { createApplication } from '../../../src/node/drive/applications.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import { encodeProposal, identifyProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
 import type { DecisionName, IdentifiedProposal, ReasonName } from '../../../src/protocol/types.ts';
+import { devnetGenesis } from '../../../src/validator/devnet.ts';
 
 const kernels = loadKernels();
 const genesis = devnetGenesis(1);

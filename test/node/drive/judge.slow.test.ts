@@ -2,7 +2,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
-import { PROTOCOL_DATA, type ProposalData } from '../../../src/agent/proposals.ts';
 import { CREATE_KIND, SET_KIND } from '../../../src/app/kv.ts';
 import { ADOPTION_KIND } from '../../../src/app/learning/learning-format.ts';
 import { toHex } from '../../../src/bytes.ts';
@@ -10,7 +9,6 @@ import { PqError } from '../../../src/errors.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { wallClock } from '../../../src/node/clock.ts';
-import { devnetGenesis } from '../../../src/node/devnet.ts';
 import { createApplication } from '../../../src/node/drive/applications.ts';
 import { protocolData } from '../../../src/node/drive/described.ts';
 import { Judge, type Judgement, type JudgeParts } from '../../../src/node/drive/judge.ts';
@@ -19,6 +17,8 @@ import { encodeProposal, identifyProposals } from '../../../src/protocol/blocks/
 import { UPGRADE_KIND } from '../../../src/protocol/committee/upgrade.ts';
 import { RECORD_KIND } from '../../../src/protocol/constants.ts';
 import type { IdentifiedProposal } from '../../../src/protocol/types.ts';
+import { PROTOCOL_DATA, type ProposalData } from '../../../src/records/proposals.ts';
+import { devnetGenesis } from '../../../src/validator/devnet.ts';
 import { makeProposals } from '../../support/chain.ts';
 import { ManualClock } from '../manual-clock.ts';
 

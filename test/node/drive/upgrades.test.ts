@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { PROTOCOL_DATA } from '../../../src/agent/proposals.ts';
 import { fromHex } from '../../../src/bytes.ts';
 import { MAX_KEPT_EVIDENCE } from '../../../src/client/messages.ts';
 import type { Execution } from '../../../src/consensus/io.ts';
@@ -15,6 +14,7 @@ import type { Join, Upgrade } from '../../../src/protocol/committee/upgrade.ts';
 import { decodeEpochChain } from '../../../src/protocol/proofs/epoch-chain.ts';
 import { decodeEvidence } from '../../../src/protocol/proofs/evidence.ts';
 import type { IdentifiedProposal, SignedBlock } from '../../../src/protocol/types.ts';
+import { PROTOCOL_DATA } from '../../../src/records/proposals.ts';
 import { openStore } from '../../../src/store/store.ts';
 import { makeBlock, makeCommit, makeCommittee, makeProposals } from '../../support/chain.ts';
 import { makeUpgrade } from '../../support/upgrades.ts';

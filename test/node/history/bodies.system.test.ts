@@ -6,10 +6,10 @@ import { type JsonRecord, recordProposal } from '../../../src/app/record-format.
 import { concatBytes, equalBytes, toHex } from '../../../src/bytes.ts';
 import { exportStore } from '../../../src/cli/commands/store-export.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
+import { initHome } from '../../../src/home/home.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { checkStore } from '../../../src/node/check/check-store.ts';
 import { Bodies, type BodiesParts } from '../../../src/node/history/bodies.ts';
-import { initHome } from '../../../src/node/home/home.ts';
 import { encodeRef } from '../../../src/protocol/blocks/block.ts';
 import { encodeCommit } from '../../../src/protocol/blocks/commit.ts';
 import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { DEFAULT_HISTORY, historyOptions } from '../../../src/node/history/history.ts';
-import type { Node } from '../../../src/node/node.ts';
 import { GC_DEPTH_MS, GC_DEPTH_ROUNDS } from '../../../src/protocol/constants.ts';
+import type { Node } from '../../../src/validator/node.ts';
 import { certified, makeNetwork, submit, type TestNetwork } from '../network.ts';
 import { proposalOf } from '../test-validator.ts';
 

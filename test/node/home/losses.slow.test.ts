@@ -2,16 +2,16 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFile
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
-import { addHandOverCommand, restoredLines } from '../../../src/cli/own/hand-over.ts';
+import { examineTransfer } from '../../../src/cli/operator/doctor-transfer.ts';
+import { addHandOverCommand, restoredLines } from '../../../src/cli/operator/hand-over.ts';
 import { addNodeChoice } from '../../../src/cli/reach.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
+import { checkBackup } from '../../../src/home/backup-list.ts';
+import { lossesOf } from '../../../src/home/losses.ts';
+import { backUp, checkRestored } from '../../../src/home/transfer.ts';
 import { validatorEntry } from '../../../src/index.ts';
-import { checkForestFiles } from '../../../src/node/features/forests/check.ts';
-import { peerFile, writeKind } from '../../../src/node/features/forests/stored.ts';
-import { checkBackup } from '../../../src/node/home/backup-list.ts';
-import { lossesOf } from '../../../src/node/home/losses.ts';
-import { backUp, checkRestored } from '../../../src/node/home/transfer.ts';
+import { checkForestFiles } from '../../../src/member/forests/check.ts';
+import { peerFile, writeKind } from '../../../src/member/forests/stored.ts';
 import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import {

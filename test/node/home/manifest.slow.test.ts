@@ -3,13 +3,13 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { homeTable, PAGE } from '../../../scripts/home-table.ts';
-import { carryNamedFiles } from '../../../src/cli/own/named-files.ts';
-import { settingsOfHome } from '../../../src/cli/own/password.ts';
+import { carryNamedFiles } from '../../../src/cli/operator/named-files.ts';
+import { settingsOfHome } from '../../../src/cli/operator/password.ts';
 import { copyFile, filesIn, makeFolder } from '../../../src/disk/folders.ts';
 import { HOME_LAYOUT } from '../../../src/disk/home-layout.ts';
 import { draftOf } from '../../../src/disk/replace-file.ts';
-import { partOfFile } from '../../../src/node/home/manifest.ts';
-import { backUp } from '../../../src/node/home/transfer.ts';
+import { partOfFile } from '../../../src/home/manifest.ts';
+import { backUp } from '../../../src/home/transfer.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { give, homeIn, withStore } from './own-data.ts';
 import { unlistedIn } from './unlisted.ts';
@@ -20,7 +20,7 @@ test('the manual has the table of the manifest, and the manifest has every path 
 });
 
 test('the manifest loads the list of features, but no reader of models, rules or schemas', () => {
-  const manifest = new URL('../../../src/node/home/manifest.ts', import.meta.url);
+  const manifest = new URL('../../../src/home/manifest.ts', import.meta.url);
   const script = `require('node:module').registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) }); import('${manifest}')`;
   const loaded = execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' });
   expect(loaded).toContain('features/features.ts');

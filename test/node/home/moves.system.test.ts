@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { PAGE } from '../../../scripts/home-table.ts';
-import { addClient, removeClient } from '../../../src/api/access/clients-file.ts';
 import { addApproval } from '../../../src/cli/commands/committee-approve.ts';
 import { connect } from '../../../src/connect.ts';
-import { Reports } from '../../../src/node/features/learning/reports.ts';
-import { readStoreOf } from '../../../src/node/home/stored-values.ts';
+import { Reports } from '../../../src/member/learning/reports.ts';
+import { readStoreOf } from '../../../src/member/stored/stored-values.ts';
+import { addClient, removeClient } from '../../../src/node/access/clients-file.ts';
 import { runPq, SOON, startMembers } from '../../cli/members.ts';
 import { PATIENCE } from '../../cli/running.ts';
 import { csvOf, FAMILIES, loans, USUAL } from '../../forests/loans.ts';

@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { requireInPlace } from '../../../src/cli/own/next-keys.ts';
+import { requireInPlace } from '../../../src/cli/operator/next-keys.ts';
 import { identityFromSeed } from '../../../src/crypto/identity.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
-import { checkKeys } from '../../../src/node/home/file-checks.ts';
-import { keysForStart } from '../../../src/node/home/next-keys.ts';
-import { validatorEntry } from '../../../src/node/new-genesis.ts';
+import { checkKeys } from '../../../src/home/file-checks.ts';
+import { validatorEntry } from '../../../src/home/new-genesis.ts';
+import { keysForStart } from '../../../src/home/next-keys.ts';
 import { DirectoryLock } from '../../../src/store/directory-lock.ts';
 import { writeKeystore } from '../../../src/store/keystore.ts';
 import { filesOf } from '../../compatibility/release.ts';

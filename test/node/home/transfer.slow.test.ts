@@ -2,23 +2,23 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { removeClient } from '../../../src/api/access/clients-file.ts';
 import { filesIn } from '../../../src/disk/folders.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
-import { Reports } from '../../../src/node/features/learning/reports.ts';
-import { FindingLog } from '../../../src/node/features/review/finding-log.ts';
-import { checkBackup, requireWhole } from '../../../src/node/home/backup-list.ts';
-import { requireAllBlocks } from '../../../src/node/home/hand-over/lone-move.ts';
+import { checkBackup, requireWhole } from '../../../src/home/backup-list.ts';
+import { requireAllBlocks } from '../../../src/home/hand-over/lone-move.ts';
 import {
   knowsAsMember,
   memberIn,
   notePreviousHomes,
   previousHomesOf,
   refuseRetired,
-} from '../../../src/node/home/hand-over/previous-home.ts';
-import { HOME_PARTS } from '../../../src/node/home/manifest.ts';
-import { carriersOf } from '../../../src/node/home/part.ts';
-import { backUp } from '../../../src/node/home/transfer.ts';
+} from '../../../src/home/hand-over/previous-home.ts';
+import { HOME_PARTS } from '../../../src/home/manifest.ts';
+import { backUp } from '../../../src/home/transfer.ts';
+import { Reports } from '../../../src/member/learning/reports.ts';
+import { FindingLog } from '../../../src/member/review/finding-log.ts';
+import { carriersOf } from '../../../src/member/stored/part.ts';
+import { removeClient } from '../../../src/node/access/clients-file.ts';
 import { giveNetwork, knownAddresses, noteMembers } from '../../../src/node/known-network.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import {

@@ -1,6 +1,6 @@
 import { filesIn } from '../../../src/disk/folders.ts';
-import { HOME_PARTS, partOfFile } from '../../../src/node/home/manifest.ts';
-import { readStoreOf } from '../../../src/node/home/stored-values.ts';
+import { HOME_PARTS, partOfFile } from '../../../src/home/manifest.ts';
+import { readStoreOf } from '../../../src/member/stored/stored-values.ts';
 import { metaKey } from '../../../src/store/keys.ts';
 
 /** The files of a home, and the names in its store, that belong to no part. Nobody has decided whether they travel. */

@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
+import { examineTransfer } from '../../../src/cli/operator/doctor-transfer.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
-import { checkBackup } from '../../../src/node/home/backup-list.ts';
-import { notePreviousHomes, previousHomesOf } from '../../../src/node/home/hand-over/previous-home.ts';
-import { backUp, prepareNewHome } from '../../../src/node/home/transfer.ts';
+import { checkBackup } from '../../../src/home/backup-list.ts';
+import { notePreviousHomes, previousHomesOf } from '../../../src/home/hand-over/previous-home.ts';
+import { backUp, prepareNewHome } from '../../../src/home/transfer.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { give, held, homeIn, NOW, rotate, start, withStore } from './own-data.ts';
 

@@ -2,15 +2,15 @@ import { readFileSync } from 'node:fs';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { generator } from '../../../src/agent/training/random.ts';
-import { PRIVATE_ROUNDS } from '../../../src/node/features/learning/privacy/accountant.ts';
-import { Accounts } from '../../../src/node/features/learning/privacy/accounts.ts';
-import { fingerprintOf } from '../../../src/node/features/learning/privacy/budget.ts';
-import { noisySum } from '../../../src/node/features/learning/privacy/noisy-gradient.ts';
-import type { LabelledRow, TrainingItem } from '../../../src/node/features/learning/private-labels.ts';
+import { PRIVATE_ROUNDS } from '../../../src/member/learning/privacy/accountant.ts';
+import { Accounts } from '../../../src/member/learning/privacy/accounts.ts';
+import { fingerprintOf } from '../../../src/member/learning/privacy/budget.ts';
+import { noisySum } from '../../../src/member/learning/privacy/noisy-gradient.ts';
+import type { LabelledRow, TrainingItem } from '../../../src/member/learning/private-labels.ts';
 import { CrashingStore, gradientsIn, started } from './member.ts';
 
 // The real function runs. The spy shows the rows that each gradient could sample.
-vi.mock('../../../src/node/features/learning/privacy/noisy-gradient.ts', { spy: true });
+vi.mock('../../../src/member/learning/privacy/noisy-gradient.ts', { spy: true });
 
 const PRIVATE = { privacy: { epsilon: 8 }, lastRound: 100_000 };
 const SEEDS = Number(process.env.BUDGET_SEEDS ?? 2);

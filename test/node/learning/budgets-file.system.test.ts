@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, test } from 'vitest';
+import { notePreviousHomes } from '../../../src/home/hand-over/previous-home.ts';
 import { Agent, startNode } from '../../../src/index.ts';
-import { Accounts } from '../../../src/node/features/learning/privacy/accounts.ts';
-import { BUDGETS_CARRIER } from '../../../src/node/features/learning/privacy/budgets-file.ts';
-import { notePreviousHomes } from '../../../src/node/home/hand-over/previous-home.ts';
+import { Accounts } from '../../../src/member/learning/privacy/accounts.ts';
+import { BUDGETS_CARRIER } from '../../../src/member/learning/privacy/budgets-file.ts';
 import { openStore } from '../../../src/store/store.ts';
 import { temporaryDirectory } from '../temporary.ts';
 

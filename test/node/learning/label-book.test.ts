@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { TrackRecord } from '../../../src/agent/pooling/track-record.ts';
 import { utf8 } from '../../../src/bytes.ts';
 import { LABELS_FILE } from '../../../src/disk/home-layout.ts';
-import { type Label, LabelBook } from '../../../src/node/features/labels/label-book.ts';
-import { Reports } from '../../../src/node/features/learning/reports.ts';
+import { type Label, LabelBook } from '../../../src/member/labels/label-book.ts';
+import { Reports } from '../../../src/member/learning/reports.ts';
 import { SimArchiveDisk } from '../../../src/sim/edges/archive-disk.ts';
 
 const FORMAT_1 = readFileSync(new URL('fixtures/labels-1.jsonl', import.meta.url));

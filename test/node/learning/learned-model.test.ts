@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { weightsOf } from '../../../src/app/learning/model-spec.ts';
 import { Agent } from '../../../src/index.ts';
-import { modelFile } from '../../../src/node/features/learning/learned-model.ts';
+import { modelFile } from '../../../src/member/learning/learned-model.ts';
 import { temporaryDirectory } from '../temporary.ts';
 
 test('an agent loads a model that members have learned together, as it loads other models', async () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { kernelsFor } from '../../../src/app/learning/evidence.ts';
 import { ADOPTION_KIND, GRADIENT_KIND, learningProposal } from '../../../src/app/learning/learning-format.ts';
 import { ADOPTION_ROUNDS, SharedModel } from '../../../src/app/learning/shared-model.ts';
-import { Accounts } from '../../../src/node/features/learning/privacy/accounts.ts';
+import { Accounts } from '../../../src/member/learning/privacy/accounts.ts';
 import { decodeProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
 import { CrashingStore, gradientsIn, kernels, SPEC, started } from './member.ts';

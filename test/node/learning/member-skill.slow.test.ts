@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Label } from '../../../src/node/features/labels/label-book.ts';
-import { isNotJudging } from '../../../src/node/features/labels/member-skill.ts';
-import { MemberTally } from '../../../src/node/features/labels/member-tally.ts';
-import { PassedRecords } from '../../../src/node/features/labels/passed-records.ts';
+import type { Label } from '../../../src/member/labels/label-book.ts';
+import { isNotJudging } from '../../../src/member/labels/member-skill.ts';
+import { MemberTally } from '../../../src/member/labels/member-tally.ts';
+import { PassedRecords } from '../../../src/member/labels/passed-records.ts';
 import { seeded } from '../../support/random.ts';
 
 const NAMES = ['alice', 'bob', 'carol', 'dave'];

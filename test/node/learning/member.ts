@@ -4,7 +4,7 @@ import { GRADIENT_KIND, readLearning } from '../../../src/app/learning/learning-
 import type { SharedModelSpec } from '../../../src/app/learning/model-spec.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { Learner, type LearningOptions } from '../../../src/node/features/learning/learner.ts';
+import { Learner, type LearningOptions } from '../../../src/member/learning/learner.ts';
 import { decodeProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
 import { ManualClock } from '../manual-clock.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNode } from '../../../src/client/http-node.ts';
+import { HttpNode } from '../../../src/client/http/http-node.ts';
 import { startTestNetwork } from '../../../src/testing.ts';
 
 test('chargebacks show the member that approves everything, and nobody else, also after a restart', async () => {

@@ -2,13 +2,8 @@ import { expect, test } from 'vitest';
 import { generator } from '../../../src/agent/training/random.ts';
 import { batchOf, kernelsFor } from '../../../src/app/learning/evidence.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import {
-  epsilonOf,
-  noiseFor,
-  parsePrivacy,
-  totalEpsilon,
-} from '../../../src/node/features/learning/privacy/accountant.ts';
-import { clippingNorm, noisySum, secureRandom } from '../../../src/node/features/learning/privacy/noisy-gradient.ts';
+import { epsilonOf, noiseFor, parsePrivacy, totalEpsilon } from '../../../src/member/learning/privacy/accountant.ts';
+import { clippingNorm, noisySum, secureRandom } from '../../../src/member/learning/privacy/noisy-gradient.ts';
 
 // Outputs of Google's dp-accounting 0.6.0 at delta 1e-5, for SelfComposedDpEvent(PoissonSampledDpEvent(rate, GaussianDpEvent(noise)), rounds).
 // First RdpAccountant with the orders 2 to 256, then the tighter PLDAccountant with value_discretization_interval 1e-3.

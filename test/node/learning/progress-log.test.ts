@@ -3,10 +3,10 @@ import { kernelsFor } from '../../../src/app/learning/evidence.ts';
 import { ADOPTION_KIND, learningProposal } from '../../../src/app/learning/learning-format.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { ORIGINS } from '../../../src/node/devnet.ts';
-import { ProgressLog } from '../../../src/node/features/learning/progress-log.ts';
+import { ProgressLog } from '../../../src/member/learning/progress-log.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import { SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
+import { ORIGINS } from '../../../src/validator/devnet.ts';
 
 test('the log says when a model advances, and once when its candidate is refused or adopted', () => {
   const model = new SharedModel(loadKernels(), ORIGINS);

@@ -4,7 +4,7 @@ import type { SharedModelSpec } from '../../../src/app/learning/model-spec.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { toHex } from '../../../src/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { MAX_ROUNDS, RoundRecord } from '../../../src/node/features/learning/round-record.ts';
+import { MAX_ROUNDS, RoundRecord } from '../../../src/member/learning/round-record.ts';
 
 const kernels = loadKernels();
 const SPEC: SharedModelSpec = {

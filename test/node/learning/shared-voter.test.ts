@@ -4,8 +4,8 @@ import type { SharedModelSpec } from '../../../src/app/learning/model-spec.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { toHex } from '../../../src/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
+import { SharedVoter } from '../../../src/member/learning/shared-voter.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
-import { SharedVoter } from '../../../src/node/features/learning/shared-voter.ts';
 
 const SPEC: SharedModelSpec = {
   name: 'amounts',

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { VERDICT } from '../../../src/agent/opinion.ts';
 import { Agent, SimpleModel } from '../../../src/index.ts';
+import { Policies, policyFilesIn } from '../../../src/member/policies/policies.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
-import { Policies, policyFilesIn } from '../../../src/node/features/policies/policies.ts';
 import { temporaryDirectory } from '../temporary.ts';
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];

@@ -1,16 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Rulebook } from '../../../src/agent/rules/rulebook.ts';
 import { Agent } from '../../../src/index.ts';
+import { policiesFeature } from '../../../src/member/policies/feature.ts';
+import { MAX_FURTHER_IDS, MAX_OUTVOTED_LINES, OutvotedRules } from '../../../src/member/policies/outvoted-rules.ts';
 import { Screening } from '../../../src/node/admission/screening.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
-import { policiesFeature } from '../../../src/node/features/policies/feature.ts';
-import {
-  MAX_FURTHER_IDS,
-  MAX_OUTVOTED_LINES,
-  OutvotedRules,
-} from '../../../src/node/features/policies/outvoted-rules.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
+import { Rulebook } from '../../../src/records/rules/rulebook.ts';
 
 const VERDICTS = ['veto', 'reject', 'review', 'approve'];
 

@@ -1,12 +1,12 @@
 import { copyFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNode } from '../../../src/client/http-node.ts';
+import { HttpNode } from '../../../src/client/http/http-node.ts';
 import { Agent, SimpleModel, startNode } from '../../../src/index.ts';
+import { Policies, policyFilesIn } from '../../../src/member/policies/policies.ts';
+import { reasonsOfVote } from '../../../src/member/policies/vote-reasons.ts';
 import { wallClock } from '../../../src/node/clock.ts';
 import { explainedOf } from '../../../src/node/drive/described.ts';
-import { Policies, policyFilesIn } from '../../../src/node/features/policies/policies.ts';
-import { reasonsOfVote } from '../../../src/node/features/policies/vote-reasons.ts';
 import { startTestNetwork } from '../../../src/testing.ts';
 import { namedColumns, write } from '../../agent/fixtures.ts';
 import { temporaryDirectory } from '../temporary.ts';

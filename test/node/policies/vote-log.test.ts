@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isWholeVoteFile, VoteLog } from '../../../src/node/features/policies/vote-log.ts';
+import { isWholeVoteFile, VoteLog } from '../../../src/member/policies/vote-log.ts';
 import { SimArchiveDisk } from '../../../src/sim/edges/archive-disk.ts';
 
 const POLICY = '0123456789abcdef';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { VERDICT } from '../../../src/agent/opinion.ts';
-import { ModelFindings } from '../../../src/node/features/review/model-findings.ts';
+import { ModelFindings } from '../../../src/member/review/model-findings.ts';
 import { archiveDamaged } from '../../../src/store/archive-disk.ts';
 import { ManualClock } from '../manual-clock.ts';
 

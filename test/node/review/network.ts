@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { opinionOf } from '../../../src/agent/opinion.ts';
 import { RULING_KIND, recordProposal } from '../../../src/app/record-format.ts';
 import { fromHex, toHex, utf8 } from '../../../src/bytes.ts';
-import { AnswerVerifier } from '../../../src/library/answer-verifier.ts';
+import { AnswerVerifier } from '../../../src/client/http/answer-verifier.ts';
 import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { statedKind } from '../../../src/protocol/blocks/stated-kind.ts';
 import { CALM } from '../../../src/sim/settings.ts';

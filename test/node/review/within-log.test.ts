@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { mergeWithinLogs, WithinLog } from '../../../src/node/features/review/within-log.ts';
-import { Values } from '../../../src/node/home/stored-values.ts';
+import { mergeWithinLogs, WithinLog } from '../../../src/member/review/within-log.ts';
+import { Values } from '../../../src/member/stored/stored-values.ts';
 
 const storeWith = (name, text) => new Values([[`review/${name}`, Buffer.from(text)]]);
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { PqError } from '../../../src/errors.ts';
-import { Freshness } from '../../../src/node/service/freshness.ts';
+import { Freshness } from '../../../src/node/freshness.ts';
 import { COMMIT_BYTES, decodeCommit, encodeCommit } from '../../../src/protocol/blocks/commit.ts';
 
 const CLAIMS = {

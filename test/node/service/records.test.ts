@@ -4,9 +4,9 @@ import { recordKey } from '../../../src/app/record-format.ts';
 import { fromHex, toHex } from '../../../src/bytes.ts';
 import { PqError } from '../../../src/errors.ts';
 import { wallClock } from '../../../src/node/clock.ts';
-import { PendingRecords } from '../../../src/node/service/pending.ts';
-import { RecordService } from '../../../src/node/service/records.ts';
 import { identifyProposal } from '../../../src/protocol/blocks/proposal.ts';
+import { PendingRecords } from '../../../src/service/pending.ts';
+import { RecordService } from '../../../src/service/records.ts';
 import { Archives, COMMIT_MS, kernels, proposalOf } from '../archive/archives.ts';
 
 const loan = { kind: 'loan', key: 'loan-1', data: { amount: 5 } };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { SubmitResult } from '../../../src/client/messages.ts';
-import { SubmitQueue } from '../../../src/node/service/submit-queue.ts';
 import { LOCAL_CLIENT } from '../../../src/qzmq/shares.ts';
+import { SubmitQueue } from '../../../src/service/submit-queue.ts';
 
 const proposal = (byte: number): Uint8Array => Uint8Array.of(byte);
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_WAITING } from '../../../src/api/limits.ts';
+import { MAX_WAITING } from '../../../src/client/limits.ts';
 import type { DecisionAnswer } from '../../../src/client/messages.ts';
 import { wallClock } from '../../../src/node/clock.ts';
 import type { Follower } from '../../../src/node/notifications/followers.ts';
-import { WaitingCalls } from '../../../src/node/service/waiting-calls.ts';
 import { NO_DECISIONS } from '../../../src/protocol/blocks/decisions.ts';
 import type { ProposalId } from '../../../src/protocol/types.ts';
+import { WaitingCalls } from '../../../src/service/waiting-calls.ts';
 
 const ID = new Uint8Array(32) as ProposalId;
 

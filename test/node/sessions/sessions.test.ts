@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { ClientService } from '../../../src/api/client-service.ts';
 import { encodeClientMessage, MAX_SUBMIT_PROPOSALS } from '../../../src/client/messages.ts';
 import type { Input } from '../../../src/consensus/io.ts';
 import { wallClock } from '../../../src/node/clock.ts';
 import { EventHub } from '../../../src/node/monitor/event-hub.ts';
-import { ClientService } from '../../../src/node/sessions/client-service.ts';
 import { Sessions } from '../../../src/node/sessions/sessions.ts';
 import { encodePayload } from '../../../src/protocol/blocks/payload.ts';
 import {

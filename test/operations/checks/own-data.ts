@@ -1,8 +1,8 @@
 /** Compares each member's own data with the data that it was given. A member may refuse a call for a while, but never answer wrongly. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
-import { Reports } from '../../../src/node/features/learning/reports.ts';
-import { readStoreOf } from '../../../src/node/home/stored-values.ts';
+import { Reports } from '../../../src/member/learning/reports.ts';
+import { readStoreOf } from '../../../src/member/stored/stored-values.ts';
 import { ask, call } from '../client.ts';
 import { eventually, Violation } from '../eventually.ts';
 import { TABLE } from '../features.ts';

@@ -1,0 +1,89 @@
+/** The files with which the running validator of a home tells other commands how to connect. */
+
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
+import { parseJson } from '../../json.ts';
+import { homeTokenFile } from '../../node/access/access.ts';
+import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
+import { DirectoryLock } from '../../store/directory-lock.ts';
+import type { Node } from '../../validator/node.ts';
+import type { Settings } from '../../validator/settings.ts';
+import { UsageError } from '../exit.ts';
+
+type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'> & {
+  readonly hasScopes?: true;
+  readonly hasOldTokens?: true;
+};
+
+/** File with the address at which the validator answers programs of this machine. It exists while the validator runs. */
+export function addressFile(home: string): string {
+  return homePaths(home).address;
+}
+
+/** `otherwise`: another way to what the command wants, for the error. Throws `NODE_NOT_RUNNING`. */
+export function runningAddress(home: string, otherwise = ''): string {
+  const file = addressFile(home);
+  if (existsSync(file)) return readFileSync(file, 'utf8').trim();
+  const message = `No validator runs in ${home}: start it with pq start --home ${home}${otherwise}.`;
+  throw new UsageError('NODE_NOT_RUNNING', message, { home });
+}
+
+/** False if the validator has stopped, also by a crash that has left its address behind. */
+export function mayRun(home: string): boolean {
+  if (!existsSync(addressFile(home))) return false;
+  try {
+    DirectoryLock.acquire(homePaths(home).data).release();
+    return false;
+  } catch (error) {
+    // A failing disk often becomes read-only, and no validator runs on it then.
+    return (error as NodeJS.ErrnoException).code !== 'EROFS';
+  }
+}
+
+/** True if the validator of this home answers at `endpoint`, or did when it was killed. */
+export function runsAt(home: string, endpoint: string | undefined): boolean {
+  return existsSync(addressFile(home)) && runningAddress(home) === endpoint;
+}
+
+/** The settings of the API that the validator runs with, also those from flags. Undefined if it does not run, or is of an older version. */
+export function runningSettings(home: string): ApiSettings | undefined {
+  const file = apiFile(home);
+  try {
+    return existsSync(file) ? (parseJson(readFileSync(file, 'utf8')) as ApiSettings) : undefined;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new UsageError(
+      'HOME_DAMAGED',
+      `${file} is damaged. A start of the validator writes a new one.`,
+      { file },
+      error,
+    );
+  }
+}
+
+/** File with the token of a home. Undefined before its first start. */
+export function ownTokenFile(home: string): string | undefined {
+  return existsSync(homeTokenFile(home)) ? homeTokenFile(home) : undefined;
+}
+
+function apiFile(home: string): string {
+  return homePaths(home).api;
+}
+
+/** Writes the files, and deletes them when the validator has stopped. */
+export function announce(home: string, node: Node, { api, apiTokenFile, apiCert, models = [] }: ApiSettings): void {
+  // Other commands may run in another folder.
+  const paths = {
+    apiTokenFile: apiTokenFile && resolve(apiTokenFile),
+    apiCert: apiCert && resolve(apiCert),
+    models: models.map((file) => resolve(file)),
+  };
+  replaceFile(apiFile(home), JSON.stringify({ api, ...paths, hasScopes: true, hasOldTokens: true }));
+  const { host, port } = requireEndpoint(node.clientAddress);
+  replaceFile(addressFile(home), formatEndpoint({ host: isWildcard(host) ? 'localhost' : host, port }));
+  void node.exited.then(() => {
+    for (const file of [addressFile(home), apiFile(home)]) rmSync(file, { force: true });
+  });
+}

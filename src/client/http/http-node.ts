@@ -1,0 +1,134 @@
+import { PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
+
+/** Milliseconds that a node may take beyond the time that the request lets it wait. After that, the request fails. */
+const GRACE_MS = 5_000;
+/** A stream counts as lost after so many milliseconds without a byte. A node sends a heartbeat every 15 s. */
+export const SILENCE_MS = 45_000;
+/** The code at the beginning of an error message. */
+const CODE = /^([A-Z][A-Z0-9_]+): (.*)$/s;
+/** The codes with which Node.js reports a failed TLS handshake. */
+const TLS_CODE = /CERT|SSL|TLS|SIGNATURE/;
+/** The codes with which Node.js reports a connection that the other side has closed. */
+const CLOSED_CODE = /^(?:ECONNRESET|EPIPE|UND_ERR_SOCKET)$/;
+
+/** The part of `fetch` that a client of the API uses. */
+export type Fetch = (
+  url: string,
+  init: {
+    readonly method?: string;
+    readonly headers: Readonly<Record<string, string>>;
+    readonly body?: string;
+    readonly signal: AbortSignal;
+  },
+) => Promise<Response>;
+
+/** The API of one node, as JSON over HTTP. */
+export class HttpNode {
+  readonly url: string;
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #fetch: Fetch;
+
+  /** Throws `API_URL`. */
+  constructor(url: string, token: string | undefined, send?: Fetch) {
+    if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {
+      throw new PqError('API_URL', `The URL of a node's API is like http://127.0.0.1:8101, not ${url}.`, { url });
+    }
+    this.url = url.replace(/\/+$/, '');
+    this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+    // A browser's fetch fails if it is called as a method of another object.
+    this.#fetch = (target, init) => (send ?? fetch)(target, init);
+  }
+
+  /**
+   * Calls a method of the service `Decisions`. `waitMs`: how long the request lets the node wait. Throws the node's code, `API_UNREACHABLE`
+   * when no answer came, and the reason of `signal` when it was aborted.
+   */
+  async call<Answer>(method: string, request: object, waitMs: number, signal?: AbortSignal): Promise<Answer> {
+    const timeout = AbortSignal.timeout(waitMs + GRACE_MS);
+    const response = await this.#fetch(`${this.url}/pq.v1.Decisions/${method}`, {
+      method: 'POST',
+      headers: { ...this.#headers, 'content-type': 'application/json' },
+      body: JSON.stringify(request),
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+    }).catch((cause: unknown) => this.#gone(cause, signal));
+    return (await this.#read(response, signal)) as Answer;
+  }
+
+  /** The JSON at a path such as `/v1/kinds`. Throws as {@link call}. */
+  async get(path: string): Promise<unknown> {
+    const init = { headers: this.#headers, signal: AbortSignal.timeout(GRACE_MS) };
+    const response = await this.#fetch(this.url + path, init).catch((cause: unknown) => this.#gone(cause, undefined));
+    return this.#read(response, undefined);
+  }
+
+  /** The events at `path` as text: each chunk is what has arrived. Throws as {@link call}, also when the node falls silent. */
+  async *events(
+    query: Readonly<Record<string, string>>,
+    signal?: AbortSignal,
+    path = '/events',
+  ): AsyncGenerator<string, void> {
+    const ended = new AbortController();
+    // Only the time that is spent waiting for the node counts, because the caller may be slow.
+    const heard = <Result>(waiting: Promise<Result>): Promise<Result> => {
+      const timer = setTimeout(() => ended.abort(), SILENCE_MS);
+      return waiting.finally(() => clearTimeout(timer));
+    };
+    const gone = (cause: unknown): never => this.#gone(cause, signal);
+    const init = { headers: this.#headers, signal: AbortSignal.any([ended.signal, ...(signal ? [signal] : [])]) };
+    try {
+      const response = await heard(this.#fetch(`${this.url}${path}?${new URLSearchParams(query)}`, init)).catch(gone);
+      if (!response.ok || response.body === null) await heard(this.#read(response, signal));
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+      for (;;) {
+        const { done, value } = await heard(reader.read()).catch(gone);
+        if (done) return;
+        yield value;
+      }
+    } finally {
+      ended.abort();
+    }
+  }
+
+  async #read(response: Response, signal: AbortSignal | undefined): Promise<unknown> {
+    const text = await response.text().catch((cause: unknown) => this.#gone(cause, signal));
+    const body = parse(text);
+    if (response.ok && body != null) return body;
+    const [, code, message] = CODE.exec(String(body?.message ?? '')) ?? [];
+    const named = response.headers.get('pq-code') ?? code;
+    const winner = response.headers.get('pq-winner');
+    const oldest = response.headers.get('pq-oldest');
+    const data = { url: this.url, status: response.status, ...(winner && { winner }), ...(oldest && { oldest }) };
+    if (named === 'API_PATH')
+      throw new PqError(named, `${this.url} does not know this call: check the URL, or upgrade this node.`, data);
+    if (named === 'API_TOKEN') throw new PqError(named, `${this.url}: ${message ?? String(body?.message)}`, data);
+    if (named) throw new PqError(named, message ?? String(body?.message), data);
+    const what = `${this.url} answered with HTTP ${response.status}, which no node does: check the address.`;
+    throw new PqError('API_ANSWER', what, data);
+  }
+
+  #gone(cause: unknown, signal: AbortSignal | undefined): never {
+    if (signal?.aborted) throw signal.reason;
+    const { code } = ((cause as Error | undefined)?.cause ?? {}) as { readonly code?: unknown };
+    const remedy = remedyFor(this.url, String(code));
+    throw new PqError('API_UNREACHABLE', `No answer from ${this.url}: ${remedy}.`, { url: this.url }, cause);
+  }
+}
+
+function remedyFor(url: string, code: string): string {
+  const certificate = 'give --client-cert, or fetchWithCertificate in a program';
+  if (code.endsWith('CERTIFICATE_REQUIRED')) return `it asks for a client certificate: ${certificate}`;
+  if (TLS_CODE.test(code))
+    return `TLS failed with ${code}. Check the name in the URL, and name a private authority in NODE_EXTRA_CA_CERTS`;
+  if (url.startsWith('https:') && CLOSED_CODE.test(code))
+    return `it closed the connection. It may have stopped, or need a client certificate of its authority: ${certificate}`;
+  return "start this node, or give the address of another node's API";
+}
+
+function parse(text: string): { readonly message?: unknown } | undefined {
+  try {
+    return parseJson(text) as { readonly message?: unknown };
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,83 @@
+/** The checks of the store and the archive that need no lock. `pq store check` reads all of both, and verifies their signatures too. */
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { homePaths } from '../disk/home-layout.ts';
+import { isPqError, PqError } from '../errors.ts';
+import { loadKernels } from '../kernels/load.ts';
+import { type Depth, newestOf, pathsIn } from '../member/stored/damage.ts';
+import { Findings } from '../node/check/findings.ts';
+import { DAMAGED_STORE_ADVICE } from '../store/advice.ts';
+import { readFlushed } from '../store/database.ts';
+import { checkPages, holdPages } from '../store/lmdb-check.ts';
+import type { LmdbPages } from '../store/lmdb-pages.ts';
+import { readLog, SEGMENT_NAME } from '../store/log-reader.ts';
+import { readSegmentCounts } from '../store/segment-counts.ts';
+import { segmentName } from '../store/segment-pool.ts';
+import { SnapshotFiles } from '../store/snapshot-files.ts';
+import { readGenesis } from './home.ts';
+
+export async function checkStoreFiles(home: string, depth: Depth): Promise<string[]> {
+  const { index, log, snapshots } = homePaths(home);
+  const { pages, close } = holdPages(index);
+  try {
+    const problems = checkLog(log, pages, depth);
+    if (pages === undefined && existsSync(log))
+      problems.push(`${index} is empty or missing. A start builds it again from the log. Check the disk.`);
+    if (depth === 'start') return problems;
+    if (pages !== undefined) await checkPages(pages);
+    return [...problems, ...checkSnapshots(snapshots, depth)];
+  } finally {
+    await close();
+  }
+}
+
+/** Throws `STORE_CORRUPT`. */
+function checkLog(folder: string, index: LmdbPages | undefined, depth: Depth): string[] {
+  const flushed = readFlushed(index ?? new Map());
+  const numbers = newestOf(pathsIn(folder, SEGMENT_NAME), depth).map((path) => Number.parseInt(basename(path), 10));
+  const first = Math.min(flushed.segment, Math.max(0, ...numbers) - numbers.length + 1);
+  const { segments, broken } = readLog(folder, flushed.sequence, () => undefined, first);
+  const lastSequences = new Map(segments.map(({ number, lastSequence }) => [number, lastSequence]));
+  for (const number of index ? readSegmentCounts(index).keys() : []) {
+    if ((lastSequences.get(number) ?? -1) >= (number === flushed.segment ? flushed.sequence : 0)) continue;
+    const path = join(folder, segmentName(number));
+    throw new PqError('STORE_CORRUPT', `The log has lost blocks in ${path}: ${DAMAGED_STORE_ADVICE}`, { path });
+  }
+  // A crash can cut off only the last write, which the index does not have yet.
+  return broken
+    .filter(({ isChanged, sequence }) => isChanged || sequence <= flushed.sequence)
+    .map(({ path, position }) => `${path} is damaged at byte ${position}: ${DAMAGED_STORE_ADVICE}`);
+}
+
+function checkSnapshots(folder: string, depth: Depth): string[] {
+  const files = SnapshotFiles.openToRead(folder);
+  return newestOf(pathsIn(folder, /^\d+\.snapshot$/), depth).flatMap((path) => {
+    try {
+      for (const _ of files.read(Number.parseInt(basename(path), 10)));
+      return [];
+    } catch (error) {
+      if (!isPqError(error, 'SNAPSHOT_DAMAGED')) throw error;
+      return error.message;
+    }
+  });
+}
+
+/** A running validator reads its whole archive in the background, so a start does not wait for that. */
+export async function checkArchiveFiles(home: string, depth: Depth): Promise<string[]> {
+  const directory = homePaths(home).archive;
+  if (depth === 'start' || !existsSync(directory)) return [];
+  // The genesis document has a check of its own.
+  const genesis = await readGenesis(home).catch(() => undefined);
+  const { bodiesUpToMsOf, checkArchive } = await import('../node/check/archive.ts');
+  const findings = new Findings();
+  await checkArchive(
+    { kernels: loadKernels(), findings },
+    {
+      directory,
+      bodiesUpToMs: genesis ? bodiesUpToMsOf(genesis) : Number.POSITIVE_INFINITY,
+      only: new Set(newestOf(pathsIn(directory, /./), depth).map((path) => basename(path))),
+      onCommit: () => undefined,
+    },
+  );
+  return findings.found.map(({ message }) => message);
+}

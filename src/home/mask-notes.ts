@@ -1,0 +1,120 @@
+/** The file `masks.json` remembers how this member has masked each kind, and the kinds named `masked.…` that stay plain. */
+import { existsSync } from 'node:fs';
+import { MASK_FIELD } from '../app/masked-format.ts';
+import { copyFile } from '../disk/folders.ts';
+import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
+import { replaceJsonFile } from '../disk/replace-file.ts';
+import { isPqError, PqError } from '../errors.ts';
+import { isJsonObject } from '../json.ts';
+import type { HomePart } from '../member/stored/part.ts';
+import { type KindUse, kindUsesIn } from '../node/archive/plain-kinds.ts';
+import type { Mask, Mode } from '../records/mask.ts';
+import type { Schemas } from '../records/schema.ts';
+import { findPrevious, jsonIn, previousHomesOf } from './hand-over/previous-home.ts';
+
+const FORMAT = 1;
+
+/** For `box`, `key` and each `data.PATH`: the mode, the id of the secret, and the name of the pseudonyms. */
+type Pins = Readonly<Record<string, string>>;
+
+interface MaskNotes {
+  readonly format: number;
+  readonly plainKinds: readonly string[];
+  /** Kinds whose records are all deleted. The next start takes them for plain, unless their schema describes masked records. */
+  readonly unreadKinds?: readonly string[];
+  readonly masks: Readonly<Record<string, Pins>>;
+}
+
+export const MASKS_PART: HomePart = {
+  name: 'masks',
+  what: 'the modes of masked fields, and the ids of their secrets',
+  paths: [HOME_LAYOUT.masks],
+  travel: [{ copy: copyNotes }],
+  check: async (home) => (existsSync(homePaths(home).masks) && !notesOf(home) ? [damageText(home)] : []),
+};
+
+/** The notes that a start would keep; undefined if the file is damaged and no mask needs it. Throws `MASK_CHANGED`, `MASK_FILE`. */
+export function checkMasks(home: string, schemas: Schemas): MaskNotes | undefined {
+  const used = [...schemas.values()].flatMap(({ mask }) => mask ?? []);
+  const notes = notesOf(home);
+  if (notes === undefined && used.length > 0) throw new PqError('MASK_FILE', damageText(home));
+  if (notes === undefined) return undefined;
+  const unread = notes.unreadKinds?.filter((kind) => !schemas.get(kind)?.fields.has(MASK_FIELD)) ?? [];
+  const masks = { ...notes.masks };
+  for (const mask of used) {
+    const { kind } = mask;
+    const pins = pinsOf(mask);
+    const change = notes.plainKinds.includes(kind) ? 'the records were plain' : changeOf(masks[kind] ?? {}, pins);
+    if (change !== undefined) {
+      const message = `In ${kind}, ${change}. Windows would begin at 0, and a payment could be approved twice. Restore the secret or the setting, or agree on a new kind. If none of your records of this kind was approved or imported yet, remove the kind from ${homePaths(home).masks}.`;
+      throw new PqError('MASK_CHANGED', message, { kind });
+    }
+    masks[kind] = { ...masks[kind], ...pins };
+  }
+  return { format: FORMAT, plainKinds: [...notes.plainKinds, ...unread], masks };
+}
+
+/** Call it before these masks are used. Returns the kinds that stay plain. Throws as {@link checkMasks}, and the errors of the disk. */
+export function keepMasks(home: string, schemas: Schemas): Set<string> {
+  const notes = checkMasks(home, schemas);
+  const file = homePaths(home).masks;
+  try {
+    if (notes && JSON.stringify(notes) !== JSON.stringify(jsonIn(file))) replaceJsonFile(file, notes);
+  } catch (error) {
+    // Without masks, a validator has always run in a home that takes no new file.
+    if (schemas.values().some(({ mask }) => mask)) throw error;
+  }
+  return new Set(notes?.plainKinds);
+}
+
+function pinsOf(mask: Mask): Pins {
+  const pinOf = (mode: Mode, name?: string): string =>
+    mode === 'open' ? mode : `${mode} ${mask.idOf(mode, name)}${name ? ` as ${name}` : ''}`;
+  const fields = Array.from(mask.modes, ([path, mode]) => [`data.${path}`, pinOf(mode, mask.nameOf(path))]);
+  return { box: pinOf('own'), key: pinOf(mask.keyCircle), ...Object.fromEntries(fields) };
+}
+
+function changeOf(before: Pins, now: Pins): string | undefined {
+  const part = Object.keys(now).find((each) => (before[each] ?? now[each]) !== now[each]);
+  const subject = part === 'box' ? 'the id of the secret' : part;
+  return part && `${subject} was "${before[part]}", and would be "${now[part]}"`;
+}
+
+/** Without the file, the archives tell which kinds were used. Undefined if the file is damaged. */
+function notesOf(home: string): MaskNotes | undefined {
+  if (existsSync(homePaths(home).masks)) {
+    const notes = jsonIn(homePaths(home).masks) ?? {};
+    const { format, plainKinds, unreadKinds = [], masks } = notes;
+    const hasPins = isJsonObject(masks) && Object.values(masks).every(isJsonObject);
+    const isWhole = format === FORMAT && Array.isArray(plainKinds) && Array.isArray(unreadKinds) && hasPins;
+    return isWhole ? (notes as unknown as MaskNotes) : undefined;
+  }
+  const previous = previousFoldersOf(home);
+  const noted = previous.find((folder) => existsSync(homePaths(folder).masks));
+  const inherited = noted && notesOf(noted);
+  if (inherited) return inherited;
+  const archives = [...previous, home].map(homePaths).flatMap(({ givenArchive, archive }) => [givenArchive, archive]);
+  const uses = new Map(archives.flatMap((archive) => [...kindUsesIn(archive)]));
+  const kindsOf = (use: KindUse): string[] => [...uses.keys()].filter((kind) => uses.get(kind) === use);
+  return { format: FORMAT, plainKinds: kindsOf('plain'), unreadKinds: kindsOf('deleted'), masks: {} };
+}
+
+/** An earlier release may have made this home for new keys. The hand-over reports a damaged list. */
+function previousFoldersOf(home: string): string[] {
+  try {
+    return previousHomesOf(home).flatMap((previous) => findPrevious(home, previous));
+  } catch (error) {
+    if (isPqError(error)) return [];
+    throw error;
+  }
+}
+
+/** A copy lacks the records that show a plain kind. So it needs notes even if this release has never started in `from`. */
+function copyNotes(from: string, to: string): void {
+  if (existsSync(homePaths(from).masks)) copyFile(homePaths(from).masks, homePaths(to).masks);
+  else replaceJsonFile(homePaths(to).masks, notesOf(from));
+}
+
+function damageText(home: string): string {
+  return `${homePaths(home).masks} is damaged, or of a later release. Restore it from a backup. Delete it only if no mask or secret has changed.`;
+}

@@ -1,0 +1,64 @@
+/**
+ * Keys change in place. They wait in `next-keys/`, the running validator marks them as agreed, and the next start takes them. The
+ * last-signed record stays: it belongs to an earlier epoch, so the new keys begin with an empty one.
+ */
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { identityFromSeed, type StoredKeys } from '../crypto/identity.ts';
+import { removeDraftsOf, removeFolder } from '../disk/folders.ts';
+import { homePaths } from '../disk/home-layout.ts';
+import { replaceFile, replaceJsonFile } from '../disk/replace-file.ts';
+import { parseUserJson } from '../json.ts';
+import { DirectoryLock } from '../store/directory-lock.ts';
+import { contentOf, jsonFileOf } from '../store/json-file.ts';
+import { decodeText } from '../text.ts';
+import { memberIn } from './hand-over/previous-home.ts';
+import { readHomeKeys } from './home.ts';
+import { entryOf, type ValidatorDetails } from './new-genesis.ts';
+
+/** The name of the public key that waits in a home: see `keyName`. Undefined if none waits. */
+export function nextKeyOf(home: string): string | undefined {
+  return memberIn(homePaths(home).nextKeys)?.key;
+}
+
+/** Call it only when the end of the old keys' epoch is durable. Until then, the network may need another signature of these keys. */
+export function markAgreed(home: string): void {
+  replaceFile(homePaths(home).nextKeysAgreed, jsonFileOf({ key: nextKeyOf(home) }));
+}
+
+/** True if the next start takes new keys. A damaged mark counts as none, and the running validator writes it again. */
+export function hasAgreedKeys(home: string): boolean {
+  const path = homePaths(home).nextKeysAgreed;
+  const mark = existsSync(path) ? contentOf<{ key: string }>(readFileSync(path)) : undefined;
+  return mark !== undefined && mark.key === nextKeyOf(home);
+}
+
+/**
+ * The keys with which a validator starts. Agreed keys replace the old ones first, if the password opens them. Throws `STORE_LOCKED`, the
+ * codes of the keystore, and the errors of the disk.
+ */
+export async function keysForStart(home: string, password: string): Promise<StoredKeys> {
+  const { nextKeys } = homePaths(home);
+  const isAgreed = hasAgreedKeys(home);
+  const keys = await readHomeKeys(isAgreed ? nextKeys : home, password);
+  if (isAgreed) putInPlace(home, keys);
+  removeDraftsOf(nextKeys);
+  return keys;
+}
+
+/** `next-keys/` stays whole until the last step, so a start after a kill repeats all steps. */
+function putInPlace(home: string, { seed }: StoredKeys): void {
+  const { data, keystore, entry, nextKeys } = homePaths(home);
+  mkdirSync(data, { recursive: true, mode: 0o700 });
+  const lock = DirectoryLock.acquire(data);
+  try {
+    // The operator may have changed the address since the keys were made.
+    const details = parseUserJson(decodeText(readFileSync(entry), entry)) as ValidatorDetails;
+    replaceFile(keystore, readFileSync(homePaths(nextKeys).keystore), { mode: 0o600 });
+    replaceJsonFile(entry, entryOf(identityFromSeed(seed), details));
+    removeDraftsOf(keystore);
+    removeDraftsOf(entry);
+    removeFolder(nextKeys);
+  } finally {
+    lock.release();
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Each folder here is a feature: something that a member does beside the consensus. Its `feature.ts` connects it with the core, and its
+ * `home-part.ts` declares its stored data. Features may import the core and each other, but the core imports no feature.
+ * `pq backup` loads this list too, so a feature imports the readers of models only when it needs them.
+ */
+import { Screening } from '../node/admission/screening.ts';
+import type { Feature, FeatureHooks } from '../node/feature.ts';
+import { createForests, forestsFeature } from './forests/feature.ts';
+import type { Forests } from './forests/forests.ts';
+import { FORESTS_PART } from './forests/home-part.ts';
+import type { FeatureHost } from './host.ts';
+import { createPublisher, labelsFeature } from './labels/feature.ts';
+import { LABELS_PART } from './labels/home-part.ts';
+import { createLearning, learningFeature } from './learning/feature.ts';
+import { LEARNING_PART, PRIVACY_PART } from './learning/home-part.ts';
+import type { NodeLearning } from './learning/node-learning.ts';
+import { createOwners, ownersFeature } from './owners/feature.ts';
+import { OWNERS_PART } from './owners/home-part.ts';
+import type { Owners } from './owners/owners.ts';
+import { createPolicies, policiesFeature } from './policies/feature.ts';
+import { POLICIES_PART } from './policies/home-part.ts';
+import type { Policies } from './policies/policies.ts';
+import { createReviews, createReviewVoter, reviewsFeature } from './review/feature.ts';
+import { REVIEW_PART } from './review/home-part.ts';
+import type { Reviews } from './review/reviews.ts';
+import type { HomePart } from './stored/part.ts';
+import { asJudgedBy, createWindows, windowsFeature } from './windows/feature.ts';
+import { WINDOWS_PART } from './windows/home-part.ts';
+import type { AsJudged, Windows } from './windows/windows.ts';
+
+/** The objects that other features or the API call. */
+interface Shared {
+  readonly owners: Owners;
+  readonly policies: Policies | undefined;
+  readonly windows: Windows;
+  readonly learning: NodeLearning;
+  readonly forests: Forests | undefined;
+  readonly reviews: Reviews;
+  readonly asJudged: AsJudged;
+  readonly screening: Screening;
+}
+
+export type Features = Shared & FeatureHooks;
+
+interface ListedFeature {
+  /** Its stored data. */
+  readonly parts: readonly HomePart[];
+  /** Undefined if this node runs without it. */
+  connect(core: FeatureHost, shared: Shared): Feature | undefined;
+}
+
+/** The one list of features, in the order in which the core calls them. */
+const FEATURES: readonly ListedFeature[] = [
+  { parts: [OWNERS_PART], connect: (_, { owners }) => ownersFeature(owners) },
+  { parts: [LEARNING_PART, PRIVACY_PART], connect: (core, { learning }) => learningFeature(core, learning) },
+  { parts: [LABELS_PART], connect: (_, { learning }) => labelsFeature(learning.labeller) },
+  { parts: [POLICIES_PART], connect: (_, { policies, screening }) => policies && policiesFeature(policies, screening) },
+  { parts: [WINDOWS_PART], connect: (core, { windows }) => windowsFeature(core, windows) },
+  { parts: [FORESTS_PART], connect: (core, { forests }) => forests && forestsFeature(core, forests) },
+  { parts: [REVIEW_PART], connect: (_, { reviews }) => reviewsFeature(reviews) },
+];
+
+export const FEATURE_PARTS: readonly HomePart[] = FEATURES.flatMap(({ parts }) => parts);
+
+export function createFeatures(core: FeatureHost): Features {
+  const policies = createPolicies(core);
+  const windows = createWindows(core);
+  const asJudged = asJudgedBy(core, windows, policies);
+  const owners = createOwners(core);
+  const publisher = createPublisher(core);
+  const forests = createForests(core, () => learning.learner.withholds());
+  const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged });
+  const screening = new Screening({
+    plainKinds: core.parts.plainKinds,
+    clock: core.parts.clock,
+    readers: () => core.parts.agent.readers,
+    reading: core.reading,
+    windows,
+    windowsAtVote: (decision, set) => policies?.windowsAtVote(decision, set),
+    isPending: (id) => core.isPending(id),
+    windowMs: () => core.consensus.committee.parameters.openMs,
+  });
+  const reviews = createReviews(core, { owners, policies, screening, asJudged });
+  const voter = createReviewVoter(core, reviews, publisher);
+  const shared = { owners, policies, windows, learning, forests, reviews, asJudged, screening };
+  return {
+    ...shared,
+    all: FEATURES.flatMap(({ connect }) => connect(core, shared) ?? []),
+    problemOf: (proposal) => voter.problemOf(proposal),
+    ruleOn: (proposal) => voter.ruleOn(proposal) ?? learning.ruleOn(proposal),
+  };
+}

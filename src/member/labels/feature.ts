@@ -1,0 +1,54 @@
+import { confidenceIn, VERDICT_NAMES } from '../../agent/opinion.ts';
+import type { DecidedVotes, ValidatorVote } from '../../node/archive/votes.ts';
+import type { Feature } from '../../node/feature.ts';
+import { LABELS_CLIENT } from '../../qzmq/shares.ts';
+import type { FeatureHost } from '../host.ts';
+import type { VoteLog } from '../policies/vote-log.ts';
+import type { Labeller } from './labeller.ts';
+import { LabelPublisher } from './publisher.ts';
+
+export function createPublisher(core: FeatureHost): LabelPublisher {
+  const { kernels, identity, store, clock } = core.parts;
+  return new LabelPublisher({
+    kernels,
+    store,
+    clock,
+    consensus: core.consensus,
+    channel: core.sessions.channel,
+    rules: core.application.rules ?? {},
+    archive: core.archivist.reader,
+    sign: (message, context) => identity.signing.sign(message, context),
+    submit: (proposals) => core.submit(proposals, LABELS_CLIENT),
+    isPending: (id) => core.isPending(id),
+  });
+}
+
+/** The other members usually decide a record before its proposer's vote arrives. A member's figures must not lack its own records. */
+export function uncountedVote(
+  { consensus, archivist }: FeatureHost,
+  log: VoteLog,
+  { proposal, votes }: DecidedVotes,
+): ValidatorVote | undefined {
+  const validator = consensus.committee.validators[consensus.self ?? -1]?.name;
+  if (validator === undefined || votes.some((vote) => vote.validator === validator)) return undefined;
+  const decision = archivist.reader.byId(proposal.id);
+  const logged = decision && log.near(proposal.id, decision.entry.commit);
+  if (logged === undefined) return undefined;
+  return {
+    validator,
+    model: logged.policy,
+    verdict: VERDICT_NAMES[logged.verdict].toUpperCase() as ValidatorVote['verdict'],
+    confidence: Number.isNaN(logged.p) ? 1 : confidenceIn(logged.verdict, logged.p),
+  };
+}
+
+export function labelsFeature(labeller: Labeller): Feature {
+  return {
+    open: () => labeller.book.open(),
+    recovered(from) {
+      if (from === 'store') labeller.start();
+    },
+    closesBefore: 'agent',
+    close: () => labeller.close(),
+  };
+}

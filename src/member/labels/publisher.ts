@@ -1,0 +1,130 @@
+/** Signs and proposes this member's records of labels, and votes on those of all members. */
+
+import {
+  LABELS_KIND,
+  labelsDigest,
+  labelsRecord,
+  MAX_LABELS_PER_RECORD,
+  type PublishedLabel,
+  statesLabels,
+} from '../../app/labels-format.ts';
+import { readRecord, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
+import { fromHex, toHex, utf8 } from '../../bytes.ts';
+import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
+import type { SubmitResult } from '../../client/messages.ts';
+import type { Consensus } from '../../consensus/consensus.ts';
+import type { Signer } from '../../crypto/identity.ts';
+import { PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import type { ArchiveReader } from '../../node/archive/reader.ts';
+import type { Clock } from '../../node/clock.ts';
+import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
+import type { DecisionRules, IdentifiedProposal } from '../../protocol/types.ts';
+import type { Store } from '../../store/store.ts';
+import { AGAINST, FOR } from '../review/votes.ts';
+import { authenticLabels, LABELS_CONTEXT, labelsIn } from './published.ts';
+import { Readiness, type ReadinessParts } from './readiness.ts';
+
+/** The name of the last order in the store. */
+const ORDER = 'labels/order';
+/** The signature in a record of labels hides a deleted body as well as a salt would. */
+const SALT = new Uint8Array(SALT_BYTES);
+
+export interface PublisherParts extends ReadinessParts {
+  readonly kernels: Kernels;
+  readonly clock: Pick<Clock, 'systemMs'>;
+  readonly store: Pick<Store, 'getMeta' | 'setMeta'>;
+  readonly consensus: Pick<Consensus, 'committee' | 'self' | 'authorsOf'>;
+  readonly rules: DecisionRules;
+  readonly archive: Pick<ArchiveReader, 'byId'>;
+  readonly sign: Signer['sign'];
+  readonly submit: (proposals: readonly Uint8Array[]) => Promise<SubmitResult[]>;
+  readonly isPending: (id: Uint8Array) => boolean;
+}
+
+/** A signed record of labels. */
+export interface SignedLabels<Label> {
+  /** Hex. */
+  readonly id: string;
+  readonly bytes: Uint8Array;
+  readonly order: number;
+  readonly labels: readonly Label[];
+}
+
+export class LabelPublisher {
+  readonly #parts: PublisherParts;
+  readonly #readiness: Readiness;
+  /** The ids of the proposals that this node is submitting. */
+  readonly #own = new Set<string>();
+
+  constructor(parts: PublisherParts) {
+    this.#parts = parts;
+    this.#readiness = new Readiness(parts);
+  }
+
+  /**
+   * Packs labels into signed records. Their order is above `formerOrder`, and above all earlier ones of this home. Throws `NODE_NOT_SIGNING`,
+   * `REPORT_MEMBERS_MISSING`, and the codes of the signer.
+   */
+  async sign<Label extends PublishedLabel>(
+    labels: readonly Label[],
+    formerOrder: number,
+  ): Promise<SignedLabels<Label>[]> {
+    const { kernels, clock, store, consensus, rules, sign } = this.#parts;
+    const { committee, self } = consensus;
+    if (self === null) throw new PqError('NODE_NOT_SIGNING', 'Only members of the committee can publish labels.');
+    this.#readiness.require();
+    const nowMs = Math.floor(clock.systemMs());
+    const expiryMs = nowMs + Math.min(DEFAULT_EXPIRY_MS, Math.floor(committee.parameters.maxExpiryMs / 2));
+    const last = Math.max(formerOrder, Number(new TextDecoder().decode(store.getMeta(ORDER))));
+    // An order beyond the expiry was made with a wrong clock, and so it was never approved.
+    const order = last < expiryMs ? Math.max(nowMs, last + 1) : nowMs;
+    store.setMeta(ORDER, utf8(String(order)));
+    const signed: SignedLabels<Label>[] = [];
+    for (let from = 0; from < labels.length; from += MAX_LABELS_PER_RECORD) {
+      const some = labels.slice(from, from + MAX_LABELS_PER_RECORD);
+      const content = { member: committee.validators[self]!.name, order, labels: some };
+      const proposalWith = (signature: Uint8Array) =>
+        recordProposal(kernels, labelsRecord(content, signature), SALT, expiryMs, rules);
+      const digest = labelsDigest(committee.chainId, proposalWith(new Uint8Array(0)), content);
+      const bytes = encodeProposal(proposalWith(await sign(digest, LABELS_CONTEXT)));
+      signed.push({ id: toHex(identifyProposal(kernels, bytes).id), bytes, order, labels: some });
+    }
+    return signed;
+  }
+
+  /** Returns the refusal of each record; undefined if it was taken. Throws `NODE_STOPPED`, and the codes of the store. */
+  async submit(records: readonly SignedLabels<unknown>[]): Promise<(PqError | undefined)[]> {
+    for (const { id } of records) this.#own.add(id);
+    try {
+      const results = await this.#parts.submit(records.map(({ bytes }) => bytes));
+      return results.map((result) => (result.taken ? undefined : new PqError(result.code, result.message)));
+    } finally {
+      for (const { id } of records) this.#own.delete(id);
+    }
+  }
+
+  /** The state of one of this member's records of labels. A `lost` one will never count. Throws the codes of the archive. */
+  stateOf(id: string): 'approved' | 'pending' | 'lost' {
+    const decision = this.#parts.archive.byId(fromHex(id));
+    if (decision === undefined) return this.#parts.isPending(fromHex(id)) ? 'pending' : 'lost';
+    // A record that is decided just after its member got new keys is approved, but not authentic.
+    const counts = decision.isCarriedOut && (decision.proposal() === undefined || labelsIn(decision) !== undefined);
+    return counts ? 'approved' : 'lost';
+  }
+
+  /** The problem with a client's proposal; null if there is none. */
+  problemOf({ id, proposal }: IdentifiedProposal): PqError | null {
+    if (!statesLabels(proposal) || this.#own.has(toHex(id))) return null;
+    const message = `Only validators propose records of the kind ${LABELS_KIND}. Publish labels with pq report --publish, or choose another kind.`;
+    return new PqError('KIND_RESERVED', message, { kind: LABELS_KIND });
+  }
+
+  /** P(should be rejected) of a proposal of the reserved kind: only its signature counts. Undefined for all others. */
+  ruleOn({ proposal }: IdentifiedProposal): number | undefined {
+    if (!statesLabels(proposal)) return undefined;
+    const { kernels, consensus } = this.#parts;
+    const record = readRecord(kernels, proposal);
+    return record !== null && authenticLabels(kernels, consensus.committee, proposal, record) ? FOR : AGAINST;
+  }
+}

@@ -1,0 +1,152 @@
+import type { SharedModel } from '../../app/learning/shared-model.ts';
+import type { JsonRecord } from '../../app/record-format.ts';
+import type { LearnedState, MemberVotes } from '../../client/learning.ts';
+import type { ConsensusEvent } from '../../consensus/events.ts';
+import { PqError } from '../../errors.ts';
+import type { NodeApplication } from '../../node/drive/application.ts';
+import { recordData } from '../../node/drive/described.ts';
+import type { Certificates } from '../../node/history/certificates.ts';
+import { ModelProofs } from '../../node/history/model-proofs.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { encodeModelProof } from '../../protocol/proofs/model-proof.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
+import { learnableData } from '../../records/learnable.ts';
+import { Labeller, type LabellerParts } from '../labels/labeller.ts';
+import { isNotJudging } from '../labels/member-skill.ts';
+import { PassedRecords } from '../labels/passed-records.ts';
+import { Learner, type LearnerParts } from './learner.ts';
+import type { TrainingItem } from './private-labels.ts';
+import { ProgressLog } from './progress-log.ts';
+import { RoundRecord } from './round-record.ts';
+import { VoteBook } from './vote-book.ts';
+
+export interface NodeLearningParts
+  extends Omit<LearnerParts, 'models' | 'parameters'>,
+    Pick<LabellerParts, 'withWindows' | 'forests'> {
+  readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
+  readonly agent: LabellerParts['agent'];
+  readonly uncountedVote?: NonNullable<LabellerParts['uncountedVote']>;
+  readonly audit?: LabellerParts['audit'];
+  readonly publisher: LabellerParts['publisher'];
+  readonly labelDisk: LabellerParts['labelDisk'];
+  readonly certificates: Pick<Certificates, 'of' | 'newestIndex'>;
+  readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;
+  /** The committee at this commit time; undefined if this node does not know it any more. */
+  readonly committeeAt: (timeMs: number) => Pick<Committee, 'validators'> | undefined;
+}
+
+/** The node's part in the shared models: training, labels, proofs and statistics. */
+export class NodeLearning {
+  readonly learner: Learner;
+  readonly labeller: Labeller;
+  readonly #parts: NodeLearningParts;
+  readonly #proofs: ModelProofs;
+  readonly #rounds: RoundRecord;
+  readonly #votes: VoteBook;
+  readonly #passed: PassedRecords;
+  readonly #progress: ProgressLog;
+
+  constructor(parts: NodeLearningParts) {
+    this.#parts = parts;
+    this.learner = new Learner({ ...parts, models: () => this.models, parameters: () => parts.committee().parameters });
+    this.#proofs = new ModelProofs(parts.certificates);
+    this.#rounds = new RoundRecord({
+      store: parts.store,
+      namesOf: (authors, timeMs) => {
+        const committee = authors.length === 0 ? undefined : parts.committeeAt(timeMs);
+        return authors.map((author) => nameIn(committee, author));
+      },
+      heldOut: (model, state) => this.learner.heldOut(model, state),
+    });
+    this.#votes = new VoteBook((author) => nameIn(parts.committee(), author));
+    this.#passed = new PassedRecords(parts.store);
+    this.labeller = new Labeller(parts, this.learner);
+    this.#progress = new ProgressLog(parts.log, () => this.models);
+  }
+
+  get models(): readonly SharedModel[] {
+    return this.#parts.application.sharedModels();
+  }
+
+  /** Call it when the node has recovered its state, with the last executed commit. */
+  start(index: number): void {
+    this.#proofs.executed(index, this.#parts.application);
+    this.#progress.skip();
+  }
+
+  /** Call it when a snapshot from peers has replaced the state, with its commit. */
+  installed(index: number): void {
+    this.#proofs.executed(index, this.#parts.application);
+    this.learner.wake();
+  }
+
+  record(event: ConsensusEvent): void {
+    if (event.type === 'committed' && !event.replayed) {
+      const { validators, parameters } = this.#parts.committee();
+      this.#votes.committed(event.blocks);
+      this.#passed.committed(
+        event.blocks,
+        validators.map(({ name }) => name),
+        event.timestampMs,
+        parameters.openMs,
+      );
+    }
+    if (event.type !== 'executed') return;
+    this.#proofs.executed(event.commit.index, this.#parts.application);
+    this.#rounds.look(this.models);
+    if (event.replayed) return this.#progress.skip();
+    this.#progress.executed(event.decisions);
+    this.#votes.decided(event.decisions);
+    this.learner.wake();
+  }
+
+  /** See {@link Learner.ruleOn}. */
+  ruleOn(proposal: IdentifiedProposal): number | undefined {
+    this.#progress.proposed(proposal);
+    return this.learner.ruleOn(proposal);
+  }
+
+  teach(given: TrainingItem): number {
+    // The genesis document fixes the fields of a shared model, so a missing mask opens no further ones.
+    const data = learnableData(given, this.#parts.agent.readers?.policy) ?? given.data;
+    const item = { ...given, data };
+    const { models, isHeldOut } = this.learner.teach(item);
+    this.#parts.agent.noteLabel(recordData(item as JsonRecord), item.reject, isHeldOut);
+    return models;
+  }
+
+  /** The states that the shared models have had, model by model, newest first. */
+  hallucinations(): LearnedState[] {
+    return this.#rounds.all(this.models);
+  }
+
+  /**
+   * The encoded proof of a shared model's state after commit `index`; 0: after the newest certified commit. Empty if there is no proof.
+   * `name`: empty for the first model. Throws `MODEL_UNKNOWN`.
+   */
+  modelProof(name: string, index: number): Uint8Array {
+    const names = this.models.map(({ spec }) => spec.name);
+    if (names.length === 0 || (name !== '' && !names.includes(name))) {
+      const message = `This network trains no shared model${name && ` called ${name}`}: it trains ${names.join(', ') || 'none'}.`;
+      throw new PqError('MODEL_UNKNOWN', message, { model: name });
+    }
+    const proof = this.#proofs.proof(name, index);
+    return proof === undefined ? new Uint8Array(0) : encodeModelProof(proof);
+  }
+
+  memberVotes(): MemberVotes[] {
+    return this.#parts.committee().validators.map(({ name }) => {
+      const { skills, ...labelled } = this.labeller.book.tally.of(name);
+      const failing = skills.filter((each) => isNotJudging(each, this.#passed.of(name, each.kind)));
+      const flagged = {
+        notJudging: failing.length > 0,
+        ...(failing.length > 0 && { notJudgingKinds: failing.map(({ kind }) => kind) }),
+      };
+      return { validator: name, ...this.#votes.of(name), ...labelled, ...flagged };
+    });
+  }
+}
+
+function nameIn(committee: Pick<Committee, 'validators'> | undefined, author: number): string {
+  return committee?.validators[author]?.name ?? `validator ${author}`;
+}

@@ -1,0 +1,47 @@
+import type { Model } from '../../agent/model.ts';
+import type { SharedModel } from '../../app/learning/shared-model.ts';
+import { toHex, utf8 } from '../../bytes.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import { modelFile } from './learned-model.ts';
+import { SharedScorer } from './shared-scorer.ts';
+
+type Voting = Pick<SharedModel, 'spec' | 'inForce'>;
+
+/** The state in force of a shared model, as a model that an agent may vote with. */
+export class SharedVoter implements Model {
+  readonly name: string;
+  readonly kind: string;
+  readonly #model: () => Voting;
+  readonly #scorer: SharedScorer;
+  #snapshot: Model | undefined;
+
+  /** `model` returns the current state of the shared model, which may be another object each time. */
+  constructor(kernels: Kernels, model: () => Voting) {
+    const { spec } = model();
+    this.name = `shared model ${spec.name}`;
+    this.kind = spec.kind;
+    this.#model = model;
+    this.#scorer = new SharedScorer(kernels, spec);
+  }
+
+  /** Hash of the state in force, because each state counts as a model of its own. */
+  get sha256(): string {
+    return toHex(this.#model().inForce.hash);
+  }
+
+  snapshot(): Model {
+    const { name, kind, sha256 } = this;
+    if (this.#snapshot?.sha256 === sha256) return this.#snapshot;
+    const { spec, inForce } = this.#model();
+    const weights = inForce.state.weights.slice();
+    const score: Model['score'] = (items) => this.#scorer.score(weights, items);
+    const source = { file: (): Uint8Array => utf8(modelFile(spec, weights)) };
+    this.#snapshot = { name, kind, sha256, score, source, reader: this.#scorer.reader };
+    return this.#snapshot;
+  }
+
+  score(items: readonly ProposalData[]): Promise<Float64Array> {
+    return this.#scorer.score(this.#model().inForce.state.weights, items);
+  }
+}

@@ -1,0 +1,54 @@
+import { isPqError } from '../../errors.ts';
+import type { Screening } from '../../node/admission/screening.ts';
+import type { Feature } from '../../node/feature.ts';
+import type { FeatureHost } from '../host.ts';
+import type { OutvotedParts } from './outvoted-rules.ts';
+import { Policies } from './policies.ts';
+
+export function createPolicies({ parts, archivist: { reader }, application }: FeatureHost): Policies | undefined {
+  const { policies, clock, log, store } = parts;
+  const { keepBodiesMs = Number.POSITIVE_INFINITY } = application;
+  const oldestMs = (): number => {
+    const [oldest] = reader.isComplete ? reader.after(reader.oldest) : [];
+    const passedMs = clock.passedMs();
+    return Math.max(Math.min(oldest?.entry.timeMs ?? 0, passedMs), passedMs - keepBodiesMs);
+  };
+  // A vote is kept as long as its decision, so its stamp must not be earlier than commit time.
+  const stamping = { now: clock.now, after: clock.after, systemMs: () => Math.max(clock.systemMs(), clock.commitMs) };
+  const decisionOn: OutvotedParts['decisionOn'] = (id) => {
+    try {
+      const found = reader.byId(id);
+      return found && { isApproved: found.decided.decision === 'APPROVED', timeMs: found.entry.timeMs };
+    } catch (error) {
+      // The archive reports its own damage, which must not cost a vote.
+      if (isPqError(error)) return undefined;
+      throw error;
+    }
+  };
+  const commit = (): number => store.lastCommitIndex;
+  return policies && new Policies({ ...policies, clock: stamping, log, oldestMs, commit, decisionOn });
+}
+
+export function policiesFeature(policies: Policies, screening: Pick<Screening, 'hasVetoes' | 'vetoAgainst'>): Feature {
+  return {
+    check: () => policies.checkStart(),
+    open() {
+      policies.notePolicy();
+      return policies.settled();
+    },
+    recovered(from) {
+      if (from === 'snapshot' && screening.hasVetoes) policies.outvoted.skipped();
+    },
+    onEvent(event) {
+      if (event.type !== 'executed' || event.replayed) return;
+      const vetoAt = (i: number): string | undefined => {
+        const veto = screening.vetoAgainst(event.decided.proposals[i]!);
+        if (veto === null) policies.outvoted.foundDeleted();
+        return veto ?? undefined;
+      };
+      policies.noteDecisions(event.decisions, event.commit.timestampMs, screening.hasVetoes ? vetoAt : undefined);
+    },
+    onPolicy: () => policies.notePolicy(),
+    close: () => policies.close(),
+  };
+}

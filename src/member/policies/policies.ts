@@ -1,0 +1,261 @@
+/**
+ * This folder holds all that a node keeps to give the reasons of its votes later: its policies, copies of their models, the references,
+ * and the log of its opinions. Nothing here is agreed, and a failure here never costs a vote. It may import the agent and the store's disk.
+ */
+
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Agent } from '../../agent/agent.ts';
+import type { Model } from '../../agent/model.ts';
+import { modelKeyOf } from '../../agent/model-source.ts';
+import { singleModelsOf } from '../../agent/policy.ts';
+import type { Basis } from '../../agent/reasons/grounds.ts';
+import type { Reference, ReferenceStore } from '../../agent/reasons/reference.ts';
+import type { Inventory } from '../../disk/inventory.ts';
+import { isPqError } from '../../errors.ts';
+import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
+import type { Clock } from '../../node/clock.ts';
+import type { JudgedRecord } from '../../node/drive/judge.ts';
+import type { Log } from '../../node/log.ts';
+import { errorText } from '../../records/budget.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
+import type { WindowValue } from '../../records/windows/window-values.ts';
+import { ArchiveDirectory, type ArchiveDisk } from '../../store/archive-disk.ts';
+import { readJson, writeJson } from '../../store/json-file.ts';
+import { KeptModels } from './kept-models.ts';
+import { type OutvotedParts, OutvotedRules, type Stop, stopOf } from './outvoted-rules.ts';
+import { Periods } from './periods.ts';
+import { VoteLog } from './vote-log.ts';
+
+/** Time between two rounds of syncing, deleting and closing, milliseconds. */
+const UPKEEP_MS = 30_000;
+/** A vote comes before its decision, and clocks differ. So its facts are kept this much longer than the record. Milliseconds. */
+const MARGIN_MS = 3_600_000;
+/** A lasting failure is logged again after this time, milliseconds. */
+const WARN_AGAIN_MS = 600_000;
+
+export interface PolicyFiles {
+  readonly disk: ArchiveDisk;
+  readonly models: Pick<KeptModels, keyof KeptModels>;
+}
+
+/** Creates the folder if it is missing. */
+export function policyFilesIn(folder: string, inventory?: Inventory): PolicyFiles {
+  return { disk: new ArchiveDirectory(folder, inventory), models: new KeptModels(join(folder, 'models'), inventory) };
+}
+
+export interface PolicyParts extends PolicyFiles, Pick<OutvotedParts, 'decisionOn'> {
+  readonly agent: Pick<
+    Agent,
+    'policy' | 'readers' | 'models' | 'forestModels' | 'explaining' | 'explainItem' | 'requireWindows'
+  >;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The newest commit of the node. */
+  readonly commit: () => number;
+  /** The time of the oldest decision whose record may still be kept; 0 if that is unknown. */
+  readonly oldestMs: () => number;
+}
+
+export class Policies {
+  readonly periods: Periods;
+  readonly votes: VoteLog;
+  readonly outvoted: OutvotedRules;
+  readonly agent: PolicyParts['agent'];
+  readonly #parts: PolicyParts;
+  /** Keys of the models that have voted since the last upkeep. */
+  #used = new Set<string>();
+  /** Keys of recently used models that need no further copy. */
+  #copied = new Set<string>();
+  /** Work on the disk takes turns. */
+  #work: Promise<void> = Promise.resolve();
+  #cancel: (() => void) | undefined;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+  #readers = 0;
+  #wasRead = false;
+  /** The id of the policy whose period is on disk. */
+  #noted = '';
+
+  constructor(parts: PolicyParts) {
+    this.#parts = parts;
+    this.agent = parts.agent;
+    this.periods = new Periods(parts.disk);
+    this.votes = new VoteLog(parts.disk, parts.commit);
+    this.outvoted = new OutvotedRules(parts);
+  }
+
+  readonly references: ReferenceStore = {
+    get: (key) => readJson<Reference>(this.#parts.disk, `${key}.reference`),
+    set: (key, reference) => {
+      writeJson(this.#parts.disk, `${key}.reference`, reference);
+      this.#later(() => this.#parts.disk.sync());
+    },
+  };
+
+  /** Call it at the start, before {@link notePolicy}. Throws `MODEL_UNREADABLE` if a window of the last run is still read, and gone. */
+  checkStart(): void {
+    const windows = this.periods.at(Number.POSITIVE_INFINITY)?.policy.windows;
+    if (windows !== undefined) this.agent.requireWindows(windows);
+  }
+
+  /** Call it at the start, and whenever the agent's policy may have changed. */
+  notePolicy(): void {
+    const { agent, clock, disk } = this.#parts;
+    this.#cancel ??= clock.after(UPKEEP_MS, () => this.#upkeep());
+    for (const model of this.#ownModels) this.#use(model);
+    if (this.#noted === agent.policy.id) return;
+    try {
+      this.periods.begin(agent.policy, clock.systemMs());
+      this.#noted = agent.policy.id;
+      this.#later(() => disk.sync());
+    } catch (error) {
+      this.#warn(error);
+    }
+  }
+
+  /** `basis`: undefined if no model was asked. `isOwn`: the records are those of this member's clients. */
+  noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined, isOwn: boolean): void {
+    const { agent, clock } = this.#parts;
+    try {
+      for (const { model } of basis?.voices ?? []) this.#use(model);
+      const votes = records.map(({ id, verdict, by }) =>
+        typeof by === 'string'
+          ? { id, verdict, p: Number.NaN, details: { check: by, scores: [] } }
+          : {
+              id,
+              verdict,
+              p: basis!.pAt(by.place),
+              details: basis!.detailsAt(by.place, by.kind),
+              windows: by.windows,
+            },
+      );
+      this.votes.add((basis ?? agent).policy.id, votes, clock.systemMs());
+    } catch (error) {
+      this.#warn(error);
+    }
+    if (basis?.policy.rules !== undefined) this.outvoted.voted(records, basis, isOwn);
+  }
+
+  /** Takes the arguments of {@link OutvotedRules.executed}. A record that cannot be read must not stop the node. */
+  noteDecisions(...commit: Parameters<OutvotedRules['executed']>): void {
+    try {
+      this.outvoted.executed(...commit);
+    } catch (error) {
+      this.#warn(error);
+    }
+  }
+
+  /** The rules that rejected an own record at the vote. `commit`: that of its decision. */
+  rejectionOf(id: Uint8Array, commit: number): Stop | undefined {
+    try {
+      const stop = stopOf(this.votes.near(id, commit)?.details?.rules, true);
+      return stop?.verdict === 'reject' ? stop : undefined;
+    } catch (error) {
+      this.#warn(error);
+      return undefined;
+    }
+  }
+
+  /** The values that the windows of `set` had at the vote on a record. Those that the policy of the vote did not have are unknown. */
+  windowsAtVote({ decided, entry }: ArchivedDecision, set: WindowSet): WindowValue[] {
+    const vote = this.votes.near(decided.id, entry.commit);
+    const policy =
+      vote &&
+      (this.agent.policy.id.startsWith(vote.policy)
+        ? this.agent.policy
+        : this.periods.find(vote.policy, entry.timeMs)?.policy);
+    const then = policy?.windows?.find(({ kind }) => kind === set.kind)?.windows ?? [];
+    return set.windows.map((window) => {
+      const value = vote?.details?.windows?.[then.findIndex((each) => isDeepStrictEqual(each, window))];
+      return value === undefined ? 'unknown' : value;
+    });
+  }
+
+  /** The model with this key: the one in use, or its copy. Undefined if there is neither. Call it within {@link reading}. */
+  async model(key: string, name: string): Promise<Model | undefined> {
+    const own = this.#ownModels.find((model) => modelKeyOf(model) === key);
+    if (own !== undefined) return own;
+    await this.settled();
+    return this.#parts.models.open(key, name);
+  }
+
+  /** Copies of models stay open while `work` runs. */
+  async reading<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#readers++;
+    try {
+      return await work();
+    } finally {
+      this.#wasRead = true;
+      if (--this.#readers === 0 && this.#parts.models.hasTooManyOpen) await this.#parts.models.close();
+    }
+  }
+
+  /** Resolves when the models in use are copied, so that their files may be replaced. */
+  settled(): Promise<void> {
+    return this.#work;
+  }
+
+  async close(): Promise<void> {
+    const { disk, models } = this.#parts;
+    this.#cancel?.();
+    this.outvoted.close();
+    this.#store(() => 0);
+    await this.settled();
+    await models.close();
+    disk.close();
+  }
+
+  get #ownModels(): Model[] {
+    return [...this.agent.models().flatMap(singleModelsOf), ...this.agent.forestModels()];
+  }
+
+  #use(model: Model): void {
+    const key = modelKeyOf(model);
+    if (this.#used.has(key)) return;
+    this.#used.add(key);
+    if (this.#copied.has(key)) return;
+    this.#later(async () => {
+      try {
+        await this.#parts.models.keep(model);
+        this.#copied.add(key);
+      } catch (error) {
+        // A full disk may have room later. A changed file stays changed.
+        if (isPqError(error)) this.#copied.add(key);
+        throw error;
+      }
+    });
+  }
+
+  #upkeep(): void {
+    const { models, oldestMs } = this.#parts;
+    this.#cancel = undefined;
+    if (this.#readers === 0 && !this.#wasRead) void models.close();
+    this.#wasRead = false;
+    this.#store(oldestMs);
+    this.notePolicy();
+  }
+
+  #store(oldestMs: () => number): void {
+    const { disk, models, clock } = this.#parts;
+    const used = this.#used;
+    [this.#copied, this.#used] = [this.#copied.intersection(used), new Set()];
+    this.#later(async () => {
+      const beforeMs = oldestMs() - MARGIN_MS;
+      this.votes.deleteBefore(beforeMs);
+      await models.renew(used, clock.systemMs(), beforeMs);
+      await disk.sync();
+    });
+  }
+
+  #later(work: () => Promise<void>): void {
+    this.#work = this.#work.then(work).catch((error: unknown) => this.#warn(error));
+  }
+
+  #warn(error: unknown): void {
+    const { clock, log } = this.#parts;
+    if (clock.now() < this.#warnedMs + WARN_AGAIN_MS) return;
+    this.#warnedMs = clock.now();
+    const message = `This validator goes on voting, but it may lack the reasons of these votes later. ${errorText(error)}`;
+    log({ level: 'warn', code: 'REASONS_NOT_KEPT', message });
+  }
+}

@@ -1,0 +1,57 @@
+/** Tells the open cases whose records a rule of this member forbids. No finding of this member approves those. */
+
+import type { Refusal } from '../../client/messages.ts';
+import { isPqError } from '../../errors.ts';
+import type { Screening } from '../../node/admission/screening.ts';
+import type { ArchiveReader } from '../../node/archive/reader.ts';
+import type { Rulebook } from '../../records/rules/rulebook.ts';
+import type { Case } from './case-book.ts';
+
+type Vetoes = Pick<Screening, 'vetoOf' | 'lacksWindowsOf' | 'reserve'>;
+
+export class CaseVetoes {
+  readonly #archive: ArchiveReader;
+  readonly #screening: Vetoes;
+  readonly #rulebook: () => Rulebook;
+  /** A finding is asked for often. A reload brings another rulebook. */
+  readonly #known = new WeakMap<Rulebook, WeakMap<Case, Refusal | undefined>>();
+
+  constructor(archive: ArchiveReader, screening: Vetoes, rulebook: () => Rulebook) {
+    this.#archive = archive;
+    this.#screening = screening;
+    this.#rulebook = rulebook;
+  }
+
+  /**
+   * `RECORD_VETOED`, `VETO_UNKNOWN`, or the archive's error while the record cannot be read. Undefined if no veto fires. Windows change all the time,
+   * so an answer that has an effect needs `isFresh`.
+   */
+  on(open: Case, isFresh: boolean): Refusal | undefined {
+    const rulebook = this.#rulebook();
+    if (!rulebook.vetoes.has(open.kind)) return undefined;
+    const known = this.#known.get(rulebook) ?? new WeakMap<Case, Refusal | undefined>();
+    this.#known.set(rulebook, known);
+    try {
+      const isOutdated = known.get(open)?.code === 'VETO_UNKNOWN' && !this.#screening.lacksWindowsOf(open.kind);
+      if (isFresh || isOutdated || !known.has(open))
+        known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
+      return known.get(open);
+    } catch (error) {
+      if (isPqError(error)) return error;
+      throw error;
+    }
+  }
+
+  /** Checks the vetoes again. If none refuses the case, its record uses up the limits of later cases. */
+  beforeApproval(open: Case): Refusal | undefined {
+    const refusal = this.on(open, true);
+    if (refusal !== undefined || !this.#rulebook().vetoes.has(open.kind)) return refusal;
+    try {
+      this.#screening.reserve(this.#archive.at(open.cursor));
+      return undefined;
+    } catch (error) {
+      if (isPqError(error)) return error;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,95 @@
+import { fromHex, toHex } from '../../bytes.ts';
+import type { Screening } from '../../node/admission/screening.ts';
+import type { Feature } from '../../node/feature.ts';
+import { REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import type { FeatureHost } from '../host.ts';
+import type { Owners } from '../owners/owners.ts';
+import type { Stop } from '../policies/outvoted-rules.ts';
+import type { Policies } from '../policies/policies.ts';
+import { isKeptForPerson } from '../policies/vote-reasons.ts';
+import type { AsJudged } from '../windows/windows.ts';
+import type { Case } from './case-book.ts';
+import { CaseVetoes } from './case-vetoes.ts';
+import { Reviews } from './reviews.ts';
+import { type ReviewVoter, ReviewVotes } from './votes.ts';
+
+interface OtherFeatures {
+  readonly owners: Owners;
+  readonly policies: Policies | undefined;
+  readonly screening: Screening;
+  readonly asJudged: AsJudged;
+}
+
+export function createReviews(core: FeatureHost, { owners, policies, screening, asJudged }: OtherFeatures): Reviews {
+  const { kernels, store, agent, clock, log, handOver, identity, lastSigned, review = {} } = core.parts;
+  const { reader: archive, keys } = core.archivist;
+  const vetoes = new CaseVetoes(archive, screening, () => agent.readers.policy.rulebook);
+  return new Reviews({
+    kernels,
+    store,
+    agent,
+    clock,
+    log,
+    archive,
+    keys,
+    handOver,
+    ownKey: lastSigned.read() === null || lastSigned.isLogLost ? undefined : toHex(identity.signing.publicKey),
+    asJudged,
+    time: clock,
+    options: review,
+    committeeOf: (epoch) => core.committeeOf(epoch),
+    vetoes,
+    isForPerson:
+      policies &&
+      (({ id, kind, cursor: { commit }, openedMs }, isSlow) =>
+        isKeptForPerson(policies, { id: fromHex(id), kind, commit, timeMs: openedMs }, isSlow)),
+    rules: core.application.rules ?? {},
+    channel: core.sessions.channel,
+    consensus: core.consensus,
+    submit: (proposals) => core.submit(proposals, REVIEW_CLIENT),
+    onCase(changed, review, by) {
+      core.hub.emit({ type: 'review', atMs: clock.systemMs(), id: changed.id, kind: changed.kind, ...review });
+      if (policies === undefined || by === undefined || review.answer !== 'APPROVE') return;
+      const { committee, self } = core.consensus;
+      const stop = stopOn(changed, changed.proposer === committee.validators[self ?? -1]?.name, vetoes, policies);
+      // A record with a key says YES under the id that has taken the key.
+      const id = changed.keyHash === undefined ? changed.id : toHex(by.decided.id);
+      if (stop !== undefined) policies.outvoted.warn({ id, timeMs: by.entry.timeMs }, stop);
+    },
+    onFollowed: (record, by) => owners.pass(record, by),
+    onAlarm: (alarm) => core.alarm(alarm),
+  });
+}
+
+/** The rule of this member that stops a case. A veto may have begun to fire while it was open. People may overrule the other rules. */
+function stopOn(ruled: Case, isOwn: boolean, vetoes: CaseVetoes, policies: Policies): Stop | undefined {
+  const veto = vetoes.on(ruled, true);
+  if (veto?.code === 'RECORD_VETOED') return { verdict: 'veto', cause: veto.message };
+  if (!isOwn || ruled.finding?.answer === 'approve') return undefined;
+  return policies.rejectionOf(fromHex(ruled.id), ruled.cursor.commit);
+}
+
+/** Votes on the records that only validators make: published labels and rulings. */
+export function createReviewVoter(core: FeatureHost, reviews: Reviews, labels: ReviewVoter): ReviewVoter {
+  const { kernels, reviewVoter } = core.parts;
+  const { reader: archive, keys } = core.archivist;
+  const rulings = new ReviewVotes({ kernels, archive, keys, rules: core.application.rules ?? {} }, reviews);
+  const voter: ReviewVoter = {
+    problemOf: (proposal) => labels.problemOf(proposal) ?? rulings.problemOf(proposal),
+    ruleOn: (proposal) => labels.ruleOn(proposal) ?? rulings.ruleOn(proposal),
+  };
+  return reviewVoter?.(voter) ?? voter;
+}
+
+export function reviewsFeature(reviews: Reviews): Feature {
+  return {
+    recovered(from) {
+      if (from === 'store') reviews.start();
+    },
+    onEvent(event) {
+      if (event.type === 'executed') reviews.executed(event);
+      if (event.type === 'epoch') reviews.epochBegan();
+    },
+    stop: () => reviews.stop(),
+  };
+}

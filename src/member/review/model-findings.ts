@@ -1,0 +1,113 @@
+/** Gets findings from models, outside the voting window. */
+
+import type { Agent } from '../../agent/agent.ts';
+import { VERDICT, VERDICT_NAMES, type Verdict } from '../../agent/opinion.ts';
+import { fromHex } from '../../bytes.ts';
+import { isPqError } from '../../errors.ts';
+import type { ArchiveReader } from '../../node/archive/reader.ts';
+import type { Clock } from '../../node/clock.ts';
+import { recordData } from '../../node/drive/described.ts';
+import { OPERATOR } from '../../records/budget.ts';
+import { needsPerson } from '../../records/rules/rulebook.ts';
+import type { AsJudged } from '../windows/windows.ts';
+import type { Case, Finding } from './case-book.ts';
+import { MAX_MODEL_CALLS, MODEL_ATTEMPTS, MODEL_PAUSE_MS } from './limits.ts';
+
+export type Models = Pick<Agent, 'opine' | 'config'> & Partial<Pick<Agent, 'stats'>>;
+
+export interface ModelFindingsParts {
+  readonly clock: Clock;
+  readonly archive: Pick<ArchiveReader, 'byId'>;
+  readonly asJudged: AsJudged;
+  readonly voting: Models;
+  readonly slowFor: (kind: string) => Models | undefined;
+  /** True if a rule has kept the record from these models, so that a person must answer. */
+  readonly isForPerson?: ((open: Case, isSlow: boolean) => Promise<boolean>) | undefined;
+  /** False once a case has ended, or has a finding. */
+  readonly isWanted: (open: Case) => boolean;
+  /** Called when the models that `ask` names are done with a case. `isForPerson`: the slow models must not get it. */
+  readonly onJudged: (open: Case, finding: Finding | undefined, isForPerson?: true) => void;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Judges the cases in the order of their arrival. The voting models have a queue of their own, and take one case at a time. */
+export class ModelFindings {
+  readonly #parts: ModelFindingsParts;
+  readonly #queues = {
+    voting: { waiting: new Set<Case>(), room: 1 },
+    slow: { waiting: new Set<Case>(), room: MAX_MODEL_CALLS },
+  };
+
+  constructor(parts: ModelFindingsParts) {
+    this.#parts = parts;
+  }
+
+  add(open: Case): void {
+    if (open.ask === 'voting' || open.ask === 'slow') this.#queues[open.ask].waiting.add(open);
+  }
+
+  remove(open: Case): void {
+    for (const { waiting } of Object.values(this.#queues)) waiting.delete(open);
+  }
+
+  /** Starts as many cases as there is room for. */
+  run(): void {
+    for (const queue of Object.values(this.#queues)) {
+      for (const open of queue.waiting) {
+        if (queue.room === 0) break;
+        queue.waiting.delete(open);
+        if (!this.#parts.isWanted(open)) continue;
+        queue.room -= 1;
+        void this.#judge(open)
+          .catch((error: unknown) => this.#failed(open, error))
+          .finally(() => {
+            queue.room += 1;
+            this.#parts.clock.after(0, () => this.run());
+          });
+      }
+    }
+  }
+
+  /** A case whose record is damaged gets another turn, because the archive may restore the record. */
+  #failed(open: Case, error: unknown): void {
+    if (!isPqError(error, 'ARCHIVE_DAMAGED')) return this.#parts.onFailed(error);
+    this.#parts.clock.after(MODEL_PAUSE_MS, () => {
+      this.add(open);
+      this.run();
+    });
+  }
+
+  async #judge(open: Case): Promise<void> {
+    const { clock, archive, voting, slowFor, isWanted, onJudged, isForPerson } = this.#parts;
+    const isSlow = open.ask === 'slow';
+    let models = isSlow ? slowFor(open.kind) : voting;
+    if (models !== undefined && isForPerson !== undefined) {
+      if (await isForPerson(open, isSlow)) models = undefined;
+      if (!isWanted(open)) return;
+    }
+    const decision = models && archive.byId(fromHex(open.id));
+    const record = decision?.record();
+    let verdict: Verdict = VERDICT.ABSTAIN;
+    for (let attempt = 1; models !== undefined && record !== undefined; attempt++) {
+      const opinion = await models.opine(
+        [this.#parts.asJudged(decision, recordData(record))],
+        models.config.timeoutPhase,
+        OPERATOR,
+      );
+      if (!isWanted(open)) return;
+      if (
+        !isSlow &&
+        needsPerson(opinion?.basis?.detailsAt(0, open.kind)?.rules) &&
+        opinion?.verdicts[0] === VERDICT.ABSTAIN
+      )
+        return onJudged(open, undefined, true);
+      verdict = (opinion?.verdicts[0] ?? VERDICT.ABSTAIN) as Verdict;
+      const hasFailed = verdict === VERDICT.ABSTAIN && (opinion === null || opinion.failed !== undefined);
+      if (!hasFailed || !isSlow || attempt === MODEL_ATTEMPTS) break;
+      await new Promise<void>((resolve) => clock.after(attempt * MODEL_PAUSE_MS, resolve));
+      if (!isWanted(open)) return;
+    }
+    const answer = VERDICT_NAMES[verdict];
+    onJudged(open, answer === 'abstain' ? undefined : { answer, source: isSlow ? 'MODEL' : 'VOTE' });
+  }
+}

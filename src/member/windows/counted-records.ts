@@ -1,0 +1,233 @@
+/** Tells which records of a kind are the same, and which of them its series have counted. */
+
+import { textIn } from '../../app/record-format.ts';
+import { equalBytes } from '../../bytes.ts';
+import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
+import { compareCursors } from '../../node/archive/segment.ts';
+import type { Proposal } from '../../protocol/types.ts';
+import type { ReadRecord } from '../../records/reader.ts';
+import { MAX_AHEAD_MS } from '../../records/time.ts';
+import type { Data } from '../../records/values.ts';
+import type { Counter, Placed } from '../../records/windows/counter.ts';
+import type { Series } from '../../records/windows/series.ts';
+import { type Counted, numberOfHash } from '../../records/windows/sources.ts';
+import type { KindParts } from './kind-parts.ts';
+
+/** Decisions under one key among which an earlier attempt of a record is looked for, the newest first. */
+const MAX_ATTEMPTS = 64;
+const [SECOND_MS, MINUTE_MS, DAY_MS] = [1000, 60_000, 86_400_000];
+/** Zones differ from UTC by whole quarters of an hour, and by 14 hours at most. Milliseconds. */
+const [ZONE_STEP_MS, MAX_ZONE_MS] = [15 * MINUTE_MS, 14 * 60 * MINUTE_MS];
+
+export const textOf = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+
+export class CountedRecords {
+  /** How long a record's marks are kept, milliseconds. */
+  readonly keepMs: number;
+  readonly #parts: KindParts;
+  readonly #counter: Counter;
+
+  constructor(parts: KindParts, counter: Counter) {
+    this.#parts = parts;
+    this.#counter = counter;
+    this.keepMs = Math.max(...counter.series.map((series) => counter.keepMsOf(series)));
+  }
+
+  /** Reads the data of a record as the policy does. */
+  read(data: Data): ReadRecord {
+    return this.#parts.readers().of(this.#counter.set.kind).of({ data });
+  }
+
+  isOwn({ proposer }: Pick<ArchivedDecision, 'proposer'>): boolean {
+    return proposer !== '' && proposer === this.#parts.name();
+  }
+
+  /** False if {@link importOf} finds nothing under this key, whatever the record is. */
+  mayBeImported(keyHash: Uint8Array | undefined): boolean {
+    if (keyHash === undefined || !this.hasKeyedImports) return false;
+    return this.markedMsOf(this.#counter.hashOf(textOf(keyHash))) !== undefined;
+  }
+
+  /**
+   * The identity of the row that was imported under a key before its first decision, if that row is this record. `attempt`: the record's
+   * first decision. Further records under the key count, and so does one that states another time.
+   */
+  importOf(
+    keyHash: Uint8Array | undefined,
+    record: Counted & { readonly isOwn?: boolean },
+    attempt?: ArchivedDecision,
+  ): string | undefined {
+    if (keyHash === undefined || !this.hasKeyedImports) return undefined;
+    const key = textOf(keyHash);
+    const rows = this.#variantsOf(this.#counter.hashOf(key));
+    if (rows.length > 0) rows.push(...this.#variantsOf(this.#counter.hashOf(`${key}${record.statedMs}`)));
+    return rows.find((identity) => {
+      const timeMs = this.markedMsOf(identity)!;
+      if (!mayBeSameTime(timeMs, record.statedMs ?? timeMs)) return false;
+      const row = { timeMs, values: this.#parts.book.pages.readMark(`${identity}g`) };
+      const first = this.decisionOfRow(keyHash, row);
+      if (first !== undefined) return attempt !== undefined && compareCursors(first.cursor, attempt.cursor) === 0;
+      return attempt === undefined && isSameEvent(row, record, record.isOwn === true, this.#counter.series);
+    });
+  }
+
+  /** The identities of the imported rows with one key and time. Each is the hash of the one before. */
+  #variantsOf(first: string): string[] {
+    const all: string[] = [];
+    for (let each = first; this.markedMsOf(each) !== undefined; each = this.#counter.hashOf(each)) all.push(each);
+    return all;
+  }
+
+  /**
+   * The first decision under a key that is about an imported row. The key alone does not tell, because members share the keys, and
+   * some begin their numbers again each day.
+   */
+  decisionOfRow(keyHash: Uint8Array, row: RowFacts): ArchivedDecision | undefined {
+    return this.attemptsUnder(keyHash).findLast((decision) => {
+      const [data, isOwn] = [decision.record()?.data, this.isOwn(decision)];
+      if (data === undefined) return isOwn && row.timeMs <= decision.entry.timeMs + MAX_AHEAD_MS;
+      const record = this.read(data);
+      return (
+        (isOwn || record.breach === undefined) &&
+        isSameEvent(row, this.#counter.read(record), isOwn, this.#counter.series)
+      );
+    });
+  }
+
+  /** True if this member has sent a record of this key and minute. */
+  hasOwnRecord(keyHash: Uint8Array, timeMs: number): boolean {
+    return this.attemptsUnder(keyHash).some((decision) => {
+      const data = this.isOwn(decision) ? decision.record()?.data : undefined;
+      if (data === undefined) return false;
+      return Math.abs(timeMs - (this.#counter.read(this.read(data)).statedMs ?? timeMs)) < MINUTE_MS;
+    });
+  }
+
+  /** Keeps the ids and numbers of an imported row, for {@link importOf}. A new window adds its own. */
+  keepFacts(identity: string, { values }: RowFacts): void {
+    const { book, clock } = this.#parts;
+    const kept = book.pages.readMark(`${identity}g`);
+    const all = [...new Set([...kept, ...values])];
+    if (all.length > kept.length) book.pages.writeMark(`${identity}g`, all, clock.systemMs() + this.keepMs);
+  }
+
+  get hasKeyedImports(): boolean {
+    return this.#parts.book.head.imports.some(({ keyed }) => keyed !== undefined);
+  }
+
+  /**
+   * The archive finds the earlier attempts of a record with a key. Other records, and imported ones, get a mark: a page with their time and
+   * the ids of the series that have counted them. Returns false if all of them had.
+   */
+  countOnce(identity: string, record: Placed, places: readonly number[], marks: { isMarked: boolean }): boolean {
+    const { book, clock } = this.#parts;
+    const [nowMs, key] = [clock.systemMs(), `${identity}m`];
+    const mark = book.pages.readMark(key);
+    const lacking = places.filter((place) => !mark.includes(this.#counter.series[place]!.id, 1));
+    if (lacking.length === 0 || Number.isNaN(record.timeMs)) return false;
+    const placed = mark.length === 0 ? record : { ...record, timeMs: mark[0]! };
+    for (const place of lacking) this.#counter.count(placed, place, nowMs);
+    if (!marks.isMarked && mark.length === 0) return true;
+    const ids = lacking.map((place) => this.#counter.series[place]!.id);
+    book.pages.writeMark(key, [placed.timeMs, ...mark.slice(1), ...ids], nowMs + this.keepMs);
+    return true;
+  }
+
+  /** See {@link countOnce}. It is empty for a record that has none. */
+  markOf(identity: string): readonly number[] {
+    return this.#parts.book.pages.readMark(`${identity}m`);
+  }
+
+  /** The time in the mark of a record; undefined if it has none. */
+  markedMsOf(identity: string): number | undefined {
+    return this.markOf(identity)[0];
+  }
+
+  /** Under a key, the same content is the same record. Without a key, a repeated record keeps its salt. */
+  identityOf(proposal: Proposal): string {
+    return this.#counter.hashOf(textOf(proposal.sender.length > 0 ? textIn(proposal) : proposal.body));
+  }
+
+  /** The first decision on a record at which its time was usable. */
+  firstAttemptOf(proposal: Proposal, record: Counted): ArchivedDecision | undefined {
+    return this.attemptsUnder(keyHashOf(proposal)).findLast(
+      (other) => !wasAhead(record, other) && hasText(other, textIn(proposal)),
+    );
+  }
+
+  /** The places of the series that have left a decided record out, because it broke the schema or came too early. A later attempt may fit. */
+  skippedBy(identity: string): number[] {
+    const ids = this.#parts.book.pages.readMark(`${identity}s`);
+    return this.#counter.series.flatMap(({ id }, place) => (ids.includes(id) ? place : []));
+  }
+
+  keepSkipped(identity: string, places: readonly number[], decidedMs: number): void {
+    const { book, clock } = this.#parts;
+    const ids = [...new Set(places)].map((place) => this.#counter.series[place]!.id);
+    const isOther = (id: number): boolean => !this.#counter.series.some((series) => series.id === id);
+    ids.push(...book.pages.readMark(`${identity}s`).filter(isOther));
+    book.pages.writeMark(`${identity}s`, ids, Math.max(decidedMs, clock.systemMs()) + this.keepMs);
+  }
+
+  attemptsUnder(keyHash: Uint8Array | undefined): ArchivedDecision[] {
+    const { archive } = this.#parts;
+    return keyHash !== undefined && archive.mayHaveKey(keyHash)
+      ? archive.byKey(keyHash).take(MAX_ATTEMPTS).toArray()
+      : [];
+  }
+}
+
+/** The time of an imported row, and the result of {@link countedValuesOf}. Rows that release 0.2.0 imported have no values. */
+interface RowFacts {
+  readonly timeMs: number;
+  readonly values: readonly number[];
+}
+
+/** A number for each group of a record and for each `where` that it meets, and the numbers that its windows count. */
+export function countedValuesOf({ groups, numbers, matches }: Counted, series: readonly Series[]): number[] {
+  const all = groups.flatMap((group, place) => (group === undefined ? [] : [numberOfHash(group), ...numbers[place]!]));
+  for (const [place, { where, id }] of series.entries())
+    if (where && groups[place] && matches![place] !== false) all.push(numberOfHash(groups[place]) + id);
+  return [...new Set(all)].filter((value) => !Number.isNaN(value));
+}
+
+/** The numbers of an imported row in a series as a text. It also tells whether `where` leaves the row out. */
+export function numbersText({ numbers, matches }: Pick<Counted, 'numbers' | 'matches'>, place: number): string {
+  return `${numbers[place]!.join()}${matches?.[place] === false ? ' left out' : ''}`;
+}
+
+/** A table may write the time of a record less exactly, or in another zone. */
+export function mayBeSameTime(rowMs: number, statedMs: number): boolean {
+  const unitMs = [DAY_MS, MINUTE_MS].find((each) => rowMs % each === 0) ?? SECOND_MS;
+  const apartMs = Math.abs(rowMs - statedMs);
+  const zoneMs = Math.min(MAX_ZONE_MS, ZONE_STEP_MS * Math.round(apartMs / ZONE_STEP_MS));
+  return apartMs < unitMs || Math.abs(apartMs - zoneMs) < Math.min(unitMs, MINUTE_MS);
+}
+
+/** The row must have counted all that the record would. It has more values if a window was removed since. */
+function isSameEvent(
+  { timeMs, values }: RowFacts,
+  record: Counted,
+  isOwn: boolean,
+  series: readonly Series[],
+): boolean {
+  const { statedMs = timeMs } = record;
+  if (!(isOwn ? mayBeSameTime(timeMs, statedMs) : Math.abs(timeMs - statedMs) < SECOND_MS)) return false;
+  const stated = countedValuesOf(record, series);
+  return values.length === 0 ? isOwn : stated.length > 0 && stated.every((value) => values.includes(value));
+}
+
+/** True if a record's time lay in the future at this decision, so that no window has counted it then. */
+export function wasAhead({ statedMs = 0 }: Counted, { entry }: ArchivedDecision): boolean {
+  return statedMs > entry.timeMs + MAX_AHEAD_MS;
+}
+
+export function keyHashOf({ sender }: Proposal): Uint8Array | undefined {
+  return sender.length > 0 ? sender : undefined;
+}
+
+function hasText(decision: ArchivedDecision, text: Uint8Array): boolean {
+  const proposal = decision.proposal()?.proposal;
+  return proposal !== undefined && equalBytes(textIn(proposal), text);
+}

@@ -1,0 +1,61 @@
+import type { Feature } from '../../node/feature.ts';
+import { problemsOf } from '../../node/problem.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
+import { withWindows } from '../../records/windows/window-values.ts';
+import type { FeatureHost } from '../host.ts';
+import type { Policies } from '../policies/policies.ts';
+import { type AsJudged, isReadBy, Windows } from './windows.ts';
+
+export function createWindows(core: FeatureHost): Windows {
+  const { parts, consensus } = core;
+  const { keepDecisions } = parts.history;
+  const { keepBodiesMs = Number.POSITIVE_INFINITY } = core.application;
+  const archive = core.archivist.reader;
+  return new Windows({
+    kernels: parts.kernels,
+    clock: { now: parts.clock.now, after: parts.clock.after, systemMs: () => parts.clock.latestMs() },
+    time: parts.clock,
+    log: parts.log,
+    handOver: parts.handOver,
+    archive,
+    mayLackCommits: () => core.mayLackCommits,
+    decidedCommit: () => Math.max(archive.finalCommit, core.archivist.decidedCommit),
+    randomBytes: parts.randomSalt,
+    open: () => parts.windows!.open(),
+    discard: parts.windows?.discard,
+    isPending: (id) => core.isPending(id),
+    readers: () => parts.agent.readers,
+    plainKinds: parts.plainKinds,
+    keepMs: keepDecisions === 'all' ? keepBodiesMs : Math.min(keepBodiesMs, keepDecisions),
+    name: () => consensus.committee.validators[consensus.self ?? -1]?.name,
+  });
+}
+
+export function asJudgedBy({ parts }: FeatureHost, windows: Windows, policies: Policies | undefined): AsJudged {
+  return (decision, item) => {
+    const set = windows.setOf(item.kind);
+    if (set === undefined)
+      return parts.agent.readers.policy.schemas.has(item.kind) ? parts.agent.readers.one(item) : item;
+    return withWindows(parts.agent.readers.one(item), set, (decision && policies?.windowsAtVote(decision, set)) ?? []);
+  };
+}
+
+export function windowsFeature({ parts }: FeatureHost, windows: Windows): Feature {
+  const sets = (): readonly WindowSet[] => parts.windows?.sets() ?? [];
+  const kindsLacking = (isRead: (kind: string, name: string) => boolean): string[] =>
+    windows.sets.flatMap((set) => (windows.unknownIn(set).some((name) => isRead(set.kind, name)) ? set.kind : []));
+  return {
+    check: () => windows.check(sets()),
+    open: () => windows.configure(sets()),
+    onPolicy: () => void windows.configure(sets()),
+    problems: () => problemsOf({ code: 'WINDOWS_PROBLEM', level: 'error', about: 'windows' }, windows.problems()),
+    obstacle() {
+      const { vetoes } = parts.agent.readers.policy.rulebook;
+      const isBlocked = kindsLacking((kind, name) => vetoes.get(kind)?.has(name) === true).length > 0;
+      return isBlocked || windows.leapGuard.isRefusing ? 'WINDOWS_UNKNOWN' : undefined;
+    },
+    kindsWithoutWindows: () => kindsLacking((kind, name) => isReadBy(parts.agent.readers, kind, name)),
+    closesBefore: 'archive',
+    close: () => windows.close(),
+  };
+}

@@ -1,0 +1,280 @@
+import { recordIn } from '../../app/record-format.ts';
+import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
+import type { RecentDecision } from '../../node/archive/recent-commits.ts';
+import { compareCursors } from '../../node/archive/segment.ts';
+import type { IdentifiedProposal, Proposal } from '../../protocol/types.ts';
+import type { ReadRecord } from '../../records/reader.ts';
+import { Counter, type Placed, type Viewpoint } from '../../records/windows/counter.ts';
+import type { ValuesNow } from '../../records/windows/updated-values.ts';
+import type { Outcome, WindowSet } from '../../records/windows/window-set.ts';
+import type { WindowValue } from '../../records/windows/window-values.ts';
+import { CountedRecords, keyHashOf, wasAhead } from './counted-records.ts';
+import { InFlight } from './in-flight.ts';
+import { KindImports } from './kind-imports.ts';
+import { KindLabels } from './kind-labels.ts';
+import type { KindParts } from './kind-parts.ts';
+import { countedTimeOf } from './kind-parts.ts';
+import { END } from './slot-lists.ts';
+import type { Progress } from './window-book.ts';
+
+/** The clocks, and the windows of one kind that are not filled. Records that are seen together share them. */
+export interface Moment {
+  readonly nowMs: number;
+  /** The time of the monotonic clock, milliseconds. */
+  readonly seenMs: number;
+  readonly stop: Viewpoint['stop'];
+  /** For each window, true if it is unknown. Undefined if none is. */
+  readonly unknown: readonly boolean[] | undefined;
+}
+
+/** Replaces the values of the windows that are not filled by `unknown`. */
+export function hiding(values: readonly WindowValue[], unknown: Moment['unknown']): readonly WindowValue[] {
+  return unknown === undefined ? values : values.map((value, i) => (unknown[i] ? 'unknown' : value));
+}
+
+export class KindWindows {
+  readonly counter: Counter;
+  readonly inFlight: InFlight;
+  readonly labels: KindLabels;
+  readonly imports: KindImports;
+  /** One for each series of the counter. */
+  readonly progress: readonly Progress[];
+  readonly #parts: KindParts;
+  readonly #ofWindows: readonly Progress[];
+  readonly #counted: CountedRecords;
+  /** True if a series has `only`. */
+  readonly hasOutcomes: boolean;
+
+  /** `former`: the windows that these replace. */
+  constructor(parts: KindParts, set: WindowSet, former?: KindWindows) {
+    const { book, clock } = parts;
+    const ofWindows = book.progressFor(set, parts.time.earliestMs());
+    const series = ofWindows.map((each) => each.series);
+    this.#parts = parts;
+    this.counter = new Counter(set, series, book.pages, book.head.secret);
+    this.inFlight = new InFlight(this.counter, (proposal) => this.#counted.identityOf(proposal));
+    this.progress = [...new Set(ofWindows)];
+    this.#ofWindows = ofWindows;
+    this.hasOutcomes = series.some(({ only }) => only !== undefined);
+    const { counter, progress } = this;
+    const counted = new CountedRecords(parts, counter);
+    this.#counted = counted;
+    this.labels = new KindLabels(parts, counter, counted);
+    this.imports = new KindImports(parts, { counter, counted, labels: this.labels, progress });
+    for (const seen of former?.inFlight.all() ?? []) {
+      const { timeMs, isOwn } = seen.record;
+      const record = counter.place(counter.read(counted.read(recordIn(seen.proposal).data)), timeMs, isOwn);
+      const values = counter.valuesOf(record, {
+        countedMs: seen.countedMs,
+        more: this.inFlight,
+        nowMs: Math.max(record.timeMs, clock.systemMs()),
+      });
+      this.inFlight.add({ ...seen, record, values });
+    }
+  }
+
+  /** The progress of a window, by its place in the set. */
+  progressOf(window: number): Progress {
+    return this.#ofWindows[window]!;
+  }
+
+  /** The values for a vote. With `isKept`, the record counts from now on for those that are seen later. Throws the codes of the archive. */
+  see(
+    { id, proposal }: IdentifiedProposal,
+    item: ReadRecord,
+    { nowMs, seenMs, stop, unknown }: Moment,
+    isOwn: boolean,
+    isKept: boolean,
+  ): readonly WindowValue[] {
+    const { counter, inFlight } = this;
+    const identity = inFlight.identityFor(proposal);
+    const earlier = inFlight.find(proposal, identity);
+    if (earlier !== END) return hiding(inFlight.valuesAt(earlier), unknown);
+    const record = counter.place(counter.read(item), nowMs, isOwn);
+    const first = this.#counted.firstAttemptOf(proposal, record);
+    const countedMs = this.#countedMsOf(proposal, identity, record, first);
+    const mark = countedMs === undefined ? undefined : this.#markOf(proposal, record);
+    const values = hiding(counter.valuesOf(record, { countedMs, mark, nowMs, more: inFlight, stop }), unknown);
+    if (isKept && (countedMs === undefined || this.#awaitsApproval(mark)))
+      inFlight.add({ id, proposal, identity, record, values, seenMs, isFirst: first === undefined, countedMs });
+    return values;
+  }
+
+  /** Puts an undecided record in flight again, for the windows of approved records. Throws the codes of the archive. */
+  reserve(decision: ArchivedDecision, item: ReadRecord, moment: Moment): void {
+    const identified = decision.proposal();
+    if (identified === undefined || this.counter.approvedPlaces.length === 0) return;
+    // An earlier reservation might expire before the ruling.
+    this.inFlight.delete(this.inFlight.withId(identified.id));
+    this.see(identified, item, moment, this.#counted.isOwn(decision), true);
+  }
+
+  /** See {@link Viewpoint.mark}. */
+  #markOf(proposal: Proposal, record: Placed): Viewpoint['mark'] {
+    return this.hasOutcomes ? this.#counted.markOf(this.#markedIdentityOf(proposal, record)) : undefined;
+  }
+
+  /** All attempts of a record, and its imported row, share one mark. */
+  #markedIdentityOf(proposal: Proposal, record: Placed): string {
+    const counted = this.#counted;
+    const keyHash = keyHashOf(proposal);
+    if (!counted.mayBeImported(keyHash)) return counted.identityOf(proposal);
+    return counted.importOf(keyHash, record, counted.firstAttemptOf(proposal, record)) ?? counted.identityOf(proposal);
+  }
+
+  /** True if an approval would add a record to a series that does not have it yet. */
+  #awaitsApproval(mark: Viewpoint['mark']): boolean {
+    const { approvedPlaces, series } = this.counter;
+    return approvedPlaces.some((place) => !mark?.includes(series[place]!.id, 1));
+  }
+
+  /** The values that a decided record has now. Throws the codes of the archive. */
+  valuesNow(
+    decision: ArchivedDecision,
+    proposal: Proposal,
+    item: ReadRecord,
+    { nowMs, stop, unknown }: Moment,
+  ): ValuesNow {
+    const [{ counter, inFlight: more }, counted] = [this, this.#counted];
+    const identity = more.identityFor(proposal);
+    const slot = more.find(proposal, identity);
+    const isAmongMore = slot !== END;
+    const decidedMs = isAmongMore ? more.recordAt(slot).timeMs : Math.min(decision.entry.timeMs, nowMs);
+    const record = counter.place(counter.read(item), decidedMs, counted.isOwn(decision));
+    const countedMs = isAmongMore
+      ? (more.sightingAt(slot).countedMs ?? record.timeMs)
+      : this.#countedMsOf(proposal, identity, record, counted.firstAttemptOf(proposal, record));
+    const mark = this.#markOf(proposal, record);
+    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === counter.set.kind);
+    const importedMs = [periods?.keyed, periods?.keyless].flatMap((period) => period?.toMs ?? []);
+    return {
+      sinceImports: periods && Math.max(0, record.timeMs - Math.max(0, ...importedMs)) / 1000,
+      values: hiding(
+        counter.valuesOf(record, { countedMs, mark, nowMs, more, isAmongMore, stop, isPast: true }),
+        unknown,
+      ),
+    };
+  }
+
+  /** The time at which the series have counted a record already. `identity`: see {@link InFlight.identityFor}. `first`: its first decision. */
+  #countedMsOf(
+    proposal: Proposal,
+    identity: string | undefined,
+    record: Placed,
+    first?: ArchivedDecision,
+  ): number | undefined {
+    const counted = this.#counted;
+    if (proposal.sender.length === 0) return counted.markedMsOf(identity!);
+    const isRead =
+      first !== undefined &&
+      this.progress.some(({ cursor }) => cursor !== undefined && compareCursors(first.cursor, cursor) <= 0) &&
+      counted.skippedBy(counted.identityOf(proposal)).length === 0;
+    if (isRead) return record.statedMs ?? first.entry.timeMs;
+    const imported = counted.importOf(proposal.sender, record, first);
+    return imported === undefined ? undefined : counted.markedMsOf(imported);
+  }
+
+  /** As {@link count}, for the first decision on a record that is in flight. Returns false, and changes nothing, for all others. */
+  countSeen(decision: RecentDecision, all: readonly number[], nowMs: number): boolean {
+    const { counter, inFlight } = this;
+    const counted = this.#counted;
+    const slot = inFlight.withId(decision.ids, decision.idAt);
+    if (slot === END || !inFlight.isFirstAt(slot)) return false;
+    const record = counter.place(inFlight.recordAt(slot), Math.min(decision.timeMs, nowMs), counted.isOwn(decision));
+    if (Number.isNaN(record.timeMs) || (counted.hasKeyedImports && counted.mayBeImported(decision.keyHash)))
+      return false;
+    this.#parts.book.reach(record.timeMs);
+    const places = this.#withOnly(undefined, all);
+    if (decision.hasKey) for (const place of places) counter.count(record, place, nowMs);
+    else counted.countOnce(inFlight.identityAt(slot)!, record, places, { isMarked: true });
+    if (this.hasOutcomes && (decision.isCarriedOut || decision.isRejected))
+      this.#countOutcome(inFlight.proposalAt(slot), record, decision.isRejected ? 'rejected' : 'approved', all);
+    inFlight.delete(slot);
+    return true;
+  }
+
+  /** Counts a decided record in the series at `all`. Returns false if its content is deleted. Throws the codes of the archive. */
+  count(decision: ArchivedDecision, all: readonly number[]): boolean {
+    const { counter, inFlight } = this;
+    const { entry } = decision;
+    const slot = inFlight.withId(entry.decided.id);
+    const seen = slot === END ? undefined : inFlight.sightingAt(slot);
+    const proposal = seen?.proposal ?? decision.proposal()?.proposal;
+    if (proposal === undefined) return false;
+    const data = seen === undefined ? decision.record()?.data : undefined;
+    if (seen === undefined && data === undefined) return true;
+    const identity = this.#counted.identityOf(proposal);
+    const item = data && this.#counted.read(data);
+    const timeMs = countedTimeOf(this.#parts, entry.timeMs);
+    const record = counter.place(seen?.record ?? counter.read(item!), timeMs, this.#counted.isOwn(decision));
+    this.#parts.book.reach(record.timeMs);
+    const isEarlier = (other: ArchivedDecision): boolean =>
+      compareCursors(other.cursor, decision.cursor) < 0 &&
+      !wasAhead(record, other) &&
+      other.hasRecordOf(decision) === true;
+    // An attempt that was decided after the sighting would have ended it.
+    const isRepeat = !seen?.isFirst && this.#counted.attemptsUnder(entry.keyHash).some(isEarlier);
+    inFlight.delete(inFlight.find(proposal, inFlight.identityFor(proposal)));
+    // Members' schemas may differ for a while, and an approved record has its effect all the same.
+    const isBreach = item?.breach !== undefined && entry.decided.decision !== 'APPROVED';
+    if (this.hasOutcomes && !isBreach) {
+      const earlier = isRepeat ? this.#counted.attemptsUnder(entry.keyHash).filter(isEarlier) : [];
+      // After a review, any member may propose the record again.
+      const asFirst = { ...record, isOwn: this.#counted.isOwn(earlier.at(-1) ?? decision) };
+      if (decision.isCarriedOut) this.#countOutcome(proposal, asFirst, 'approved', all);
+      // The members reject a copy of an approved record, because its key is taken.
+      else if (entry.decided.decision === 'REJECTED' && !earlier.some(({ isCarriedOut }) => isCarriedOut))
+        this.#countOutcome(proposal, asFirst, 'rejected', all);
+    }
+    const places = this.#withOnly(undefined, all);
+    // While commit time is ahead, the archive does not show that a record came too early.
+    const isEarly = Number.isNaN(record.timeMs) && !wasAhead(record, decision) && timeMs < entry.timeMs;
+    const maySkip = isRepeat || isBreach || isEarly;
+    const skipped = maySkip ? this.#counted.skippedBy(identity) : [];
+    const due = isRepeat ? places.filter((place) => skipped.includes(place)) : places;
+    if (due.length === 0) return true;
+    const counting = Number.isNaN(record.timeMs) || isBreach ? [] : due;
+    if (entry.keyHash !== undefined && maySkip)
+      this.#counted.keepSkipped(
+        identity,
+        [...skipped, ...due].filter((place) => !counting.includes(place)),
+        entry.timeMs,
+      );
+    const hasKey = entry.keyHash !== undefined;
+    this.#counted.countOnce(this.#counted.importOf(entry.keyHash, record, decision) ?? identity, record, counting, {
+      isMarked: !hasKey,
+    });
+    return true;
+  }
+
+  /** Counts the outcome that a review has given to an undecided record. Throws the codes of the archive. */
+  countRuled(undecided: ArchivedDecision, outcome: Outcome, all: readonly number[]): void {
+    const { entry } = undecided;
+    const data = undecided.record()?.data;
+    // An approved record with a key is proposed again, and counts at that decision.
+    if (data === undefined || (outcome === 'approved' && entry.keyHash !== undefined)) return;
+    const { id, proposal } = undecided.proposal()!;
+    this.inFlight.delete(this.inFlight.withId(id));
+    const counted = this.#counted;
+    const item = counted.read(data);
+    const timeMs = countedTimeOf(this.#parts, entry.timeMs);
+    const record = this.counter.place(this.counter.read(item), timeMs, counted.isOwn(undecided));
+    if (item.breach !== undefined) {
+      if (outcome === 'rejected') return;
+      counted.countOnce(counted.identityOf(proposal), record, this.#withOnly(undefined, all), { isMarked: true });
+    }
+    this.#countOutcome(proposal, record, outcome, all);
+  }
+
+  #countOutcome(proposal: Proposal, record: Placed, outcome: Outcome, all: readonly number[]): void {
+    const places = this.#withOnly(outcome, all);
+    if (places.length > 0)
+      this.#counted.countOnce(this.#markedIdentityOf(proposal, record), record, places, { isMarked: true });
+  }
+
+  /** The places of the series with this `only`. */
+  #withOnly(only: Outcome | undefined, all: readonly number[]): readonly number[] {
+    if (only === undefined && !this.hasOutcomes) return all;
+    return all.filter((place) => this.counter.series[place]!.only === only);
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * Entries in one array, outside the heap. Each has a head, and then its pages with the bytes that they have in a run. An entry that outgrows
+ * its room moves to the end. All places and lengths count numbers of 8 bytes.
+ */
+import { HASH_BYTES } from '../../../records/windows/counter.ts';
+import { GroupMap } from '../group-map.ts';
+import type { Expiry } from './entry.ts';
+
+const HEAD = 2;
+/** The words of an entry's head. */
+const [LENGTH, ROOM, IS_CHANGED] = [0, 1, 2];
+/** A page begins with its time of deletion, its span, and two words. */
+export const PAGE_HEAD = 3;
+const [SERIES, COUNT] = [4, 5];
+/** The room of an entry that moves, as a multiple of its length. */
+const GROWTH = 1.25;
+export const NOWHERE = -1;
+
+export class EntryTable {
+  numbers = new Float64Array(1024);
+  #words = new Uint32Array(this.numbers.buffer);
+  #bytes = new Uint8Array(this.numbers.buffer);
+  readonly #groups = new GroupMap();
+  readonly #others = new Map<string, number>();
+  #end = 0;
+
+  /** The numbers in use, with the room that entries have left behind. */
+  get size(): number {
+    return this.#end;
+  }
+
+  /** The place of the entry under a key, or {@link NOWHERE}. */
+  find(key: string): number {
+    return key.length === HASH_BYTES ? this.#groups.get(key) : (this.#others.get(key) ?? NOWHERE);
+  }
+
+  /** Adds an entry with the bytes of some pages, and returns its place. */
+  add(key: string, pages?: Uint8Array): number {
+    const length = (pages?.length ?? 0) / 8;
+    const entry = this.#begin(key, length);
+    if (pages !== undefined) this.#bytes.set(pages, 8 * (entry + HEAD));
+    this.#words[2 * entry + LENGTH] = length;
+    this.setChanged(entry, false);
+    return entry;
+  }
+
+  /** Adds a copy of another table's entry, and returns its place. */
+  copy(key: string, other: EntryTable, from: number): number {
+    const entry = this.add(key, other.bytesOf(from));
+    this.setChanged(entry, other.isChanged(from));
+    return entry;
+  }
+
+  clear(): void {
+    this.#groups.clear();
+    this.#others.clear();
+    this.#end = 0;
+  }
+
+  lengthOf(entry: number): number {
+    return this.#words[2 * entry + LENGTH]!;
+  }
+
+  /** The bytes of an entry's pages, as a view. */
+  bytesOf(entry: number): Uint8Array {
+    return new Uint8Array(this.#bytes.buffer, 8 * (entry + HEAD), 8 * this.lengthOf(entry));
+  }
+
+  isChanged(entry: number): boolean {
+    return this.#words[2 * entry + IS_CHANGED] === 1;
+  }
+
+  setChanged(entry: number, isChanged: boolean): void {
+    this.#words[2 * entry + IS_CHANGED] = Number(isChanged);
+  }
+
+  /** The place of a page, or {@link NOWHERE}. */
+  pageIn(entry: number, series: number, span: number): number {
+    for (let page = entry + HEAD, end = page + this.lengthOf(entry); page < end; page = this.endOf(page))
+      if (this.#words[2 * page + SERIES] === series && this.numbers[page + 1] === span) return page;
+    return NOWHERE;
+  }
+
+  endOf(page: number): number {
+    return page + PAGE_HEAD + this.#words[2 * page + COUNT]!;
+  }
+
+  pagesIn(entry: number): number {
+    let count = 0;
+    for (let page = entry + HEAD, end = page + this.lengthOf(entry); page < end; page = this.endOf(page)) count++;
+    return count;
+  }
+
+  /** A page is deleted after the latest of these times. */
+  keepUntil(page: number, untilMs: number): void {
+    if (untilMs > this.numbers[page]!) this.numbers[page] = untilMs;
+  }
+
+  /** Adds an empty page. Returns the place that the entry has now. */
+  addPage(key: string, entry: number, series: number, span: number): number {
+    const length = this.lengthOf(entry);
+    const moved = this.#setLength(key, entry, length + PAGE_HEAD);
+    const page = moved + HEAD + length;
+    this.numbers[page] = 0;
+    this.numbers[page + 1] = span;
+    this.#words[2 * page + SERIES] = series;
+    this.#words[2 * page + COUNT] = 0;
+    return moved;
+  }
+
+  /** Gives a page `count` numbers. Returns the place that the entry has now. */
+  resize(key: string, entry: number, page: number, count: number): number {
+    const length = this.lengthOf(entry);
+    const more = count - this.#words[2 * page + COUNT]!;
+    const moved = this.#setLength(key, entry, length + more);
+    const later = this.endOf(page + moved - entry);
+    if (later < moved + HEAD + length) this.numbers.copyWithin(later + more, later, moved + HEAD + length);
+    this.#words[2 * (page + moved - entry) + COUNT] = count;
+    return moved;
+  }
+
+  /** Deletes the pages whose time has passed. */
+  expire(entry: number, { passedMs, onDeleted }: Expiry): void {
+    for (let page = entry + HEAD; page < entry + HEAD + this.lengthOf(entry); ) {
+      const next = this.endOf(page);
+      if (this.numbers[page]! < passedMs) {
+        onDeleted(this.numbers[page]!);
+        this.numbers.copyWithin(page, next, entry + HEAD + this.lengthOf(entry));
+        this.#words[2 * entry + LENGTH]! -= next - page;
+      } else page = next;
+    }
+  }
+
+  expireAll(expiry: Expiry): void {
+    for (let entry = 0; entry < this.#end; entry += HEAD + this.#words[2 * entry + ROOM]!) this.expire(entry, expiry);
+  }
+
+  /** Returns the place that the entry has now. */
+  #setLength(key: string, entry: number, length: number): number {
+    const room = this.#words[2 * entry + ROOM]!;
+    let moved = entry;
+    if (length > room && entry + HEAD + room === this.#end) this.#setRoom(entry, length);
+    else if (length > room) {
+      moved = this.#begin(key, Math.ceil(GROWTH * length));
+      this.numbers.copyWithin(moved + HEAD, entry + HEAD, entry + HEAD + this.lengthOf(entry));
+      this.setChanged(moved, this.isChanged(entry));
+      this.#words[2 * entry + LENGTH] = 0;
+    }
+    this.#words[2 * moved + LENGTH] = length;
+    return moved;
+  }
+
+  #begin(key: string, room: number): number {
+    const entry = this.#end;
+    this.#setRoom(entry, room);
+    if (key.length === HASH_BYTES) this.#groups.set(key, entry);
+    else this.#others.set(key, entry);
+    return entry;
+  }
+
+  /** Only for the last entry. */
+  #setRoom(entry: number, room: number): void {
+    this.#end = entry + HEAD + room;
+    if (this.#end > this.numbers.length) {
+      const bytes = this.#bytes;
+      this.numbers = new Float64Array(Math.ceil(1.5 * this.#end));
+      this.#words = new Uint32Array(this.numbers.buffer);
+      this.#bytes = new Uint8Array(this.numbers.buffer);
+      this.#bytes.set(bytes);
+    }
+    this.#words[2 * entry + ROOM] = room;
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * The log of changed entries: a list of runs, in which the newest entry under a key counts. Merges compact it, so its size follows the live
+ * pages. A file counts only once a stored list names it, and is removed only once a stored list lacks it. So a crash at any moment loses nothing.
+ */
+import { isPqError } from '../../../errors.ts';
+import type { ArchiveDisk } from '../../../store/archive-disk.ts';
+import type { Expiry, FoundEntry } from './entry.ts';
+import { keyHashOf } from './key-filter.ts';
+import { Merge } from './merge.ts';
+import { Run, RunCursor, type RunFacts, RunWriter, runName } from './run.ts';
+
+/** Bytes that one step of a merge or of a check reads. That takes a few milliseconds. */
+const STEP_BYTES = 512 * 1024;
+/** A run is merged with all newer ones once they are so many times as large. The oldest waits only for its own size, which bounds the garbage. */
+const MERGE_RATIO = 3;
+/** Smaller runs count as this large, so that few of them pile up. */
+const MIN_RUN_BYTES = 64 * 1024;
+/** With so many runs, a write waits for a merge. Each run keeps a file open. */
+export const MAX_RUNS = 40;
+/** A longer key has no place in an entry. */
+const MAX_KEY_BYTES = 255;
+
+export class RunLog {
+  /** The oldest first. */
+  #runs: readonly Run[];
+  readonly #disk: ArchiveDisk;
+  /** A merge may begin among the runs that came after those of the one before. The last one goes first. */
+  readonly #merges: Merge[] = [];
+  /** The files that merges have replaced. */
+  #replaced: string[] = [];
+  #nextNumber: number;
+  /** The runs from before the start whose blocks nobody has checked. */
+  #unchecked: readonly Run[];
+  #checking: RunCursor | undefined;
+  /** A failed read leaves a record counted in part, and a failed sync may have lost data. Nothing is read or stored after either. */
+  #failure: { readonly error: unknown } | undefined;
+  readonly #key = new Uint8Array(1 + MAX_KEY_BYTES);
+
+  /** Removes the files that the list lacks. Throws `WINDOWS_DAMAGED` and the codes of the disk. */
+  constructor(disk: ArchiveDisk, list: readonly RunFacts[]) {
+    const listed = new Set(list.map(({ number }) => runName(number)));
+    this.#disk = disk;
+    this.#runs = list.map((facts) => new Run(disk, facts));
+    this.#unchecked = this.#runs;
+    this.#nextNumber = 1 + Math.max(0, ...list.map(({ number }) => number));
+    for (const name of disk.names()) if (!listed.has(name)) disk.remove(name);
+  }
+
+  get list(): RunFacts[] {
+    return this.#runs.map(({ facts }) => facts);
+  }
+
+  /** Throws the error of an earlier read or sync. */
+  requireWhole(): void {
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  /** Throws `WINDOWS_DAMAGED` and the codes of the disk. */
+  find(key: string): FoundEntry | undefined {
+    const bytes = this.#key;
+    bytes[0] = key.length;
+    for (let i = 0; i < key.length; i++) bytes[1 + i] = key.charCodeAt(i);
+    const hash = keyHashOf(bytes, 0);
+    try {
+      for (let i = this.#runs.length - 1; i >= 0; i--) {
+        const run = this.#runs[i]!;
+        const found = run.filter.mayHave(hash) ? run.find(bytes) : undefined;
+        if (found !== undefined) return found;
+      }
+      return undefined;
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  /** Appends the entries under these keys as one run. If the disk fails, it throws, and the log is as it was. */
+  append(keys: readonly string[], write: (key: string, writer: RunWriter) => void, expiry: Expiry): void {
+    this.requireWhole();
+    while (this.#runs.length >= MAX_RUNS && this.mergeStep(expiry));
+    const writer = new RunWriter(this.#disk, this.#nextNumber++, keys.length);
+    try {
+      for (const key of keys.toSorted()) write(key, writer);
+      const run = writer.finish();
+      if (run !== undefined) this.#runs = [...this.#runs, run];
+    } catch (error) {
+      writer.discard();
+      throw error;
+    }
+  }
+
+  /** Makes the present runs durable, and then lets `store` keep their list. One commit runs at a time. */
+  async commit(store: (list: readonly RunFacts[]) => Promise<void>): Promise<void> {
+    this.requireWhole();
+    const [list, replaced] = [this.list, this.#replaced.length];
+    await this.#disk.sync().catch((error: unknown) => this.#fail(error));
+    await store(list);
+    for (const name of this.#replaced.splice(0, replaced)) this.#disk.remove(name);
+  }
+
+  /** Begins a merge of all runs that have pages whose time has passed, if no merge is under way. Returns false if one is. */
+  beginExpiry(passedMs: number): boolean {
+    if (this.#merges.length > 0) return false;
+    this.#begin(this.#runs.findIndex(({ facts: { earliestMs } }) => earliestMs !== null && earliestMs < passedMs));
+    return true;
+  }
+
+  /** Does one step of a merge. Returns false if none is due. If the disk is full, it gives that merge up, and throws. */
+  mergeStep(expiry: Expiry): boolean {
+    this.requireWhole();
+    this.#begin(this.#firstDue());
+    const merge = this.#merges.at(-1);
+    if (merge === undefined) return false;
+    try {
+      if (!merge.step(STEP_BYTES, expiry)) return true;
+      const made = merge.writer.finish();
+      this.#runs = this.#runs.toSpliced(
+        this.#runs.indexOf(merge.inputs[0]!),
+        merge.inputs.length,
+        ...(made ? [made] : []),
+      );
+    } catch (error) {
+      this.#merges.pop();
+      merge.writer.discard();
+      if (isPqError(error, 'WINDOWS_DAMAGED')) this.#fail(error);
+      throw error;
+    }
+    this.#merges.pop();
+    this.#replaced.push(...merge.inputs.map(({ facts }) => runName(facts.number)));
+    return true;
+  }
+
+  /** Checks the next blocks of the runs from before the start. Returns false if none is left. Throws as {@link find}. */
+  checkStep(): boolean {
+    try {
+      // A merge has read all blocks of its inputs.
+      if (!this.#runs.includes(this.#unchecked[0]!) || this.#checking?.isDone) {
+        this.#unchecked = this.#unchecked.slice(1);
+        this.#checking = undefined;
+      } else if (this.#checking === undefined) this.#checking = new RunCursor(this.#unchecked[0]!);
+      else this.#checking.skipChunk();
+      return this.#unchecked.length > 0;
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  close(): void {
+    for (const { writer } of this.#merges.splice(0)) writer.discard();
+    this.#disk.close();
+  }
+
+  /** The place of the oldest run that should be merged with all newer ones; -1 if there is none. */
+  #firstDue(): number {
+    const free = this.#runs.indexOf(this.#merges.at(-1)?.inputs.at(-1) as Run) + 1;
+    const isCrowded = this.#runs.length >= MAX_RUNS;
+    let [first, newer] = [-1, 0];
+    for (let i = this.#runs.length - 1; i >= free; i--) {
+      const bytes = Math.max(MIN_RUN_BYTES, this.#runs[i]!.facts.blockBytes);
+      if (newer >= (i === 0 && bytes > MIN_RUN_BYTES ? 1 : MERGE_RATIO) * bytes) first = i;
+      newer += bytes;
+    }
+    return first < 0 && isCrowded && this.#merges.length === 0 ? MAX_RUNS / 2 : first;
+  }
+
+  #begin(first: number): void {
+    if (first < 0) return;
+    const inputs = this.#runs.slice(first);
+    const entries = inputs.reduce((sum, { facts }) => sum + facts.entries, 0);
+    const writer = new RunWriter(this.#disk, this.#nextNumber++, entries);
+    try {
+      this.#merges.push(new Merge(inputs, this.#runs.slice(0, first), writer));
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): never {
+    this.#failure ??= { error };
+    throw error;
+  }
+}

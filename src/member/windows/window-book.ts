@@ -1,0 +1,200 @@
+/**
+ * The durable state of a node's windows: the pages, and how far each series has read the archive. Both are written together, so after a
+ * crash each series goes on from a point that fits its pages.
+ */
+
+import { toHex, utf8 } from '../../bytes.ts';
+import { PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
+import type { Cursor } from '../../node/archive/segment.ts';
+import { reachMsOf, type Series, seriesFor } from '../../records/windows/series.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
+import type { ImportLog } from './import-log.ts';
+import { type Received, waiveLacks } from './import-tally.ts';
+import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
+import type { ImportsNote } from './imports-note.ts';
+import type { Expiry } from './pages/entry.ts';
+import { type PageDatabase, PageStore } from './pages/page-store.ts';
+import type { PageTable } from './pages/page-table.ts';
+
+/** Format 1 has all pages in the database. Format 2 has them in a log, and in the database until they are migrated. */
+const FORMAT = 2;
+/** Changes are written after this time at the latest. The archive has them too, so a crash loses none. Milliseconds. */
+const FLUSH_MS = 5000;
+export const HEAD_KEY = utf8('head');
+
+export type WindowDatabase = PageDatabase & {
+  readonly note?: Pick<ImportsNote, 'missingIn' | 'keep'> | undefined;
+  readonly importLog?: ImportLog;
+  /** Takes the place of {@link FLUSH_MS}. Only simulations set it. */
+  readonly flushMs?: number;
+};
+
+export interface Progress {
+  readonly series: Series;
+  /** The last decision that it has read. Absent until the archive can say where {@link fromMs} is. */
+  cursor?: Cursor;
+  /** It begins with the decisions of this time. */
+  readonly fromMs: number;
+  /** The newest time at which a decision or its record was deleted before it was read. */
+  lackingMs?: number;
+  /** The number of the last logged call of an import that it has read. */
+  importsRead?: number;
+  /** The newest time of the logged rows that it could not read. */
+  missedMs?: number;
+  /** The oldest and the newest time of the imported rows that may repeat those that it lacks. */
+  importedMs?: readonly [oldest: number, newest: number];
+  received?: Received;
+  /** Absent while a window uses it. */
+  unusedSinceMs?: number | undefined;
+}
+
+interface Head {
+  readonly format: number;
+  /** Keys the hashes in the keys of pages. */
+  readonly secret: string;
+  nextId: number;
+  readonly imports: ImportedPeriods[];
+  progress: Progress[];
+  /** Counts the passes through the log of imports. */
+  fillings?: number;
+  /** The latest time at which a record was counted or a page was deleted. Release 0.2.0 did not note it. */
+  reachedMs?: number;
+}
+
+/** The stored head, or a new one. Throws `WINDOWS_FORMAT`. */
+export function headIn(database: Pick<WindowDatabase, 'get'>, randomBytes: () => Uint8Array): Head {
+  const stored = database.get(HEAD_KEY);
+  if (stored === undefined)
+    return { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [], reachedMs: 0 };
+  return { ...parsedHead(stored), format: FORMAT };
+}
+
+/** A stored head for a database that has all pages. Throws `WINDOWS_FORMAT`. */
+export function headOfFormat1(stored: Uint8Array): Uint8Array {
+  return utf8(JSON.stringify({ ...parsedHead(stored), format: 1 }));
+}
+
+function parsedHead(stored: Uint8Array): Head {
+  const head = parseJson(Buffer.from(stored).toString()) as Head;
+  if (head.format === 1 || head.format === FORMAT) return head;
+  throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
+}
+
+/** Lets a series read the whole log of imports again. No row counts twice. */
+function readImportsAgain(progress: Progress): void {
+  delete progress.importsRead;
+  delete progress.missedMs;
+  delete progress.importedMs;
+}
+
+export class WindowBook {
+  readonly head: Head;
+  readonly store: PageStore;
+  readonly pages: PageTable;
+  readonly flushMs: number;
+  readonly importLog: ImportLog | undefined;
+  readonly #database: WindowDatabase;
+  #written = '';
+
+  /** Throws `WINDOWS_FORMAT`, `WINDOWS_DAMAGED`. */
+  constructor(database: WindowDatabase, randomBytes: () => Uint8Array) {
+    const stored = database.get(HEAD_KEY);
+    this.#database = database;
+    this.head = headIn(database, randomBytes);
+    this.store = new PageStore(database);
+    this.pages = this.store.table;
+    this.flushMs = database.flushMs ?? FLUSH_MS;
+    this.importLog = database.importLog;
+    // The operator may have put lost files back.
+    for (const each of this.head.progress) if (each.missedMs !== undefined && !each.importedMs) readImportsAgain(each);
+    for (const periods of database.note?.missingIn(stored && this.head.imports) ?? []) this.markLacking(periods);
+  }
+
+  /** The windows of this kind are unknown until they get the imported rows of these periods. */
+  markLacking(periods: ImportedPeriods): void {
+    const { imports, progress } = this.head;
+    const at = imports.findIndex(({ kind }) => kind === periods.kind);
+    imports[at < 0 ? imports.length : at] = { ...joinPeriods(periods, imports[at]), nextSeries: 0 };
+    for (const each of progress) if (each.series.kind === periods.kind) readImportsAgain(each);
+  }
+
+  /** From now on, the present series count as whole with the imported rows that they have. */
+  giveUpImports(): void {
+    const { imports, progress, nextId } = this.head;
+    for (const { unfinished: _, ...periods } of imports.splice(0)) {
+      const own = progress.filter(({ series }) => series.kind === periods.kind);
+      for (const each of own) {
+        waiveLacks(periods.tally, each);
+        delete each.missedMs;
+      }
+      if (own.length > 0) imports.push({ ...periods, nextSeries: nextId });
+    }
+  }
+
+  /** The progress of each window. */
+  progressFor(set: WindowSet, nowMs: number): Progress[] {
+    const { head } = this;
+    const known = head.progress.map(({ series }) => series);
+    return seriesFor(set, known, () => head.nextId++).map((series) => {
+      const found = head.progress.find((each) => each.series === series);
+      const progress = found ?? { series, fromMs: nowMs - reachMsOf(series) };
+      if (found === undefined) head.progress.push(progress);
+      return progress;
+    });
+  }
+
+  /** A series that no window uses stays as long as its pages, in case its window comes back. */
+  keepOnly(used: readonly Progress[], nowMs: number, passedMs: number): void {
+    const { head } = this;
+    for (const each of head.progress)
+      each.unusedSinceMs = used.includes(each) ? undefined : (each.unusedSinceMs ?? nowMs);
+    head.progress = head.progress.filter(
+      ({ series, unusedSinceMs = nowMs }) => unusedSinceMs + reachMsOf(series) > passedMs,
+    );
+  }
+
+  reach(timeMs: number): void {
+    if (timeMs > (this.head.reachedMs ?? 0)) this.head.reachedMs = timeMs;
+  }
+
+  /** Gives up all series if they have counted or deleted by a time after `latestMs`, and returns true then. New ones read the archive again. */
+  rewindTo(latestMs: number): boolean {
+    const { head } = this;
+    const hasBegunLater = ({ fromMs, series }: Progress): boolean => fromMs + reachMsOf(series) > latestMs;
+    if ((head.reachedMs ?? 0) <= latestMs && !head.progress.some(hasBegunLater)) return false;
+    [head.progress, head.reachedMs] = [[], 0];
+    return true;
+  }
+
+  /**
+   * Writes the changes, without the pages whose time lies before `passedMs`. They are durable when the promise resolves. Rejects with the errors
+   * of the disk.
+   */
+  async flush(passedMs = 0): Promise<void> {
+    let head = JSON.stringify(this.head);
+    if (!this.store.isChanged && head === this.#written) return;
+    const imports = structuredClone(this.head.imports);
+    await this.store.commit(this.#expiryAt(passedMs), () => {
+      // The commit may have deleted pages.
+      head = JSON.stringify(this.head);
+      return { key: HEAD_KEY, value: utf8(head) };
+    });
+    this.#database.note?.keep(imports);
+    if (this.#written === '') this.importLog?.begin();
+    this.#written = head;
+  }
+
+  /** See {@link PageStore.tidy}. It deletes only pages whose time lies before `passedMs`. */
+  tidy(passedMs: number): boolean {
+    return this.store.tidy(this.#expiryAt(passedMs));
+  }
+
+  close(): Promise<void> {
+    return this.store.close();
+  }
+
+  #expiryAt(passedMs: number): Expiry {
+    return { passedMs, onDeleted: (untilMs) => this.reach(untilMs) };
+  }
+}

@@ -1,0 +1,185 @@
+/** Reads the fields that a model needs from proposals, and says why a proposal cannot be read. */
+
+import { Column } from './column.ts';
+import type { ProposalData } from './proposals.ts';
+import { RecordReader } from './reader.ts';
+import type { Spelling } from './spellings.ts';
+import { Unusable, valueAt, type Wanted } from './values.ts';
+
+/** One value that a model reads. */
+export interface Field {
+  /** `amount`, or `applicant.risk` for a value inside another one. */
+  readonly path: string;
+  readonly wants: Wanted;
+  /** True if the model can judge without it. It still abstains on a value of the wrong type. */
+  readonly isOptional: boolean;
+  /** The texts that the model knows for this field, if its file names them. */
+  readonly categories?: readonly string[];
+  /** True if the model takes the absent field as its category "", which `categories` then lacks. */
+  readonly isAbsentEmpty?: boolean;
+  /** How a library has changed the field's name into `path`, if the model also finds the field by its first name. */
+  readonly spelling?: Spelling;
+  /** Present if a window or a rule reads it as an id or as a time. */
+  readonly use?: 'id' | 'time';
+}
+
+/** A field, or a feature made of fields, that keeps a model from judging a proposal. */
+export interface Unread extends Field {
+  /** Why its value cannot be used: `is text and must be a number`. Absent if the proposal does not have the field. */
+  readonly problem?: string;
+}
+
+/** Used instead of a path: the whole record as canonical JSON. */
+export const WHOLE_RECORD = 'text()';
+
+/** Number of proposals without an optional field after which the operator is told. */
+const OPTIONAL_PATIENCE = 100;
+
+export const IF_CODED =
+  ' (if training gave its texts codes, write "categories" into the card, or use photon_quasar.save_model)';
+const UNCOMPARED_GAP = "is missing, and the model's sample has no row without it";
+
+const ARTICLES: Readonly<Record<Wanted, string>> = { number: 'a number', text: 'a text', value: 'any value' };
+
+/** `applicant.risk (a number)`. */
+export const fieldText = ({ path, wants }: Field): string =>
+  path === WHOLE_RECORD ? 'the whole record' : `${path} (${ARTICLES[wants]})`;
+
+/** `amount is text and must be a number`, or `amount (a number) is missing`. */
+export const unreadText = (unread: Unread): string =>
+  unread.problem === undefined ? `${fieldText(unread)} is missing` : `${unread.path} ${unread.problem}`;
+
+/** Continues a sentence that begins with a model: `needs amount (a number), which the record does not have`. */
+export function cannotJudgeText(unread: readonly Unread[]): string {
+  if (unread.every(({ problem }) => problem === undefined))
+    return `needs ${[...new Set(unread.map(fieldText))].join(', ')}, which the record does not have`;
+  return `cannot read the record: ${[...new Set(unread.map(unreadText))].join('; ')}`;
+}
+
+/** Values of the fields, in their order; undefined for an optional one that is absent. */
+export type Row = readonly unknown[];
+
+/** Says why a model cannot use values that each have the right type; null if it can. */
+export type Refusal = (values: Row) => Unread | null;
+
+/** The value of a field before it is converted; undefined if it is absent. */
+export function fieldValue(item: ProposalData, path: string): unknown {
+  return path === WHOLE_RECORD ? item.text : valueAt(item.data, path.split('.'));
+}
+
+/** Reads proposals for one model, and keeps track of problems that keep the model from judging. */
+export class FieldReader {
+  readonly fields: readonly Field[];
+  readonly #refusal: Refusal | undefined;
+  readonly #required: readonly string[];
+  readonly #mayHaveCodes: boolean;
+  readonly #reader: RecordReader;
+  readonly #columns: readonly Column[];
+  /** Fields of which no proposal has had a usable value yet, with the last problem of such a value. */
+  readonly #unseen: Map<Field, string | undefined>;
+  #asked = 0;
+  /** Proposals that had all fields. */
+  #read = 0;
+  #hasJudged = false;
+  /** Why the model last refused a proposal that had all fields. Kept until it judges one. */
+  #refused: Unread | null = null;
+
+  /** `required`: the optional fields that no row of the model's sample lacks. `mayHaveCodes`: true for trees without a sample. */
+  constructor(given: readonly Field[], refusal?: Refusal, required: readonly string[] = [], mayHaveCodes = false) {
+    const fields = given.map((field) => (required.includes(field.path) ? { ...field, isOptional: false } : field));
+    this.fields = fields;
+    this.#required = required;
+    this.#mayHaveCodes = mayHaveCodes;
+    this.#refusal = refusal;
+    this.#reader = new RecordReader(fields);
+    this.#columns = fields.map((field) => new Column(field.path, field.wants, field));
+    this.#unseen = new Map(fields.map((field) => [field, undefined]));
+  }
+
+  /** Required fields that an item does not have, and values that the model cannot use. Empty if the model can read the item. */
+  missing(item: ProposalData): Unread[] {
+    const values = this.#valuesOf(item);
+    const isUsable = (value: unknown): boolean => value !== undefined && !(value instanceof Unusable);
+    const unread = values.every(isUsable)
+      ? []
+      : this.fields.flatMap((field, i): Unread[] => {
+          const value = values[i];
+          if (value instanceof Unusable) return [{ ...field, problem: this.#problemOf(value) }];
+          if (value !== undefined || field.isOptional) return [];
+          return [this.#required.includes(field.path) ? { ...field, problem: UNCOMPARED_GAP } : field];
+        });
+    const refused = unread.length === 0 ? this.#refusal?.(values) : null;
+    return refused ? [refused] : unread;
+  }
+
+  /** Scores the items that it can {@link read}. Returns NaN for the others, and null if `score` returns null. */
+  async score(
+    items: readonly ProposalData[],
+    score: (rows: readonly Row[]) => Promise<Float64Array | null>,
+  ): Promise<Float64Array | null> {
+    const rows: Row[] = [];
+    const places: number[] = [];
+    for (const [place, item] of items.entries()) {
+      const row = this.read(item);
+      if (row === null) continue;
+      rows.push(row);
+      places.push(place);
+    }
+    const p = new Float64Array(items.length).fill(Number.NaN);
+    const scores = rows.length === 0 ? p : await score(rows);
+    if (scores === null) return null;
+    // Counted only now, or a model that is still at work would seem to give no number.
+    this.#asked += items.length;
+    this.#read += rows.length;
+    if (rows.length === 0) return p;
+    for (const [i, place] of places.entries()) p[place] = scores[i]!;
+    this.#hasJudged ||= scores.some(Number.isFinite);
+    if (!this.#hasJudged) this.#refused = this.#refusal?.(rows[0]!) ?? null;
+    return p;
+  }
+
+  /** Describes the problem that keeps the model from judging, or from reading all of its fields; null if there is none. */
+  problem(): string | null {
+    if (this.#asked === 0) return null;
+    const count = this.#asked === 1 ? 'the only proposal so far' : `the ${this.#asked} proposals so far`;
+    const unusable = [...this.#unseen].flatMap(([{ path }, problem]) => (problem ? [`${path} ${problem}`] : []));
+    if (unusable.length > 0) return `abstains on records in which ${[...new Set(unusable)].join(', or ')}`;
+    const unseen = [...this.#unseen.keys()].filter(({ isOptional }) => !isOptional || this.#asked >= OPTIONAL_PATIENCE);
+    if (unseen.length > 0) {
+      const isMute = unseen.some(({ isOptional }) => !isOptional);
+      const names = [...new Set(unseen.map(fieldText))].join(', ');
+      return `${isMute ? 'needs' : 'reads'} ${names}, which ${count} did not have${isMute ? ': it abstains' : ''}`;
+    }
+    if (this.#hasJudged) return null;
+    if (this.#read === 0) return `needs more fields than any of ${count} had: it abstains`;
+    if (this.#refused !== null) return `abstains on records in which ${unreadText(this.#refused)}`;
+    return `gave no number for ${count}: it abstains`;
+  }
+
+  /** The values of a proposal; null if a required one is missing, or if any one cannot be used. */
+  read(item: ProposalData): Row | null {
+    const values = this.#valuesOf(item);
+    let isComplete = true;
+    for (let i = 0; i < values.length; i++) {
+      const field = this.fields[i]!;
+      const value = values[i];
+      if (value instanceof Unusable) {
+        isComplete = false;
+        if (this.#unseen.has(field)) this.#unseen.set(field, this.#problemOf(value));
+      } else if (value === undefined) isComplete &&= field.isOptional;
+      else if (this.#unseen.size > 0) this.#unseen.delete(field);
+    }
+    return isComplete ? values : null;
+  }
+
+  #problemOf({ problem }: Unusable): string {
+    return this.#mayHaveCodes && problem.startsWith('is text') ? problem + IF_CODED : problem;
+  }
+
+  #valuesOf(item: ProposalData): Row {
+    const record = this.#reader.of(item);
+    return this.#columns.map((column) =>
+      column.path === WHOLE_RECORD ? column.cellOf(item.text) : record.value(column),
+    );
+  }
+}

@@ -1,0 +1,211 @@
+/** Checks that the models, rules, windows and schemas of a policy fit each other. A start, a reload, the doctor and a rehearsal all use it. */
+
+import { PqError } from '../errors.ts';
+import { type DeclaredField, declaredAt, type JsonType, typesText } from './declared-fields.ts';
+import type { Field } from './fields.ts';
+import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
+import { requireCountable, requireOpenInputs } from './mask-check.ts';
+import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { RULE_VERDICTS, type Rulebook, type RuleVerdict } from './rules/rulebook.ts';
+import type { RecordSchema, Schemas } from './schema.ts';
+import { MAX_AHEAD_MS } from './time.ts';
+import type { ValueType } from './values.ts';
+import { countsLabels, lateMsOf, type Window, type WindowSet } from './windows/window-set.ts';
+
+/** For each way to read a field: its name, and the declared types of which the field needs one. */
+const READS: Readonly<Record<ValueType, readonly [string, readonly JsonType[]]>> = {
+  number: ['a number', ['integer', 'boolean']],
+  text: ['text', ['string', 'integer', 'boolean']],
+  id: ['an id', ['string', 'integer', 'boolean']],
+  time: ['a time', ['string', 'integer']],
+  value: ['a value', ['string', 'integer', 'boolean', 'object', 'array']],
+};
+
+/** Some schemas declare an amount as any text. */
+const AMOUNT_NAME = /(?:amount|amt|value|price|total|balance|fee)$/i;
+
+/**
+ * Returns warnings. `isJudged`: true for a kind that a module or a forest judges. Throws `SCHEMA_MISMATCH`, `MASK_READ`, and `WINDOWS_KIND` for windows
+ * that were plainly meant for another kind.
+ */
+export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => boolean = () => false): string[] {
+  const { models, rulebook, windows, schemas } = policy;
+  const judged = [...new Set([...models.map(({ kind }) => kind), ...rulebook.kinds])];
+  const isOrphan = (kind: string): boolean => !judged.includes(kind) && !isJudged(kind);
+  for (const set of windows.filter(({ kind }) => isOrphan(kind))) {
+    for (const kind of judged.filter((each) => each !== ANY_KIND && !windows.some((other) => other.kind === each))) {
+      for (const { name, fields } of fieldUsersOf(policy, kind)) {
+        const read = fields.find(({ path }) => set.windows.some((window) => window.name === path));
+        if (read === undefined || schemas.get(kind)?.fields.has(read.path)) continue;
+        const message = `${name} reads ${read.path} of the kind ${kind}, but that window is for the kind ${set.kind}, which no model or rule is made for. Correct "kind" in the file of windows.`;
+        throw new PqError('WINDOWS_KIND', message, { kind: set.kind });
+      }
+    }
+  }
+  const doubts = [
+    ...windows.flatMap((set) => openLimitsOf(set, policy.rulebook)),
+    ...[...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema.plain ?? schema)),
+    ...windows.flatMap((set) =>
+      negativeSummandsOf(set, schemas.get(set.kind)).map(
+        (field) =>
+          `The schema of ${set.kind} allows a negative ${field}, so one record can lower a window's sum and let others pass a limit. Unless you need such numbers, give the field "minimum": 0.`,
+      ),
+    ),
+  ];
+  requireOpenInputs(models, policy);
+  for (const set of windows) {
+    const mask = schemas.get(set.kind)?.mask;
+    if (mask !== undefined) requireCountable(set, mask);
+  }
+  // A validator whose only models are for every kind cannot tell which kinds exist.
+  const named = judged.filter((kind) => kind !== ANY_KIND);
+  if (named.length === 0) return doubts;
+  const unused = [...new Set([...windows.map(({ kind }) => kind), ...schemas.keys()])]
+    .filter(isOrphan)
+    .map(
+      (kind) =>
+        `There are windows or a schema for the kind ${kind}, but models and rules only for ${named.join(', ')}: check the spelling.`,
+    );
+  return [...doubts, ...unused];
+}
+
+/** A sum of approved records lacks the judged one. So a limit on that sum alone passes a first payment of any size. */
+function openLimitsOf({ kind, windows }: WindowSet, { rules }: PolicyReaders['rulebook']): string[] {
+  const sums = windows.filter((each) => each.measure === 'sum' && each.only === 'approved' && !each.for);
+  return rules.flatMap((rule) => {
+    const limited = /^(\w+) *>=? *[\d.]+$/.exec(rule.when.trim())?.[1];
+    const sum = sums.find(({ name }) => name === limited);
+    if (sum === undefined || rule.kind !== kind || rule.verdict === 'approve') return [];
+    return `The rule ${rule.name} passes a first record of any size, because ${sum.name} lacks the record itself. Limit ${sum.name} + ${sum.field}.`;
+  });
+}
+
+/** Returns a warning about the formats that are not checked. */
+function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): string[] {
+  const windows = policy.windows.find((set) => set.kind === kind)?.windows ?? [];
+  const isAmount = (path: string): boolean =>
+    AMOUNT_NAME.test(path) || windows.some(({ field, measure }) => field === path && measure !== 'distinct');
+  for (const { name, where } of windows) {
+    if (where === undefined || declaredAt(schema.fields, where.text)?.types.includes('boolean') !== false) continue;
+    const message = `In the window ${name}, "where" is neither true nor false: compare ${where.text} with a value.`;
+    throw new PqError('SCHEMA_MISMATCH', message, { kind, field: where.text });
+  }
+  // Forests take their fields from the records, and change while the validator runs.
+  for (const { name, fields, isGeneral } of fieldUsersOf({ ...policy, forests: [] }, kind)) {
+    const own = fields.filter(({ path }) => !windows.some((window) => window.name === path));
+    if (isGeneral && own.some((field) => !field.isOptional && declarationOf(schema, field) === undefined)) continue;
+    for (const field of own) {
+      const declared = declarationOf(schema, field);
+      const readsText = field.wants === 'number' && declared?.types.includes('string');
+      if (readsText && (declared!.decimalPlaces !== undefined || isAmount(field.path))) continue;
+      const problem = mismatchOf(field, declared, kind);
+      if (problem === undefined) continue;
+      const hint = readsText ? ' If the text is an amount, give it "format": "decimal".' : '';
+      const message = `${name} reads ${field.path}${problem}. Correct one of the two.${hint}`;
+      throw new PqError('SCHEMA_MISMATCH', message, { kind, field: field.path });
+    }
+  }
+  const formats = schema.uncheckedFormats.join(', ');
+  return formats === ''
+    ? []
+    : [`The schema of ${kind} has formats that are not checked: ${formats}. To restrict such a field, add a pattern.`];
+}
+
+/** Null for an element of a declared list, whose type is not looked at. */
+function declarationOf({ fields }: RecordSchema, { path, spelling }: Field): DeclaredField | null | undefined {
+  const list = /^(.+?)\.(?:\d+|length)(?:\.|$)/.exec(path)?.[1];
+  const isElement = list !== undefined && !fields.has(path) && fields.get(list)?.types.includes('array');
+  return isElement ? null : declaredAt(fields, path, spelling);
+}
+
+function mismatchOf(field: Field, declared: DeclaredField | null | undefined, kind: string): string | undefined {
+  if (declared === undefined) return `, which is no window, and which the schema of ${kind} does not declare`;
+  if (declared === null) return undefined;
+  const { types } = declared;
+  const { use, wants, categories } = field;
+  // A whole number can stand for a text. A fraction or a boolean can only name a known category, and no number is a window's time.
+  const isWhole = types.includes('integer') && !types.includes('number');
+  const isText = types.includes('string') || (use !== 'time' && (isWhole || categories !== undefined));
+  const unfit = [use ?? wants, wants].find(
+    (type) => !READS[type][1].some((each) => types.includes(each)) || (type === 'text' && !isText),
+  );
+  return unfit && ` as ${READS[unfit][0]}, but the schema of ${kind} declares it as ${typesText(types)}`;
+}
+
+/** Warnings for a reload: about recent records that a new schema refuses, and about a schema that is gone. `before`: the hashes by kind. */
+export function trySchemas(
+  schemas: Schemas,
+  before: Readonly<Record<string, string>>,
+  recent: readonly ProposalData[],
+): string[] {
+  const gone = Object.keys(before).filter((kind) => !schemas.has(kind));
+  const refusing = [...schemas].flatMap(([kind, { sha256, breachOf }]) => {
+    const records = recent.filter((item) => item.kind === kind && before[kind] !== sha256);
+    const breaches = records.flatMap(({ data }) => breachOf(data) ?? []);
+    if (breaches.length === 0) return [];
+    return `The new schema of ${kind} would refuse ${breaches.length} of ${records.length} recent records: ${breaches[0]}.`;
+  });
+  return [...refusing, ...gone.map((kind) => `The kind ${kind} has no schema any more.`)];
+}
+
+/** A validator with masks takes only kinds that have a schema, or a misspelt kind would reach all members in plain. */
+export function kindsRefusedByMasks({ models, rulebook, windows, schemas }: PolicyReaders): string[] {
+  if (!schemas.values().some(({ mask }) => mask)) return [];
+  const named = new Set([...[...models, ...windows].map(({ kind }) => kind), ...rulebook.kinds]);
+  return [...named].filter((kind) => kind !== ANY_KIND && !schemas.has(kind));
+}
+
+/** The protections that a policy could have, and lacks. For `pq doctor`, `pq start` and a reload. */
+export function policyAdvice(policy: PolicyReaders): string[] {
+  const { rulebook, windows, schemas } = policy;
+  const kinds = new Set([...windows.map(({ kind }) => kind), ...rulebook.kinds]);
+  const refused = kindsRefusedByMasks(policy);
+  return [
+    ...refused.map(
+      (kind) =>
+        `This validator refuses its clients' records of ${kind}, because it has masks and no schema for that kind. Write one with pq schema, and name it in the setting schemas.`,
+    ),
+    ...[...kinds]
+      .filter((kind) => !schemas.has(kind) && !refused.includes(kind))
+      .map(
+        (kind) =>
+          `The kind ${kind} has no schema, so a client can pass a limit by leaving a field out. Write one with pq schema, and name it in the setting schemas.`,
+      ),
+    ...windows
+      .filter(({ time, late }) => time !== undefined && late === undefined)
+      .map(
+        ({ kind }) =>
+          `The windows of ${kind} take a record of any age, so an old time passes every limit. Add "late": "10min" to their file, or "late": "any" while you replay old tables.`,
+      ),
+    // A vetoed record is not counted at all, so it cannot wait.
+    ...windows
+      .filter((set) => set.time === undefined && limitedIn(set, rulebook, ['reject', 'review', 'approve']).length > 0)
+      .map(
+        ({ kind }) =>
+          `A rule limits a window of ${kind}, but its records state no time. A repeated record counts only once, so stopped records can wait until the window has passed, and then all pass. Add "time" and "late" to the file of windows.`,
+      ),
+    ...windows.flatMap((set) => {
+      const reachMs = Math.max(MAX_AHEAD_MS, lateMsOf(set) ?? Number.POSITIVE_INFINITY);
+      const names = limitedIn(set, rulebook).flatMap(({ name, overMs }) => (overMs < reachMs ? name : []));
+      if (set.late === undefined || names.length === 0) return [];
+      return `Rules limit windows of ${set.kind} (${names.join(', ')}), but false times can move records out of them: back by "late", and up to five minutes ahead. They can then pass a limit together. ${set.late === 'any' ? 'After your replay, set "late" to a time again.' : 'Make each window at least as long as both.'}`;
+    }),
+  ];
+}
+
+/** The windows that count records, and that a rule with one of these verdicts reads. */
+function limitedIn(
+  { kind, windows }: WindowSet,
+  rulebook: Rulebook,
+  verdicts: readonly RuleVerdict[] = RULE_VERDICTS,
+): Window[] {
+  const rules = rulebook.rules.filter((rule) => rule.kind === kind && verdicts.includes(rule.verdict));
+  const read = rules.flatMap((rule) => rulebook.fieldsOf(rule));
+  return windows.filter((window) => !countsLabels(window) && read.some(({ path }) => path === window.name));
+}
+
+/** The fields that these windows sum, and that the schema allows to be negative. */
+function negativeSummandsOf({ windows }: WindowSet, schema: RecordSchema | undefined): string[] {
+  const summed = new Set(windows.flatMap(({ measure, field }) => (measure === 'sum' ? field! : [])));
+  return [...summed].filter((field) => schema && declaredAt(schema.fields, field)?.mayBeNegative);
+}

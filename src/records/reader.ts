@@ -1,0 +1,176 @@
+/**
+ * The one reader of records. Models, forests, rules, windows and tables get their values from this folder, and convert nothing themselves.
+ * A field is a value, absent, or unusable. The folder has no clock and no state of the network. docs/reference/schemas.md states its rules.
+ */
+
+import type { Cell, Column } from './column.ts';
+import type { DeclaredField } from './declared-fields.ts';
+import { FieldNames, type NamedField } from './names.ts';
+import type { ProposalData } from './proposals.ts';
+import type { Data, Unusable, ValueType } from './values.ts';
+
+/** A record as the reader needs it. Only some models need its text. */
+export type RecordData = Pick<ProposalData, 'data'> & Partial<ProposalData>;
+
+/** Says how a record breaks its schema; undefined if it does not. */
+export type SchemaCheck = (data: Data) => string | undefined;
+
+/** `isOwn`: the record comes from a client of this member, so it must not have undeclared fields either. */
+export type RecordCheck = (data: Data, isOwn: boolean) => string | undefined;
+
+/** Records that are read together. Each column is made once, when a first model, rule or window wants it. */
+class Batch {
+  readonly reader: RecordReader;
+  readonly ownBreaches: readonly (string | undefined)[] | undefined;
+  readonly breaches: readonly (string | undefined)[] | undefined;
+  readonly problems: readonly (ReadonlyMap<string, Unusable> | undefined)[];
+  readonly #records: readonly Data[];
+  #columns: Map<unknown, readonly unknown[]> | undefined;
+
+  constructor(reader: RecordReader, records: readonly Data[], names: FieldNames, check: RecordCheck | undefined) {
+    this.reader = reader;
+    this.ownBreaches = check && records.map((data) => check(data, true));
+    this.breaches = this.ownBreaches?.map((breach, row) => breach && check!(records[row]!, false));
+    this.problems = records.map((data) => names.problemsIn(data));
+    this.#records = records;
+  }
+
+  cellOf(column: Column, row: number): unknown {
+    if (this.#records.length === 1) return column.cellOf(column.find(this.#records[0]!), this.reader.declared);
+    this.#columns ??= new Map();
+    let cells = this.#columns.get(column.key);
+    if (cells === undefined) {
+      cells = this.#records.map((data) => column.cellOf(column.find(data), this.reader.declared));
+      this.#columns.set(column.key, cells);
+    }
+    return cells[row];
+  }
+}
+
+/** A record whose fields can be read as columns. Prefer {@link value} to `data`, which may have to be parsed first. */
+export abstract class ReadRecord implements ProposalData {
+  readonly kind: string;
+  readonly #reader: RecordReader;
+
+  constructor(kind: string, reader: RecordReader) {
+    this.kind = kind;
+    this.#reader = reader;
+  }
+
+  get reader(): RecordReader {
+    return this.#reader;
+  }
+
+  /** Says how the record breaks the schema of its kind, apart from undeclared fields that nothing reads. It never quotes a value. */
+  abstract get breach(): string | undefined;
+  abstract get data(): Data;
+  abstract get text(): string;
+  abstract value<Type extends ValueType>(column: Column<Type>): Cell<Type>;
+
+  /** The text as it was proposed, without any windows. */
+  get proposedText(): string {
+    return this.text;
+  }
+
+  /** As {@link breach}, for a record of this member's clients. Every undeclared field counts. */
+  get ownBreach(): string | undefined {
+    return this.breach;
+  }
+
+  /** The problem that another name of the record makes for a column. */
+  problemOf(_column: Column): Unusable | undefined {
+    return undefined;
+  }
+}
+
+/** Call it before users' code gets an item. That code may copy the item or write it as JSON, which leaves getters out. */
+export function withOwnData(item: ProposalData): ProposalData {
+  if (!(item instanceof ReadRecord) || Object.hasOwn(item, 'data')) return item;
+  return Object.defineProperty(item, 'data', { value: item.data, enumerable: true });
+}
+
+/** A record with its row in a batch. */
+class ParsedRecord extends ReadRecord {
+  readonly data: Data;
+  readonly #item: RecordData;
+  readonly #batch: Batch;
+  readonly #row: number;
+
+  constructor(item: RecordData, batch: Batch, row: number) {
+    super(item.kind ?? '', batch.reader);
+    this.data = item.data;
+    this.#item = item;
+    this.#batch = batch;
+    this.#row = row;
+  }
+
+  get text(): string {
+    return this.#item.text ?? '';
+  }
+
+  get breach(): string | undefined {
+    return this.#batch.breaches?.[this.#row];
+  }
+
+  override get ownBreach(): string | undefined {
+    return this.#batch.ownBreaches?.[this.#row];
+  }
+
+  override problemOf({ path }: Column): Unusable | undefined {
+    return this.#batch.problems[this.#row]?.get(path);
+  }
+
+  value<Type extends ValueType>(column: Column<Type>): Cell<Type> {
+    return this.problemOf(column) ?? (this.#batch.cellOf(column, this.#row) as Cell<Type>);
+  }
+}
+
+export class RecordReader {
+  /** The fields of the schema, by path. */
+  readonly declared: ReadonlyMap<string, DeclaredField> | undefined;
+  readonly #fields: readonly NamedField[];
+  readonly #check: RecordCheck | undefined;
+  #names: FieldNames | undefined;
+  /** For another reader: a reader of the fields of both. */
+  readonly #joined = new WeakMap<RecordReader, RecordReader>();
+
+  /** `fields`: all that anybody wants of these records. */
+  constructor(fields: readonly NamedField[], check?: RecordCheck, declared?: RecordReader['declared']) {
+    this.declared = declared;
+    this.#fields = fields;
+    this.#check = check;
+  }
+
+  get names(): FieldNames {
+    this.#names ??= new FieldNames(this.#fields);
+    return this.#names;
+  }
+
+  /** Reads records of one kind together. */
+  read(items: readonly RecordData[]): ReadRecord[] {
+    const records = items.map(({ data }) => data);
+    const batch = new Batch(this, records, this.names, this.#check);
+    return items.map((item, row) => new ParsedRecord(item, batch, row));
+  }
+
+  /** Reads one record, unless a reader with all of this one's fields has read it already. */
+  of(item: RecordData): ReadRecord {
+    if (!(item instanceof ReadRecord)) return this.read([item])[0]!;
+    const reader = this.#joined.get(item.reader) ?? this.#join(item.reader);
+    return reader === item.reader ? item : reader.read([item])[0]!;
+  }
+
+  /** A reader of the same fields, for records whose schema was checked before. */
+  withoutSchema(): RecordReader {
+    return new RecordReader(this.#fields, undefined, this.declared);
+  }
+
+  #join(other: RecordReader): RecordReader {
+    const known = new Set(other.#fields.map(({ path, spelling }) => `${spelling} ${path}`));
+    const lacking = this.#fields.filter(({ path, spelling }) => !known.has(`${spelling} ${path}`));
+    const joined =
+      lacking.length === 0 ? other : new RecordReader([...other.#fields, ...lacking], undefined, other.declared);
+    this.#joined.set(other, joined);
+    return joined;
+  }
+}

@@ -1,0 +1,154 @@
+/** The functions that compare values and look into lists, maps and objects. They count their own steps. */
+import {
+  type CelFunc,
+  type CelList,
+  type CelMap,
+  CelScalar,
+  type CelValue,
+  celEnv,
+  celFunc,
+  celList,
+  isCelList,
+  isCelMap,
+  listType,
+  mapType,
+} from '@bufbuild/cel';
+import { foldedName } from '../names.ts';
+import { Unusable } from '../values.ts';
+import { numberOr, sameScalars } from './comparisons.ts';
+import { type Evaluation, NO_LIST } from './evaluation.ts';
+import { isInterval, withIntervals } from './intervals.ts';
+import { MISSPELT, SPLIT } from './key-spellings.ts';
+import { stepsFor } from './meter.ts';
+import { constantSearch } from './searches.ts';
+
+const { BOOL, DOUBLE, DYN, INT, STRING, UINT } = CelScalar;
+const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
+/** A text that is compared with a number must be parsed. */
+const MIXED_STEPS = 3;
+/** The places of a sparse array, and the names in which serializers wrap a value or a list. */
+const LIST_KEY = /^(?:0|[1-9]\d{0,2}|\$?(?:values?|items?|id))$/i;
+const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
+/** The elements of the lists that `filter` and `map` are building. */
+const growing = new WeakMap<CelList, CelValue[]>();
+
+export function collectionFunctions(run: Evaluation): CelFunc[] {
+  return [
+    celFunc('_==_', [DYN, DYN], BOOL, (left, right) => same(run, left, right)),
+    celFunc('_!=_', [DYN, DYN], BOOL, (left, right) => !same(run, left, right)),
+    celFunc('@in', [DYN, LIST], BOOL, (value, list) => {
+      for (let i = 0; i < list.size; i++) if (same(run, value, list.get(i)!)) return true;
+      return false;
+    }),
+    ...[STRING, DOUBLE, INT, UINT, BOOL, DYN].map((type) =>
+      celFunc('@in', [type, MAP], BOOL, (key, map) => {
+        if (entryOf(run, map, key) !== undefined) return true;
+        const wanted = numberOr(key);
+        if (!run.inputs?.objectOf(map) || (typeof wanted !== 'string' && typeof wanted !== 'number')) return false;
+        const finds = constantSearch('@in', wanted);
+        if (textsIn(run, map).some((each) => finds(each, run.meter))) throw new Error(NO_LIST);
+        return false;
+      }),
+    ),
+    celFunc('@index', [DYN, DYN], DYN, (holder, key) => {
+      if (isCelMap(holder)) return present(entryOf(run, holder, key));
+      const place = numberOr(key);
+      return present(isCelList(holder) && Number.isInteger(place) ? holder.get(place as number) : undefined);
+    }),
+    celFunc('@field', [DYN, INT], DYN, (holder, number) => present(fieldOf(run, holder, number))),
+    celFunc('@has', [DYN, INT], BOOL, (holder, number) => {
+      const value = fieldOf(run, holder, number);
+      return value !== undefined && !run.isBlank(value);
+    }),
+    celFunc('@range', [DYN, INT], DYN, (range, number) => {
+      if (isInterval(range)) throw new Error(range.problem);
+      const loop = run.loops[Number(number)]!;
+      const { steps, readsKeys, searches } = loop;
+      if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
+      if (!isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
+      const keys = [...range.keys()];
+      for (const key of keys as string[]) if (!run.inputs.declares(range, key)) run.keySpellings.add(key);
+      if (readsKeys || run.inputs.isDeclaredObject(range)) return range;
+      const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
+      const forValues = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
+      const seeksValue = forValues.some((finds) => textsIn(run, range).some((text) => finds(text, run.meter)));
+      // A loop that names every key and no value is about keys.
+      if (sought.length === keys.length && !seeksValue) return range;
+      if (isLikeList(range) && sought.length === 0) throw new Error(NO_LIST);
+      if (!run.loopsOverKeys.includes(loop)) run.loopsOverKeys.push(loop);
+      if (!run.loopsOverValues.includes(loop)) return range;
+      const texts = textsIn(run, range);
+      run.meter.spend(texts.length * steps);
+      return celList(seeksValue ? texts : [...texts, ...sought]);
+    }),
+    celFunc('@append', [LIST, DYN], LIST, (list, element) => {
+      const elements = growing.get(list) ?? [];
+      if (elements.push(element) > 1) return list;
+      const begun = celList(elements);
+      growing.set(begun, elements);
+      return begun;
+    }),
+  ];
+}
+
+/** The texts and numbers at any depth of an object, all as texts. */
+function textsIn(run: Evaluation, map: CelMap): string[] {
+  const texts: string[] = [];
+  const open: CelValue[] = [map];
+  // The loop also visits the entries that are added while it runs.
+  for (const value of open) {
+    run.meter.spend(1);
+    if (typeof value === 'string' || typeof value === 'number') texts.push(String(value));
+    else if (isCelMap(value) || isCelList(value)) for (const inner of value.values()) open.push(inner);
+  }
+  return texts;
+}
+
+function isLikeList(map: CelMap): boolean {
+  return map.size > 0 && [...map.keys()].every((key) => LIST_KEY.test(key as string));
+}
+
+function present(value: CelValue | undefined): CelValue {
+  if (value === undefined) throw new Error('an element or a field inside a value is missing');
+  return value;
+}
+
+function same(run: Evaluation, left: CelValue, right: CelValue): boolean {
+  const isMixed = (typeof left === 'string') !== (typeof right === 'string');
+  run.meter.spend((isMixed ? MIXED_STEPS : 1) + Math.max(stepsFor(left), stepsFor(right)));
+  if (isInterval(left) || isInterval(right)) return withIntervals('_==_', [left, right]) as boolean;
+  if (isCelList(left) && isCelList(right))
+    return left.size === right.size && [...left].every((each, i) => same(run, each, right.get(i)!));
+  if (typeof left === 'string' && typeof right === 'string' && run.plain(left) !== run.plain(right)) {
+    run.keySpellings.missedName(left, right);
+    run.keySpellings.missedName(right, left);
+  }
+  const scalar = (value: CelValue): unknown => numberOr(run.plain(value));
+  return sameScalars(scalar(left), scalar(right)) ?? (STANDARD_EQUALS.call(0, undefined, [left, right]) as boolean);
+}
+
+/** A map finds its keys as a list finds its elements. */
+function entryOf(run: Evaluation, map: CelMap, key: CelValue): CelValue | undefined {
+  run.meter.spend(1 + stepsFor(key));
+  const exact = typeof key === 'string' ? map.get(key) : undefined;
+  if (exact !== undefined) return exact;
+  for (const [each, value] of map) if (same(run, key, each)) return value;
+  if (typeof key !== 'string' || run.inputs?.objectOf(map) === undefined) return undefined;
+  const folded = foldedName(key);
+  const names = Array.from(map.keys(), (name) => foldedName(name as string));
+  if (names.includes(folded)) throw new Error(MISSPELT);
+  const isWanted = run.holderNames.has(folded) || run.keySpellings.isQuoted(folded);
+  if (isWanted && names.some((name) => name.startsWith(`${folded}.`))) throw new Error(SPLIT);
+  return undefined;
+}
+
+function fieldOf(run: Evaluation, holder: CelValue, number: bigint): CelValue | undefined {
+  const column = run.innerColumns[Number(number)]!;
+  if (holder === null) return undefined;
+  if (!isCelMap(holder)) throw new Error(`the value around ${column.path} is no object`);
+  const object = run.inputs?.objectOf(holder);
+  if (object === undefined) return entryOf(run, holder, column.path);
+  const value = object.value(column);
+  if (value instanceof Unusable) throw new Error(`${column.path} ${value.problem}`);
+  return holder.get(column.path);
+}

@@ -1,0 +1,173 @@
+/** Compiles the conditions of rules. This file loads the CEL library, so it is imported on demand. */
+import { isCelError, parse, plan, unparse } from '@bufbuild/cel';
+import { PqError } from '../../errors.ts';
+import type { DeclaredFields } from '../declared-fields.ts';
+import type { Field } from '../fields.ts';
+import { type ReadRecord, type RecordData, RecordReader } from '../reader.ts';
+import type { Window } from '../windows/window-set.ts';
+import { type Ceiling, ceilingOf, isBeyond } from './ceilings.ts';
+import { convertDecimals } from './decimal-reading.ts';
+import { Evaluation } from './evaluation.ts';
+import { environmentOf } from './functions.ts';
+import { Inputs } from './inputs.ts';
+import { MAX_RULE_STEPS } from './limits.ts';
+import { type Reads, readsOf } from './masked-reads.ts';
+import { ownMaximaIn } from './own-maximum.ts';
+import { plainReading } from './plain-reading.ts';
+import { Program } from './program.ts';
+import { type Lists, Mistake, mayBeTruth, Rewriter } from './rewrite.ts';
+import { type Comparison, type Role, Roles, sharedRoles, typeFor } from './roles.ts';
+import type { Expr } from './syntax.ts';
+
+export interface Condition {
+  /** A field is optional if the condition asks for it with `has`. Read them after the last condition is compiled, which may change their types. */
+  readonly fields: readonly Field[];
+  /** For each limit that its window cannot reach, the reason. */
+  readonly unreachable: readonly string[];
+  /** See {@link ownMaximaIn}. */
+  readonly ownMaxima: readonly Window[];
+  readonly reads: Reads;
+  readonly program: Pick<Program, 'quick' | 'test'>;
+}
+
+/** Forms of other languages, and their form in CEL. */
+const HINTS: readonly (readonly [RegExp, string])[] = [
+  [/\bnot\s+in\b/i, 'write !(payee in blocked)'],
+  [/\b(?:and|or|not)\b/i, 'write && for and, || for or, and ! for not'],
+  [/(?<![=!<>])=(?!=)|===|!==|<>|=>|=</, 'compare with ==, !=, <= or >='],
+  [/(?<![&|])[&|](?![&|])/, 'write && for and, and || for or'],
+  [/[“”„‘’]/, 'put texts in straight quotes'],
+  [/\d[,_]\d/, 'write numbers such as 10000.5'],
+];
+const FORM = 'write it like amount > 100 && data["card type"] == "debit"';
+
+/** The conditions of one kind of records. */
+export class Compiler {
+  readonly #run = new Evaluation();
+  readonly #env = environmentOf(this.#run);
+  readonly #lists: Lists;
+  readonly #windows: readonly Window[];
+  /** It has an entry for every window. */
+  readonly #ceilings: ReadonlyMap<string, Ceiling | undefined>;
+  readonly #conditions: Condition[] = [];
+  readonly #comparisons: Comparison[] = [];
+  /** The roles of fields in all windows and conditions. */
+  readonly #roles: Map<string, readonly Role[]>;
+  #readers: { readonly outer: RecordReader; readonly inner: RecordReader } | undefined;
+
+  constructor(lists: Lists, windows: readonly Window[]) {
+    this.#lists = lists;
+    this.#windows = windows;
+    const ids = windows.flatMap((window) => [...window.by, ...(window.for ?? [])]);
+    this.#roles = new Map(ids.map((path) => [path, ['id']]));
+    this.#ceilings = new Map(windows.map((window) => [window.name, ceilingOf(window)]));
+  }
+
+  /** Reads a record once for all conditions. Call it after the last one is compiled. */
+  read(item: RecordData): ReadRecord {
+    this.#readers ??= {
+      outer: new RecordReader(this.#conditions.flatMap(({ fields }) => fields)),
+      inner: new RecordReader(
+        Array.from(new Set(this.#run.innerColumns.map(({ path }) => path)), (path) => ({ path, wants: 'value' })),
+      ),
+    };
+    return this.#readers.outer.of(item);
+  }
+
+  /** A result of {@link read}, as the library takes it. */
+  inputsOf(record: ReadRecord): Inputs {
+    return new Inputs(record, this.#readers!.inner);
+  }
+
+  /** `lists` replaces the usual lists for this condition. Throws `CONFIG_RULE`. */
+  compile(rule: string, when: string, lists = this.#lists): Condition {
+    try {
+      const condition = this.#compile(when, lists);
+      this.#conditions.push(condition);
+      return condition;
+    } catch (cause) {
+      if (!(cause instanceof Mistake)) throw cause;
+      throw new PqError('CONFIG_RULE', `The rule ${rule} (${when}) ${cause.message}.`, { rule }, cause);
+    }
+  }
+
+  #compile(when: string, lists: Lists): Condition {
+    const expr = parsed(when);
+    if (!mayBeTruth(expr)) throw new Mistake(`is neither true nor false: ${FORM}`);
+    const ownMaxima = ownMaximaIn(expr, this.#windows);
+    const rewriter = this.#rewrite(expr, lists);
+    for (const call of rewriter.constantCalls) {
+      this.#run.meter.left = MAX_RULE_STEPS;
+      if (!isCelError(plan(this.#env, call)())) continue;
+      const forms = 'Times look like timestamp("2026-01-31T08:00:00Z") and duration("36h")';
+      throw new Mistake(`has ${unparse(call)}, which cannot be computed. ${forms}`);
+    }
+    this.#comparisons.push(...rewriter.comparisons);
+    const rolesOf = (path: string): readonly Role[] => this.#roles.get(path) ?? [];
+    for (const { path, roles } of rewriter.uses) this.#roles.set(path, [...rolesOf(path), ...roles]);
+    const typed = (): Field[] =>
+      Array.from(
+        Map.groupBy(rewriter.uses, ({ path }) => path),
+        ([path, uses]) => {
+          const own = uses.flatMap(({ roles }) => [...roles]);
+          const type = typeFor(own.length > 0 ? own : sharedRoles(path, this.#comparisons, rolesOf));
+          return { path, ...type, isOptional: uses.some(({ isTest }) => isTest) };
+        },
+      );
+    const unreachable = rewriter.limits.flatMap(({ path, operator, number }) => {
+      const ceiling = this.#ceilings.get(path);
+      return ceiling !== undefined && isBeyond(ceiling, operator, number) ? ceiling.problem : [];
+    });
+    let fields: Field[] | undefined;
+    return {
+      get fields() {
+        fields ??= typed();
+        return fields;
+      },
+      unreachable,
+      ownMaxima,
+      reads: readsOf(expr, rewriter),
+      program: this.#underSchemas(when, lists, this.#programOf(expr, rewriter)),
+    };
+  }
+
+  #rewrite(expr: Expr, lists: Lists): Rewriter {
+    const rewriter = new Rewriter(this.#env, this.#run, lists, [...this.#ceilings.keys()]);
+    rewriter.rewrite(expr);
+    return rewriter;
+  }
+
+  #programOf(expr: Expr, rewriter: Rewriter): Program {
+    const plans = { written: plan(this.#env, expr), plain: plan(this.#env, plainReading(expr, rewriter.asWritten)) };
+    return new Program(expr, plans, rewriter, this.#run, this.#ceilings);
+  }
+
+  /** A schema can change while the rules stay. So a condition that computes with declared texts is compiled again at a schema's first record. */
+  #underSchemas(when: string, lists: Lists, usual: Program): Condition['program'] {
+    const programs = new WeakMap<DeclaredFields, Program>();
+    const compile = (declared: DeclaredFields): Program => {
+      const expr = parsed(when);
+      const isChanged = convertDecimals(expr, declared, new Roles([...this.#ceilings.keys()]));
+      const program = isChanged ? this.#programOf(expr, this.#rewrite(expr, lists)) : usual;
+      programs.set(declared, program);
+      return program;
+    };
+    const under = (declared: DeclaredFields | undefined): Program =>
+      declared === undefined ? usual : (programs.get(declared) ?? compile(declared));
+    return {
+      quick: usual.quick && ((record) => under(record.reader.declared).quick?.(record)),
+      test: (inputs, steps, strict) => under(inputs.declared).test(inputs, steps, strict),
+    };
+  }
+}
+
+function parsed(when: string): Expr {
+  try {
+    return parse(when).expr;
+  } catch (cause) {
+    const { location } = cause as { location?: { start: { offset: number } } };
+    const bare = when.replace(/"[^"]*"|'[^']*'/g, '""');
+    const hint = HINTS.find(([form]) => form.test(bare))?.[1] ?? FORM;
+    throw new Mistake(`cannot be read from character ${(location?.start.offset ?? 0) + 1} on: ${hint}`, { cause });
+  }
+}

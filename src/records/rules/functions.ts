@@ -1,0 +1,143 @@
+/**
+ * The functions of conditions: those of CEL, with a count of their work. Some differ from CEL, because records are JSON. Whole and
+ * fractional numbers mix, and values of different types cannot be compared, so that no client avoids a rule by the way it writes a value.
+ */
+import {
+  type CelEnv,
+  type CelFunc,
+  CelScalar,
+  type CelValue,
+  celEnv,
+  celFunc,
+  celMethod,
+  isCelError,
+  isCelList,
+  listType,
+} from '@bufbuild/cel';
+import { plainText, scalarOf, Unusable } from '../values.ts';
+import { ARITHMETIC } from './arithmetic.ts';
+import { collectionFunctions } from './collections.ts';
+import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
+import { CONVERSIONS } from './decimal-reading.ts';
+import { RESPELT } from './entry-list.ts';
+import type { Evaluation } from './evaluation.ts';
+import { INTERVAL_FUNCTIONS, isInterval, withIntervals } from './intervals.ts';
+import { ignoringCapitals } from './key-spellings.ts';
+import { CHARACTERS_PER_STEP } from './limits.ts';
+import { stepsFor } from './meter.ts';
+import { TEXT_FUNCTIONS } from './text-functions.ts';
+import { TIME_FUNCTIONS } from './time-functions.ts';
+
+const { BOOL, DOUBLE, DYN, INT, STRING } = CelScalar;
+const LIST = listType(DYN);
+/** Each call with a time zone makes a date formatter. */
+const TIME_ZONE_STEPS = 500;
+const TEXT_SEARCHES = { contains: 'includes', startsWith: 'startsWith', endsWith: 'endsWith' } as const;
+
+export function environmentOf(run: Evaluation): CelEnv {
+  const { meter, lookups, patterns, keySpellings } = run;
+  const standard = [...celEnv({ funcs: [...TEXT_FUNCTIONS, ...TIME_FUNCTIONS] }).funcs];
+  const own = [
+    ...Object.entries(ARITHMETIC).flatMap(([name, compute]) =>
+      [[INT, DOUBLE], [DOUBLE, INT], [DOUBLE, DOUBLE], ...(name === '_/_' ? [[INT, INT]] : [])].map((types) =>
+        celFunc(name, [types[0]!, types[1]!], DOUBLE, (left, right) => compute(Number(left), Number(right))),
+      ),
+    ),
+    // The library chains the two lists, which makes each later access slower.
+    celFunc('_+_', [LIST, LIST], LIST, (left, right) => [...left, ...right]),
+    celFunc('_+_', [STRING, STRING], STRING, (left, right) => {
+      if (numberSpelt(left) === undefined || numberSpelt(right) === undefined) return left + right;
+      throw new Error(
+        'it adds texts that spell numbers: write double(FIELD) to add them, or string(FIELD) to join them',
+      );
+    }),
+    celFunc('@join', [STRING, STRING], STRING, (left, right) => left + right),
+    // An operator that begins with @ has a quoted constant on one side.
+    ...Object.entries(ORDERINGS).flatMap(([operator, holds]) =>
+      [operator, operator.replace('_', '@')].map((name) =>
+        celFunc(name, [STRING, STRING], BOOL, (left, right) =>
+          agreed(ordersOfTexts(run.plain(left), run.plain(right), name !== operator).map(holds)),
+        ),
+      ),
+    ),
+    ...standard
+      .filter(({ id }) => /^u?int\(string\)$/.test(id))
+      .map((convert) =>
+        celFunc(convert.name, [STRING], DYN, (text) => {
+          if (typeof scalarOf(plainText(text)) !== 'number') throw new Error('it is no decimal number');
+          return resultOf(convert, undefined, [plainText(text)]);
+        }),
+      ),
+    celFunc('string', [DOUBLE], STRING, (number) => {
+      requireDigits(number);
+      return String(number);
+    }),
+    celFunc('double', [STRING], DOUBLE, (text) => {
+      const number = scalarOf(run.plain(text));
+      return typeof number === 'number' ? number : Number.NaN;
+    }),
+    celFunc('@listed', [DYN, INT], BOOL, (value, number) => {
+      const { list, subject, isField } = lookups[Number(number)]!;
+      if (isField && run.isBlank(value)) throw new Error(`${subject} has only blanks`);
+      const found = list.has(isCelList(value) ? [] : numberOr(value));
+      if (found === RESPELT && run.looseMatch === 'found') return true;
+      if (found === RESPELT) run.looseMatch = 'seen';
+      if (found instanceof Unusable) throw new Error(`${subject} ${found.problem}`);
+      if (!found) keySpellings.missed(value, (name) => list.hasName(name));
+      return found;
+    }),
+    celFunc('@matches', [STRING, INT], BOOL, (text, number) => {
+      const pattern = patterns[Number(number)]!;
+      meter.spend((text.length * pattern.re2().prog.numInst()) / CHARACTERS_PER_STEP);
+      if (pattern.test(text) || (run.isPlain && text !== text.trim() && pattern.test(text.trim()))) return true;
+      keySpellings.missed(text, (name) => ignoringCapitals(pattern).test(name));
+      return false;
+    }),
+    ...Object.entries(TEXT_SEARCHES).map(([name, method]) =>
+      celMethod(name, STRING, [STRING], BOOL, function (this: string, part) {
+        if (this[method](part)) return true;
+        keySpellings.missedPart(this, method, part);
+        return false;
+      }),
+    ),
+    celFunc('@plain', [DYN], DYN, (value) => run.plain(value)),
+    // The condition's own texts keep their blanks, as in `contains(" bet ")`.
+    celFunc('@normalized', [STRING], STRING, (text) => text.normalize('NFKC')),
+    celFunc('@found', [DYN], BOOL, (value) => value !== -1n),
+  ];
+  const funcs = [...standard, ...own, ...INTERVAL_FUNCTIONS].map((func) => metered(func, run));
+  const conversions = Object.entries(CONVERSIONS).map(([name, convert]) =>
+    celFunc(name, [DYN], DYN, (value) => {
+      meter.spend(stepsFor(value));
+      return convert(value);
+    }),
+  );
+  return celEnv({ funcs: [...funcs, ...conversions, ...collectionFunctions(run)] });
+}
+
+function metered(func: CelFunc, run: Evaluation): CelFunc {
+  const { meter } = run;
+  const { name, target } = func;
+  const least = target?.name === 'google.protobuf.Timestamp' && func.arguments.length > 0 ? TIME_ZONE_STEPS : 1;
+  function call(this: CelValue | undefined, ...args: CelValue[]): CelValue {
+    meter.spend(args.reduce((sum: number, each) => sum + stepsFor(each), least + stepsFor(this)));
+    if (isInterval(this)) throw new Error(this.problem);
+    if (args.some(isInterval)) return withIntervals(name, args);
+    const result = resultOf(func, this, args);
+    // Every comparison with NaN is false, which would silence a rule.
+    if (typeof result === 'number' && !Number.isFinite(result))
+      throw new Error(/^_[/%]_$/.test(name) ? 'it divides by zero' : 'a result is no finite number');
+    meter.spend(stepsFor(result));
+    return result;
+  }
+  return target === undefined
+    ? celFunc(name, func.arguments, DYN, call)
+    : celMethod(name, target, func.arguments, DYN, call);
+}
+
+function resultOf(func: CelFunc, target: CelValue | undefined, args: CelValue[]): CelValue {
+  const result = func.call(0, target, args)!;
+  if (!isCelError(result)) return result;
+  // Errors of conversions quote the value, which must not reach the log.
+  throw /^[a-z]\w*$/.test(func.name) ? new Error(`${func.name}() cannot use its value`) : result;
+}

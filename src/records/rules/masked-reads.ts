@@ -1,0 +1,61 @@
+/** Tells whether a condition can be computed on a masked record. */
+import type { RecordSchema } from '../schema.ts';
+import type { Window } from '../windows/window-set.ts';
+import { secondSpellingOf } from './allow-list.ts';
+import type { EntryList } from './entry-list.ts';
+import type { Rewriter } from './rewrite.ts';
+import { callOf, type Expr } from './syntax.ts';
+
+/** The ways in which a condition uses fields. */
+export interface Reads {
+  /** The fields that stand in `has`. */
+  readonly tested: readonly string[];
+  /** Each `FIELD in LIST`. A match can only push the condition towards `favours`, unless that is undefined. */
+  readonly listed: readonly { readonly path: string; readonly list: string; readonly favours: boolean | undefined }[];
+  /** The fields that are used in any other way. */
+  readonly computed: readonly string[];
+}
+
+/** `root`: the condition that `rewriter` has rewritten. */
+export function readsOf(root: Expr, { uses, fieldLookups, computed }: Rewriter): Reads {
+  const favoured = new Map([[root, true]]);
+  // The loop also visits the entries that are added while it runs.
+  for (const [expr, result] of favoured) {
+    const { function: name = '', args = [] } = callOf(expr) ?? {};
+    if (name === '!_') favoured.set(args[0]!, !result);
+    if (['_&&_', '_||_', '_?_:_'].includes(name))
+      for (const part of args.slice(name === '_?_:_' ? 1 : 0)) favoured.set(part, result);
+  }
+  return {
+    tested: uses.flatMap(({ path, isTest }) => (isTest ? path : [])),
+    listed: fieldLookups.map(({ expr, path, list }) => ({ path, list, favours: favoured.get(expr) })),
+    computed: [...computed],
+  };
+}
+
+/** Says why a rule needs the plain record, in words that continue its name. Undefined if the masked record is enough. */
+export async function plainNeedOf(
+  { tested, listed, computed }: Reads,
+  approves: boolean,
+  { mask, plain }: RecordSchema,
+  windows: readonly Window[],
+  lists: ReadonlyMap<string, EntryList>,
+): Promise<string | undefined> {
+  const isClosed = (path: string): boolean => !mask!.isOpen(path) && !windows.some(({ name }) => name === path);
+  const isShared = (path: string): boolean => mask!.modes.get(path) === 'shared';
+  const unshared = [...tested, ...listed.map(({ path }) => path)].filter((path) => !isShared(path));
+  const hidden = [...computed, ...unshared].find(isClosed);
+  if (hidden !== undefined) {
+    const remedy = isShared(hidden)
+      ? `Use it only as has(${hidden}) or ${hidden} in LIST`
+      : 'Read open fields and windows';
+    return `reads ${hidden}, which the mask of ${mask!.kind} hides from the voters. ${remedy}, or write verdict: veto`;
+  }
+  for (const { path, list, favours } of listed) {
+    if (!isShared(path) || favours === !approves) continue;
+    const way = await secondSpellingOf(plain!, path, lists.get(list)!);
+    if (way !== undefined)
+      return `lets ${path} in ${list} help to approve, but the schema also allows an entry with ${way}, and both get one pseudonym. Make ${path} an integer with "minimum": 0, or give it a pattern or an enum that allows one spelling`;
+  }
+  return undefined;
+}

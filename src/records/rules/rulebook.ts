@@ -1,0 +1,265 @@
+/**
+ * Rules: conditions in CEL that an operator writes in the settings, and the lists that they look into. This folder compiles and evaluates
+ * them. It reads no files. docs/rules.md describes them.
+ */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MASK_FIELD } from '../../app/masked-format.ts';
+import { PqError } from '../../errors.ts';
+import type { Budget } from '../budget.ts';
+import type { Field } from '../fields.ts';
+import type { Mask } from '../mask.ts';
+import type { ProposalData } from '../proposals.ts';
+import type { Schemas } from '../schema.ts';
+import type { WindowSet } from '../windows/window-set.ts';
+import { forRules } from '../windows/window-values.ts';
+import type { Compiler, Condition } from './conditions.ts';
+import type { EntryList } from './entry-list.ts';
+import type { Inputs } from './inputs.ts';
+import { MAX_RECORD_STEPS, MAX_RULE_STEPS } from './limits.ts';
+import { plainNeedOf, type Reads } from './masked-reads.ts';
+import type { Lists } from './rewrite.ts';
+
+/** The strictest first. Of several rules that fire, the strictest counts. */
+export const RULE_VERDICTS = ['veto', 'reject', 'review', 'approve'] as const;
+export type RuleVerdict = (typeof RULE_VERDICTS)[number];
+/** The condition of the rule that fires if no other does. */
+export const OTHERWISE = 'otherwise';
+/** Time after which the rules let other work of the process run, milliseconds. */
+const TURN_MS = 2;
+
+/** A rule as a policy describes it. */
+export interface PolicyRule {
+  readonly kind: string;
+  /** The operator's name for it, or its kind and its number: `card.2`. */
+  readonly name: string;
+  readonly when: string;
+  readonly verdict: RuleVerdict;
+  readonly reason?: string;
+}
+
+export interface PolicyList {
+  readonly name: string;
+  readonly entries: number;
+  readonly sha256: string;
+}
+
+/** The answer of the rules on one record. A node stores it as JSON. */
+export interface RuleOutcome {
+  /** Absent if no rule has fired. */
+  readonly verdict?: RuleVerdict;
+  /** Names of the rules that have fired. */
+  readonly fired: readonly string[];
+  /** Says how the record breaks its schema. Then nothing approves it. */
+  readonly breach?: string;
+  /** The rules that could not be computed. */
+  readonly failed?: readonly { readonly name: string; readonly problem: string }[];
+}
+
+/** True if slow models must not settle the record: it breaks its schema, a rule asks for a person, or a rule that might have stopped it could not be computed. */
+export function needsPerson(outcome: RuleOutcome | undefined): boolean {
+  return outcome?.verdict === 'review' || (outcome?.failed ?? outcome?.breach) !== undefined;
+}
+
+interface CompiledRule extends PolicyRule {
+  /** Undefined for {@link OTHERWISE}. */
+  readonly condition: Condition | undefined;
+  /** True for a veto that cannot be computed on a masked record. It applies only to this member's own records, and casts no vote. */
+  readonly needsPlain?: boolean;
+}
+
+/** The parts that the rules of masked kinds need. */
+export interface Masking {
+  readonly schemas: Schemas;
+  /** Lists in which these look-ups also find pseudonyms. */
+  readonly listsFor: (mask: Mask, listed: Reads['listed']) => Promise<Lists>;
+}
+
+/** The rules of a kind that decide on its veto. `otherwise` depends on all others. */
+function decidingVeto(rules: readonly CompiledRule[]): readonly CompiledRule[] {
+  const vetoes = rules.filter(({ verdict }) => verdict === 'veto');
+  return vetoes.some(({ when }) => when === OTHERWISE) ? rules : vetoes;
+}
+
+export class Rulebook {
+  static readonly EMPTY = new Rulebook([], new Map(), new Map());
+  readonly rules: readonly PolicyRule[];
+  readonly lists: readonly PolicyList[];
+  /** For each kind that has a veto, the fields on which its vetoes depend. */
+  readonly vetoes: ReadonlyMap<string, ReadonlySet<string>>;
+  /** Warnings about limits that their windows cannot reach. */
+  readonly warnings: readonly string[];
+  readonly #lists: ReadonlyMap<string, EntryList>;
+  readonly #compilers: ReadonlyMap<string, Compiler>;
+  readonly #byKind: ReadonlyMap<string, readonly CompiledRule[]>;
+
+  private constructor(
+    rules: readonly CompiledRule[],
+    lists: ReadonlyMap<string, EntryList>,
+    compilers: ReadonlyMap<string, Compiler>,
+  ) {
+    this.#lists = lists;
+    this.#compilers = compilers;
+    this.warnings = rules.flatMap(({ name, condition }) => [
+      ...Array.from(
+        new Set(condition?.unreachable),
+        (problem) =>
+          `The rule ${name} has a limit that its window cannot reach, so records may stay undecided. The window ${problem}.`,
+      ),
+      ...Array.from(
+        new Set(condition?.ownMaxima),
+        (window) =>
+          `The rule ${name} has a comparison that cannot fire: the window ${window.name} includes the record itself, so ${window.field} never exceeds it. Give the window "only": "approved".`,
+      ),
+    ]);
+    this.rules = rules.map(({ condition, needsPlain, ...rule }) => rule);
+    this.lists = Array.from(lists, ([name, { size, sha256 }]) => ({ name, entries: size, sha256 }));
+    this.#byKind = Map.groupBy(rules, ({ kind }) => kind);
+    this.vetoes = new Map(
+      [...this.#byKind].flatMap(([kind, own]) => {
+        const deciding = decidingVeto(own);
+        const names = deciding.flatMap(
+          ({ condition }) => condition?.fields.map(({ path }) => path.split('.')[0]!) ?? [],
+        );
+        return deciding.length === 0 ? [] : [[kind, new Set(names)] as const];
+      }),
+    );
+  }
+
+  /** Throws `CONFIG_RULE`, `MASK_READ`. */
+  static async of(
+    rules: readonly PolicyRule[],
+    lists: ReadonlyMap<string, EntryList>,
+    sets: readonly WindowSet[] = [],
+    masking?: Masking,
+  ): Promise<Rulebook> {
+    if (rules.length === 0) return Rulebook.EMPTY;
+    const { Compiler } = await import('./conditions.ts');
+    const compilers = new Map<string, Compiler>();
+    const compiled: CompiledRule[] = [];
+    for (const rule of rules) {
+      const windows = sets.find(({ kind }) => kind === rule.kind)?.windows ?? [];
+      const compiler = compilers.get(rule.kind) ?? new Compiler(lists, windows);
+      compilers.set(rule.kind, compiler);
+      const { kind, name, when, verdict } = rule;
+      const schema = masking?.schemas.get(kind);
+      if (when === OTHERWISE) compiled.push({ ...rule, condition: undefined });
+      else if (schema?.mask === undefined) compiled.push({ ...rule, condition: compiler.compile(name, when) });
+      else {
+        // A program is bound to its lists, so a first compilation finds out which ones it needs.
+        const { reads } = new Compiler(lists, windows).compile(name, when);
+        const need = await plainNeedOf(reads, verdict === 'approve', schema, windows, lists);
+        const needsPlain = need !== undefined;
+        if (needsPlain && verdict !== 'veto')
+          throw new PqError('MASK_READ', `The rule ${name} ${need}.`, { kind, rule: name });
+        const own = needsPlain ? lists : await masking!.listsFor(schema.mask, reads.listed);
+        compiled.push({ ...rule, condition: compiler.compile(name, when, own), needsPlain });
+      }
+      // A validator goes on voting during a reload.
+      await nextTurn();
+    }
+    return new Rulebook(compiled, lists, compilers);
+  }
+
+  get kinds(): string[] {
+    return [...this.#byKind.keys()];
+  }
+
+  judges(kind: string): boolean {
+    return this.#byKind.has(kind);
+  }
+
+  /** True for a veto that reads values which a mask hides. */
+  needsPlain({ kind, name }: PolicyRule): boolean {
+    return this.#byKind.get(kind)?.find((rule) => rule.name === name)?.needsPlain === true;
+  }
+
+  /** The same rules for the plain rows of a table, on which {@link judge} computes every veto too. */
+  forPlainRecords(): Rulebook {
+    const rules = [...this.#byKind.values()].flat().map((rule) => ({ ...rule, needsPlain: false }));
+    return new Rulebook(rules, this.#lists, this.#compilers);
+  }
+
+  /** The fields that a rule reads. */
+  fieldsOf({ kind, name }: PolicyRule): readonly Field[] {
+    return this.#byKind.get(kind)?.find((rule) => rule.name === name)?.condition?.fields ?? [];
+  }
+
+  /** Undefined if there is no rule for the record's kind, or if all were computed and none has fired. */
+  judge(item: Pick<ProposalData, 'kind' | 'data'>): RuleOutcome | undefined {
+    return this.#outcomeOf(item);
+  }
+
+  /** `only`: the rules that are computed. Each keeps its usual share of the steps. */
+  #outcomeOf(item: Pick<ProposalData, 'kind' | 'data'>, only?: readonly CompiledRule[]): RuleOutcome | undefined {
+    const rules = this.#byKind.get(item.kind);
+    if (rules === undefined) return undefined;
+    const compiler = this.#compilers.get(item.kind)!;
+    const seen = forRules(item);
+    const record = compiler.read(seen.record);
+    let inputs: Inputs | undefined;
+    const steps = Math.min(MAX_RULE_STEPS, MAX_RECORD_STEPS / rules.length);
+    const fired: CompiledRule[] = [];
+    const failed: { name: string; problem: string }[] = [];
+    for (const rule of only ?? rules) {
+      if (rule.condition === undefined || (rule.needsPlain && only === undefined)) continue;
+      const { program } = rule.condition;
+      const strict = rule.verdict !== 'approve';
+      let result: boolean | string | undefined = program.quick?.(record);
+      if (result === undefined) {
+        inputs ??= compiler.inputsOf(record);
+        result = program.test(inputs, steps, strict);
+      }
+      // A record in flight may be approved or not, and neither case may help to approve this one.
+      for (const variant of seen.variantsFor?.(rule.condition.fields) ?? []) {
+        if (result === strict) break;
+        const read = compiler.read(variant);
+        const other: boolean | string = program.quick?.(read) ?? program.test(compiler.inputsOf(read), steps, strict);
+        if (other !== !strict) result = other;
+      }
+      if (result === true) fired.push(rule);
+      else if (typeof result === 'string') failed.push({ name: rule.name, problem: result });
+    }
+    if (fired.length + failed.length === 0) fired.push(...rules.filter(({ condition }) => condition === undefined));
+    if (fired.length + failed.length === 0) return undefined;
+    const verdict = RULE_VERDICTS.find((each) => fired.some((rule) => rule.verdict === each));
+    return { ...(verdict && { verdict }), fired: fired.map(({ name }) => name), ...(failed.length > 0 && { failed }) };
+  }
+
+  /** A veto that fires on a record. If none does, a veto that cannot be computed, with its `problem`. Give an own record of a masked kind in its plain form. */
+  vetoOn(item: ProposalData): { readonly rule: PolicyRule; readonly problem?: string } | undefined {
+    if (!this.vetoes.has(item.kind)) return undefined;
+    const deciding = decidingVeto(this.#byKind.get(item.kind)!).filter(
+      ({ needsPlain }) => !needsPlain || item.data[MASK_FIELD] === undefined,
+    );
+    const { fired = [], failed = [] } = this.#outcomeOf(item, deciding) ?? {};
+    const vetoes = deciding.filter(({ verdict }) => verdict === 'veto');
+    const firing = vetoes.find(({ name }) => fired.includes(name));
+    if (firing !== undefined) return { rule: firing };
+    for (const { name, problem } of failed) {
+      const rule = vetoes.find((each) => each.name === name || (each.when === OTHERWISE && fired.length === 0));
+      if (rule !== undefined) return { rule, problem };
+    }
+    return undefined;
+  }
+
+  /** Judges all items, and reports the rules that fail. Null if the time is up. */
+  async ask(items: readonly ProposalData[], budget: Budget): Promise<(RuleOutcome | undefined)[] | null> {
+    const outcomes: (RuleOutcome | undefined)[] = [];
+    let turnMs = performance.now();
+    for (const item of items) {
+      if (performance.now() > turnMs + TURN_MS) {
+        budget.onWork?.(performance.now() - turnMs);
+        await nextTurn();
+        if (budget.signal.aborted || performance.now() > budget.untilMs) return null;
+        turnMs = performance.now();
+      }
+      const outcome = this.judges(item.kind) ? this.judge(item) : undefined;
+      for (const { name, problem } of outcome?.failed ?? [])
+        budget.onFailure({ cause: 'error', error: problem, source: `The rule ${name}` });
+      outcomes.push(outcome);
+    }
+    budget.onWork?.(performance.now() - turnMs);
+    return outcomes;
+  }
+}

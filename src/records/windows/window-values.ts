@@ -1,0 +1,194 @@
+/** The values of a record's windows, and the record as models and modules see it. */
+import { parseJson } from '../../json.ts';
+import type { Cell, Column } from '../column.ts';
+import type { Field } from '../fields.ts';
+import { LazyData, type ProposalData } from '../proposals.ts';
+import { ReadRecord, type RecordData } from '../reader.ts';
+import { Unusable, type ValueType, valueAt } from '../values.ts';
+import { decimalSum } from './decimal-sum.ts';
+import type { WindowSet } from './window-set.ts';
+
+/**
+ * Null is a missing value. `unknown`: the node lacks some of the window's records. `no time`: the record has no usable time. `late`: its time is
+ * too far behind. `unusable`: a field that the window needs cannot be used, and the rest of the text says why. A node stores these values as JSON.
+ */
+export type PlainValue = number | null | 'unknown' | 'no time' | 'late' | `unusable: ${string}`;
+
+/** The value of a window of approved records, while records in flight may still change it. */
+interface OpenValue {
+  readonly decided: PlainValue;
+  /** The value if all of them are approved. */
+  readonly assumed: PlainValue;
+}
+
+export type WindowValue = PlainValue | OpenValue;
+
+/** Each open window doubles the work of a rule that reads it. A rule takes further ones as unknown. */
+const MAX_OPEN_WINDOWS = 6;
+
+export function isOpen(value: WindowValue | undefined): value is OpenValue {
+  return typeof value === 'object' && value !== null;
+}
+
+export function eitherOf(decided: PlainValue, assumed: PlainValue): WindowValue {
+  return decided === assumed ? decided : { decided, assumed };
+}
+
+/** Models, modules and people see this value. */
+export function decidedOf(value: WindowValue = 'unknown'): PlainValue {
+  return isOpen(value) ? value.decided : value;
+}
+
+/** The field and its problem, if that makes the window unknown. */
+export function unusableIn(value: WindowValue | undefined): string | undefined {
+  return typeof value === 'string' ? /^unusable: (.*)/s.exec(value)?.[1] : undefined;
+}
+
+/** A module that computes with it fails, and so does not help to approve. */
+class UnknownWindow extends Unusable {
+  [Symbol.toPrimitive](): never {
+    throw new Error(`A window ${this.problem}.`);
+  }
+
+  toJSON(): string {
+    return 'unknown';
+  }
+}
+
+const UNKNOWN: Readonly<Record<string, UnknownWindow>> = {
+  unknown: new UnknownWindow('is unknown at this validator'),
+  'no time': new UnknownWindow('is unknown, because the time of the record is missing, not ISO 8601, or in the future'),
+  late: new UnknownWindow('is unknown, because the time of the record is further behind than "late" allows'),
+};
+
+/** The field that stands for a value; undefined for a missing one. */
+function fieldOf(given: WindowValue | undefined): number | UnknownWindow | undefined {
+  const value = decidedOf(given);
+  if (typeof value === 'number' || value === null) return value ?? undefined;
+  return UNKNOWN[value] ?? new UnknownWindow(`is unknown, because ${unusableIn(value)}`);
+}
+
+/** The data of a record with one field for each window. A field of the same name is replaced, or removed. */
+export function dataWithWindows<Data extends ProposalData['data']>(
+  data: Data,
+  { windows }: WindowSet,
+  values: readonly WindowValue[],
+): Data {
+  const all: Record<string, unknown> = { ...data };
+  for (let i = 0; i < windows.length; i++) {
+    const [{ name }, field] = [windows[i]!, fieldOf(values[i])];
+    if (field !== undefined) all[name] = field;
+    else if (name in all) delete all[name];
+  }
+  return all as Data;
+}
+
+function textWithWindows({ text }: ProposalData, set: WindowSet, values: readonly WindowValue[]): string {
+  const record = parseJson(text) as Pick<ProposalData, 'data'>;
+  const entries = Object.entries(dataWithWindows(record.data, set, values)).sort(([a], [b]) => (a < b ? -1 : 1));
+  return JSON.stringify({ ...record, data: Object.fromEntries(entries) });
+}
+
+/** For each set, the places of its windows by their names. */
+const windowPlaces = new WeakMap<WindowSet, ReadonlyMap<string, number>>();
+
+/** A record whose windows stand in place of its fields of the same names. */
+class WindowedRecord extends ReadRecord {
+  readonly #record: ReadRecord;
+  readonly #set: WindowSet;
+  readonly #values: readonly WindowValue[];
+  readonly #places: ReadonlyMap<string, number>;
+  #data: ProposalData['data'] | undefined;
+
+  constructor(record: ReadRecord, set: WindowSet, values: readonly WindowValue[]) {
+    super(record.kind, record.reader);
+    if (!windowPlaces.has(set)) windowPlaces.set(set, new Map(set.windows.map(({ name }, place) => [name, place])));
+    this.#record = record;
+    this.#set = set;
+    this.#values = values;
+    this.#places = windowPlaces.get(set)!;
+  }
+
+  get breach(): string | undefined {
+    return this.#record.breach;
+  }
+
+  get data(): ProposalData['data'] {
+    this.#data ??= dataWithWindows(this.#record.data, this.#set, this.#values);
+    return this.#data;
+  }
+
+  get text(): string {
+    return textWithWindows(this.#record, this.#set, this.#values);
+  }
+
+  override get proposedText(): string {
+    return this.#record.proposedText;
+  }
+
+  override problemOf(column: Column): Unusable | undefined {
+    return this.#record.problemOf(column);
+  }
+
+  value<Type extends ValueType>(column: Column<Type>): Cell<Type> {
+    const { steps } = column;
+    const place = this.#places.get(steps[0]!);
+    if (place === undefined) return this.#record.value(column);
+    const found = steps.length === 1 ? fieldOf(this.#values[place]) : valueAt(this.data, steps);
+    return this.problemOf(column) ?? column.cellOf(found);
+  }
+
+  /** See {@link forRules}. */
+  forRules(): RuleRecord {
+    const values = this.#values.map((value, place) => this.#exact(decidedOf(value), place));
+    const record = new WindowedRecord(this.#record, this.#set, values);
+    return this.#values.some(isOpen) ? { record, variantsFor: (fields) => this.#variants(values, fields) } : { record };
+  }
+
+  #variants(decided: readonly PlainValue[], fields: readonly Field[]): ReadRecord[] {
+    let all = [decided];
+    for (const { path } of fields) {
+      const place = this.#places.get(path) ?? -1;
+      const value = this.#values[place];
+      if (!isOpen(value)) continue;
+      const assumed = this.#exact(value.assumed, place);
+      const hasRoom = all.length < 2 ** MAX_OPEN_WINDOWS;
+      all = all.flatMap((values) =>
+        hasRoom ? [values, values.with(place, assumed)] : [values.with(place, 'unknown')],
+      );
+    }
+    return all.flatMap((values) => (values === decided ? [] : new WindowedRecord(this.#record, this.#set, values)));
+  }
+
+  #exact(value: PlainValue, place: number): PlainValue {
+    const { measure } = this.#set.windows[place]!;
+    return typeof value === 'number' && (measure === 'sum' || measure === 'mean') ? decimalSum(value) : value;
+  }
+}
+
+interface RuleRecord {
+  readonly record: RecordData;
+  /** The record with each other combination of the open windows among these fields. Absent if no window is open. */
+  readonly variantsFor?: (fields: readonly Field[]) => ReadRecord[];
+}
+
+/** A record as rules see it: cents add up in its windows. Models keep the binary sums on which they were trained. */
+export function forRules(item: RecordData): RuleRecord {
+  return item instanceof WindowedRecord ? item.forRules() : { record: item };
+}
+
+/** A value that `values` lacks is unknown. */
+export function withWindows(
+  item: ProposalData,
+  set: WindowSet | undefined,
+  values: readonly WindowValue[],
+): ProposalData {
+  if (set === undefined) return item;
+  if (item instanceof ReadRecord) return new WindowedRecord(item, set, values);
+  return new LazyData(item.kind, dataWithWindows(item.data, set, values), () => textWithWindows(item, set, values));
+}
+
+/** For a check of a record's own fields before its windows are counted. */
+export function withAnyWindows(item: ProposalData, set: WindowSet | undefined): ProposalData {
+  return withWindows(item, set, set?.windows.map(() => 1) ?? []);
+}

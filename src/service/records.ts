@@ -1,0 +1,462 @@
+/** Answers the calls of clients about records: submit, propose and get. */
+
+import { type JsonRecord, recordKey, recordProposal, recordText, saltIn } from '../app/record-format.ts';
+import { equalBytes, toHex } from '../bytes.ts';
+import { clientMessageOf } from '../client/file-names.ts';
+import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../client/limits.ts';
+import { ID_BYTES, type Refusal, type SubmitResult } from '../client/messages.ts';
+import type { Outcome, RecordName } from '../client/outcome.ts';
+import { isPqError, PqError } from '../errors.ts';
+import type { NodeParts } from '../member/host.ts';
+import type { Owners } from '../member/owners/owners.ts';
+import type { Visibility } from '../member/owners/visibility.ts';
+import type { Windows } from '../member/windows/windows.ts';
+import type { Caller } from '../node/access/access.ts';
+import { hasKind, KIND_DENIED, type Submitter } from '../node/access/scope.ts';
+import type { Admission } from '../node/admission/admission.ts';
+import type { Screening } from '../node/admission/screening.ts';
+import type { ArchivedDecision } from '../node/archive/archived-decision.ts';
+import type { Archivist } from '../node/archive/archivist.ts';
+import { recordData } from '../node/drive/described.ts';
+import type { Freshness } from '../node/freshness.ts';
+import type { NodeMetrics } from '../node/metrics/metrics.ts';
+import type { KindGate } from '../node/monitor/kind-gate.ts';
+import type { TimeWatch } from '../node/time/time-watch.ts';
+import { encodeProposal, encodeProposals, identifyProposal } from '../protocol/blocks/proposal.ts';
+import { spansOf } from '../protocol/proofs/checkpoint.ts';
+import type { DecisionRules, Proposal, ProposalId } from '../protocol/types.ts';
+import { LOCAL_CLIENT } from '../qzmq/shares.ts';
+import { converted } from '../records/values.ts';
+import { withAnyWindows } from '../records/windows/window-values.ts';
+import type { LapsedService } from './lapsed.ts';
+import { type Found, type Lookup, MAX_SEARCHED_UNDER_KEY, parseId, unknownProposal } from './lookup.ts';
+import { maskedRecordOf } from './masking.ts';
+import type { OutcomeDetails, Outcomes } from './outcomes.ts';
+import type { PendingRecords } from './pending.ts';
+import { keyTakenOutsideScope, type Repeat, repeatOf, type Salting, saltingFor, saltOf } from './repeats.ts';
+import type { SubmitQueue } from './submit-queue.ts';
+import type { WaitingCalls } from './waiting-calls.ts';
+
+const NO_DECISIONS = ([] as ArchivedDecision[]).values();
+
+export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | 'agent' | 'randomSalt' | 'plainKinds'> {
+  readonly rules: DecisionRules;
+  readonly windows: Pick<Windows, 'setOf'>;
+  readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'checkpoints'>;
+  readonly admission: Pick<Admission, 'overloadCheck' | 'isPending'>;
+  readonly screening: Pick<Screening, 'refusalOf'>;
+  /** The refusal of a repeated record that was decided through another member, and that this member vetoes. */
+  readonly vetoOnForeign?: (id: Uint8Array) => Refusal | undefined;
+  readonly metrics: Pick<NodeMetrics, 'submitted'>;
+  readonly queue: SubmitQueue;
+  readonly pending: PendingRecords;
+  readonly lookup: Lookup;
+  readonly lapsed: Pick<LapsedService, 'catchUp'>;
+  readonly timeWatch: Pick<TimeWatch, 'inBlockTime'>;
+  readonly kindGate: Pick<KindGate, 'refusalOf'>;
+  readonly freshness: Freshness;
+  readonly waiting: WaitingCalls;
+  readonly outcomes: Outcomes;
+  /** True if an earlier decision answers a repetition of its record. */
+  readonly stands: (earlier: ArchivedDecision, visibility: Visibility | undefined) => boolean;
+  readonly owners: Pick<Owners, 'at'>;
+  /** Makes the caller an owner of decided proposals. Resolves when that is durable. */
+  readonly own: (ids: readonly Uint8Array[], caller: Submitter) => Promise<void>;
+  readonly visibilityOf: (caller: Submitter) => Visibility | undefined;
+}
+
+/** A caller without `roles` has them all. */
+type RecordCaller = Submitter & Partial<Pick<Caller, 'roles'>>;
+
+/** The caller of a submit, with the things that follow from its scope. */
+interface Sender {
+  readonly caller: RecordCaller;
+  readonly visibility: Visibility | undefined;
+  readonly salting: Salting;
+}
+
+export interface RecordOptions {
+  /** Milliseconds since 1970. Default: in 25 s. */
+  readonly expiryMs?: number | undefined;
+  /** 16 bytes. Default: random, or with a key or an expiry made from the record with a secret of this node. */
+  readonly salt?: Uint8Array | undefined;
+  /** Has a record judged again that was rejected under its key. */
+  readonly reconsider?: boolean | undefined;
+}
+
+export interface BatchOptions extends Omit<RecordOptions, 'salt'> {
+  /** None, or one for each record. */
+  readonly salts?: readonly Uint8Array[] | undefined;
+}
+
+export interface WaitOptions {
+  /** How long to wait until the decision is final, in milliseconds, at most 60 000. Default 0. */
+  readonly timeout?: number | undefined;
+  /** Ends the wait early. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A record with the same salt and expiry has the same id. */
+interface Made {
+  readonly salt: Uint8Array;
+  readonly expiryMs: number;
+}
+
+/**
+ * `winner`: the proposal that has the key, after `KEY_TAKEN`. `earlier`: the salt and the expiry that make the id, unless the caller has
+ * chosen both. They differ from the caller's if the record became an earlier proposal under its key.
+ */
+export type RecordResult = Taken | (Refusal & { readonly taken: false; readonly winner?: string });
+type Taken = { readonly taken: true; readonly id: string; readonly earlier?: Made };
+
+/** `caller` says whose share of the node a call uses; the default is the node's own process. */
+export class RecordService {
+  readonly #parts: RecordServiceParts;
+
+  constructor(parts: RecordServiceParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Submits a record. Resolves with the id of its proposal once it is on disk: it will be decided, or expire. Throws the codes of
+   * `recordProposal`, of the archive and of admission, `KIND_UNJUDGED`, and `KEY_TAKEN`, which names the `winner` if the caller may read it.
+   */
+  async submit(record: JsonRecord, options: RecordOptions = {}, caller?: RecordCaller): Promise<string> {
+    return (await this.#submitOne(record, options, caller)).id;
+  }
+
+  /** As {@link submit} for up to 1000 records: one result each, in order. Throws `BATCH_BIG`, `BATCH_SALTS`, and the node's own problems. */
+  async submitMany(
+    records: readonly JsonRecord[],
+    { expiryMs, salts = [], reconsider }: BatchOptions = {},
+    caller: RecordCaller = LOCAL_CLIENT,
+  ): Promise<RecordResult[]> {
+    if (records.length > MAX_BATCH) {
+      throw new PqError('BATCH_BIG', `Send at most ${MAX_BATCH} records in one call.`, { records: records.length });
+    }
+    if (salts.length > 0 && salts.length !== records.length) {
+      throw new PqError('BATCH_SALTS', 'Send one salt for each record, or none.', { salts: salts.length });
+    }
+    const { freshness, admission, clock, metrics } = this.#parts;
+    freshness.require('this decision was made');
+    if (!freshness.isCurrent && records.some((record) => record?.key !== undefined)) await freshness.catchUp();
+    const results: RecordResult[] = new Array(records.length);
+    const taken = (at: number, id: Uint8Array, proposal: Proposal): RecordResult => {
+      const own = { salt: saltIn(proposal), expiryMs: proposal.expiryMs };
+      const isAsked = salts[at] !== undefined && equalBytes(salts[at], own.salt) && expiryMs === own.expiryMs;
+      return { taken: true, id: toHex(id), ...(!isAsked && { earlier: own }) };
+    };
+    const keyedExpiryMs = expiryMs && this.#parts.timeWatch.inBlockTime(expiryMs);
+    const lifetimeMs = keyedExpiryMs === undefined ? DEFAULT_EXPIRY_MS : keyedExpiryMs - clock.systemMs();
+    const overload = admission.overloadCheck(caller, lifetimeMs);
+    const refusals = new Map<number, Refusal>();
+    const [places, proposals, repeated]: [number[], Proposal[], Uint8Array[]] = [[], [], []];
+    const salting = caller.scope === 'own' ? saltingFor(this.#parts, caller.owner!) : this.#parts;
+    const sender = { caller, salting, visibility: this.#parts.visibilityOf(caller) };
+    for (const [at, record] of records.entries()) {
+      try {
+        const refusal = hasKind(caller, record?.kind)
+          ? overload(record?.kind, () => this.#isNew(record, expiryMs))
+          : KIND_DENIED;
+        if (refusal !== null) {
+          refusals.set(refusals.size, refusal);
+          results[at] = { taken: false, ...refusal };
+          continue;
+        }
+        const options = { expiryMs: record?.key === undefined ? expiryMs : keyedExpiryMs, salt: salts[at], reconsider };
+        const made = this.#make(maskedRecordOf(this.#parts, record, options.salt !== undefined), options, sender);
+        if ('id' in made) {
+          results[at] = taken(at, made.id, made.proposal);
+          repeated.push(made.id);
+        } else proposals[places.push(at) - 1] = made.proposal;
+      } catch (error) {
+        if (!(error instanceof PqError)) throw error;
+        results[at] = refused(error);
+      }
+    }
+    if (refusals.size > 0) metrics.submitted(caller, { ids: new Uint8Array(ID_BYTES * refusals.size), refusals });
+    for (const [i, answer] of (await this.#admit(proposals, caller)).entries()) {
+      results[places[i]!] = answer.taken ? taken(places[i]!, answer.id, proposals[i]!) : answer;
+    }
+    if (repeated.length > 0) await this.#parts.own(repeated, caller);
+    return results;
+  }
+
+  /** {@link submit}, then waits for the decision. When the time is over the outcome says PENDING or DECIDED: ask again with {@link get}. */
+  async propose(
+    record: JsonRecord,
+    options: RecordOptions & WaitOptions = {},
+    caller?: RecordCaller,
+  ): Promise<Outcome> {
+    const [outcome] = await this.outcomesOf([await this.#submitOne(record, options, caller)], options, caller);
+    return outcome!;
+  }
+
+  /**
+   * Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. `lingerMs` limits the
+   * wait from the first decision or refusal on.
+   */
+  async outcomesOf(
+    results: readonly RecordResult[],
+    options: WaitOptions & { readonly lingerMs?: number | undefined },
+    caller: RecordCaller = LOCAL_CLIENT,
+  ): Promise<(Outcome | undefined)[]> {
+    const visibility = this.#parts.visibilityOf(caller);
+    const leftMs = this.#countdown(options.timeout);
+    const ids = results.map((result) => (result.taken ? parseId(result.id) : undefined));
+    const { waiting, admission } = this.#parts;
+    const hasResult = (): boolean => ids.some((id) => id === undefined || !admission.isPending(id));
+    const limit =
+      options.lingerMs === undefined ? undefined : waiting.limit(hasResult, options.lingerMs, options.signal);
+    for (const id of ids) if (id !== undefined) await waiting.wait(id, leftMs(), (limit ?? options).signal);
+    limit?.abort();
+    return results.map((result, i) =>
+      result.taken ? this.#outcomeOfTaken(ids[i]!, result.earlier, visibility) : undefined,
+    );
+  }
+
+  /**
+   * The outcome of a proposal, also if another node took it. By kind and key, it is the approved proposal, or else the newest. Throws
+   * `PROPOSAL_ID`, `NODE_BUSY` when too many calls wait, and `PROPOSAL_UNKNOWN` when nothing is known of it: that does not mean refused.
+   * `checkpoint`: the range of a checkpoint, to which the proofs then lead.
+   */
+  async get(
+    which: string | RecordName,
+    { checkpoint, ...options }: WaitOptions & OutcomeDetails & { readonly checkpoint?: string | undefined } = {},
+  ): Promise<Outcome> {
+    const { freshness, waiting, outcomes } = this.#parts;
+    if (checkpoint !== undefined) {
+      spansOf(checkpoint);
+      return outcomes.covered(await this.get(which, { ...options, proof: true, sealed: true }), checkpoint);
+    }
+    freshness.require('this decision was made');
+    if ((options.timeout ?? 0) > 0 && waiting.isFull) {
+      throw new PqError('NODE_BUSY', 'Too many calls wait for decisions here: ask again without waiting.');
+    }
+    return typeof which === 'object' && which !== null ? this.#getByKey(which, options) : this.#getById(which, options);
+  }
+
+  async #getById(text: string, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
+    const { lookup, freshness, waiting, outcomes } = this.#parts;
+    const id = parseId(text);
+    const { visibility, signal } = options;
+    const isKnown = (): boolean => lookup.byId(id, visibility).state !== 'unknown';
+    let found = lookup.byId(id, visibility);
+    if (!isOver(found)) {
+      const leftMs = this.#countdown(options.timeout);
+      if (found.state === 'pending' && !this.#parts.admission.isPending(id)) await this.#parts.lapsed.catchUp();
+      // The end of the wait must not tell that a hidden proposal was decided.
+      if (visibility !== undefined) await waiting.until(isKnown, leftMs(), signal);
+      await waiting.wait(id, leftMs(), signal);
+      if (!freshness.isCurrent && !isKnown()) await freshness.catchUp();
+      found = lookup.byId(id, visibility);
+    }
+    if (found.state !== 'unknown') return outcomes.of(found, options);
+    freshness.require('no decision has this id');
+    throw unknownProposal(id, this.#parts.archivist.reader, visibility);
+  }
+
+  /** Throws `KEY_TAKEN` if the key was approved, and this node no longer has the decision. */
+  async #getByKey({ kind, key: given }: RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
+    const { kernels, lookup, freshness, waiting, outcomes, archivist } = this.#parts;
+    recordText({ kind, key: given ?? '', data: {} });
+    const key = this.#parts.agent.readers.keyOf(kind, given);
+    const keyHash = recordKey(kernels, kind, key);
+    const byKey = (): ReturnType<Lookup['byKey']> => lookup.byKey(keyHash, options.visibility);
+    let found = byKey();
+    if (found?.isApproved !== true || !isOver(found)) {
+      const leftMs = this.#countdown(options.timeout);
+      if (found?.isApproved !== true && !freshness.isCurrent) await freshness.catchUp();
+      await waiting.until(() => byKey() !== undefined, leftMs(), options.signal);
+      const awaited = byKey();
+      if (awaited !== undefined && awaited.state !== 'unknown')
+        await waiting.wait(awaited.id, leftMs(), options.signal);
+      // Another record may have won the key meanwhile. One that expired outside any commit is no longer found by its key.
+      found = byKey() ?? (awaited && { ...lookup.byId(awaited.id), isApproved: false });
+    }
+    if (found?.isApproved !== true) {
+      freshness.require(found === undefined ? 'no decision has this id' : 'no other decision has this key');
+      if (found?.state === 'decided') freshness.require('this is the newest decision under its key');
+    }
+    if (found === undefined) {
+      const message = `This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.${archivist.reader.deletedText}${options.visibility?.lostText ?? ''}`;
+      throw new PqError('PROPOSAL_UNKNOWN', message, { kind, key });
+    }
+    if (found.state === 'unknown') {
+      archivist.reader.requireComplete();
+      const winner = toHex(found.id);
+      const message = `A record was approved under this key, as proposal ${winner}. This node no longer keeps the decision: ask another node.`;
+      throw new PqError('KEY_TAKEN', message, { winner });
+    }
+    return { ...outcomes.of(found, { ...options, showsKey: true }), kind, key };
+  }
+
+  async #submitOne(record: JsonRecord, options: RecordOptions, caller?: RecordCaller): Promise<Taken> {
+    const { salt, expiryMs, reconsider } = options;
+    const [result] = await this.submitMany([record], { expiryMs, reconsider, ...(salt && { salts: [salt] }) }, caller);
+    if (result!.taken) return result!;
+    const { taken: _, code, message, ...data } = result!;
+    throw new PqError(code, message, data);
+  }
+
+  /** The proposal that a record becomes. One with an `id` is decided already. */
+  #make(record: JsonRecord, options: RecordOptions, sender: Sender): Exclude<Repeat, { becomes: 'refused' }> {
+    const { kernels, clock, rules, randomSalt, freshness, pending } = this.#parts;
+    // Without a key and an expiry, nothing marks a call as a repetition: equal records are separate proposals.
+    const isRepeatable = record?.key !== undefined || options.expiryMs !== undefined;
+    const salt = options.salt ?? (isRepeatable ? (text: Uint8Array) => saltOf(sender.salting, text) : randomSalt());
+    const expiryMs = options.expiryMs ?? clock.systemMs() + DEFAULT_EXPIRY_MS;
+    const proposal = recordProposal(kernels, record, salt, expiryMs, rules);
+    const { key } = record;
+    const repeat: Repeat =
+      key === undefined ? { becomes: 'new', proposal } : this.#repeatOf(proposal, key, options, sender);
+    if (repeat.becomes === 'refused') {
+      // Otherwise a record that no node takes would tell taken keys from free ones.
+      if (repeat.error.data.winner === undefined) {
+        this.#requireJudged(record);
+        requireNo(this.#parts.screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal))));
+      }
+      throw repeat.error;
+    }
+    if (repeat.becomes === 'decided') freshness.require('this is the newest decision under its key');
+    if ('id' in repeat) requireNo(this.#parts.vetoOnForeign?.(repeat.id));
+    else if (key === undefined && options.salt && this.#parts.agent.readers.policy.rulebook.vetoes.has(record.kind))
+      requireNo(this.#parts.vetoOnForeign?.(identifyProposal(kernels, encodeProposal(proposal)).id));
+    // An earlier proposal is returned even if this node has no model for its kind any more.
+    if (repeat.becomes !== 'new') return repeat;
+    if (key !== undefined) freshness.require('this key is free');
+    requireNo(this.#parts.kindGate.refusalOf(record, sender.caller.host));
+    this.#requireJudged(record);
+    if (key !== undefined) this.#requireTidyKeyFree(record, key, proposal);
+    if (key !== undefined) pending.add(proposal, sender.caller.owner);
+    return repeat;
+  }
+
+  /** Keys are agreed as they are written. But an export can turn `7001` into `7001.0`, and that payment must not be approved twice. */
+  #requireTidyKeyFree(record: JsonRecord, key: string, proposal: Proposal): void {
+    const { kernels, archivist, pending, screening, agent } = this.#parts;
+    const mask = agent.readers.maskOf(record.kind);
+    const written = mask?.open(record)?.key ?? key;
+    const tidy = converted(written, 'id');
+    if (typeof tidy !== 'string' || tidy === written) return;
+    const hash = recordKey(kernels, record.kind, mask?.keyOf(tidy) ?? tidy);
+    const isApproved = archivist.keys.winner(hash) !== undefined;
+    if (!isApproved && pending.under(hash).length === 0) return;
+    requireNo(screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal))));
+    const spelling = mask
+      ? 'differs only by blanks, unusual characters or a final .0 from another one'
+      : `${JSON.stringify(key)} is another spelling of ${JSON.stringify(tidy)}`;
+    const message = `The key ${spelling}, under which a record ${isApproved ? 'was approved' : 'awaits its decision'}. For the same event, repeat the call with that key.`;
+    throw new PqError('KEY_TAKEN', message);
+  }
+
+  #requireJudged(record: JsonRecord): void {
+    const { agent, windows } = this.#parts;
+    if (agent.readers.policy.rulebook.judges(record.kind)) return;
+    const item = agent.readers.one(recordData(record));
+    // The screening refuses it with a better reason, unless it repeats a call from before the schema.
+    if (item.ownBreach !== undefined) return;
+    const unjudged = agent.unjudged(withAnyWindows(item, windows.setOf(record.kind)));
+    if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
+  }
+
+  /** A hidden proposal is no earlier one of the caller, unless the caller has its very id. */
+  #repeatOf(proposal: Proposal, key: string, { reconsider }: RecordOptions, sender: Sender): Repeat {
+    const { kernels, archivist, stands } = this.#parts;
+    const { caller, visibility, salting } = sender;
+    const { reader: archive, keys } = archivist;
+    const id = keys.winner(proposal.sender);
+    const winner = id && { id, decision: archive.byId(id) };
+    if (winner !== undefined && winner.decision === undefined) archive.requireSettled();
+    if (winner !== undefined && visibility !== undefined && !(winner.decision && visibility.sees(winner.decision))) {
+      const isSame = winner.decision && equalBytes(identifyProposal(kernels, encodeProposal(proposal)).id, winner.id);
+      return isSame
+        ? { becomes: 'approved', proposal, id: winner.id }
+        : { becomes: 'refused', error: keyTakenOutsideScope(key, visibility.lostText) };
+    }
+    const all = reconsider === true || winner !== undefined ? NO_DECISIONS : archive.byKey(proposal.sender);
+    const decisions = visibility ? all.take(MAX_SEARCHED_UNDER_KEY).filter((each) => visibility.sees(each)) : all;
+    const pending = this.#parts.pending.under(proposal.sender, caller.scope === 'own' ? caller.owner : undefined);
+    const answers = (earlier: ArchivedDecision): boolean => stands(earlier, visibility);
+    const hidesWinner = winner !== undefined && !this.#mayName(winner.decision, caller);
+    return repeatOf(salting, proposal, key, { winner, hidesWinner, pending, decisions, stands: answers });
+  }
+
+  /** Only the role `read` finds a proposal by its key. Other callers learn only the ids of their own. */
+  #mayName(winner: ArchivedDecision | undefined, { roles, owner }: RecordCaller): boolean {
+    if (roles === undefined || roles.includes('read')) return true;
+    return winner !== undefined && this.#parts.owners.at(winner.cursor, winner.decided.id).includes(owner!);
+  }
+
+  /** True if a call surely repeats no earlier one. This costs much less than making its proposal. */
+  #isNew({ kind, key }: JsonRecord, expiryMs: number | undefined): boolean {
+    if (typeof key !== 'string') return key === undefined && expiryMs === undefined;
+    const { kernels, archivist, pending, agent } = this.#parts;
+    const hash = recordKey(kernels, kind, agent.readers.keyOf(kind, key));
+    if (pending.under(hash).length > 0 || archivist.keys.winner(hash) !== undefined) return false;
+    return archivist.reader.byKey(hash).next().done === true;
+  }
+
+  async #admit(proposals: readonly Proposal[], caller: RecordCaller): Promise<SubmitResult[]> {
+    const { queue, pending, admission } = this.#parts;
+    const encoded = encodeProposals(proposals);
+    let answers: SubmitResult[] = [];
+    try {
+      if (encoded.length > 0) answers = await queue.submit(encoded, caller);
+      return answers;
+    } finally {
+      for (const [i, proposal] of proposals.entries()) {
+        const answer = answers[i];
+        if (proposal.sender.length === 0) continue;
+        pending.submitted(proposal, answer?.taken && admission.isPending(answer.id) ? answer.id : undefined);
+      }
+    }
+  }
+
+  /** The codes of a missing archive tell a client that its record was not taken, so a taken one stays pending. `Get` then gives the code. */
+  #outcomeOfTaken(id: ProposalId, earlier: Made | undefined, visibility: Visibility | undefined): Outcome {
+    try {
+      return this.#outcomeOfRecord(id, earlier, visibility);
+    } catch (error) {
+      if (!isPqError(error, 'NODE_STARTING') && !isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
+      return { id: toHex(id), state: 'PENDING', act: 'NOT_YET', accepted: false, problem: 'NODE_STARTING', ...earlier };
+    }
+  }
+
+  /** If another node took the same record at the same time and its proposal won the key, the outcome is that of the winner. */
+  #outcomeOfRecord(id: ProposalId, earlier: Made | undefined, visibility: Visibility | undefined): Outcome {
+    const { lookup, outcomes } = this.#parts;
+    const outcome = outcomes.of(lookup.submitted(id), { visibility });
+    const won = outcome.copyOf === undefined ? undefined : lookup.byId(parseId(outcome.copyOf));
+    const same = won?.state === 'decided' ? won.archived?.proposal()?.proposal : undefined;
+    if (same === undefined) return { ...outcome, ...earlier };
+    return { ...outcomes.of(won!, { visibility }), salt: saltIn(same), expiryMs: same.expiryMs };
+  }
+
+  /** Gives the milliseconds that are left of a call's time. */
+  #countdown(timeoutMs = 0): () => number {
+    const { clock } = this.#parts;
+    const endMs = clock.now() + Math.min(timeoutMs, MAX_WAIT_MS);
+    return () => endMs - clock.now();
+  }
+}
+
+function requireNo(refusal: Refusal | undefined): void {
+  if (refusal !== undefined)
+    throw new PqError(refusal.code, refusal.message, refusal.isTemporary && { isTemporary: true });
+}
+
+function isOver(found: Found): boolean {
+  return found.state === 'decided' && found.isFinal;
+}
+
+function refused(error: PqError): RecordResult {
+  const [{ code, data }, message] = [error, clientMessageOf(error)];
+  return {
+    taken: false,
+    code,
+    message,
+    ...(typeof data.winner === 'string' && { winner: data.winner }),
+    ...(data.isTemporary === true && { isTemporary: true }),
+  };
+}

@@ -1,0 +1,35 @@
+import { type Problem, problemsOf } from '../node/problem.ts';
+
+/** Collects the problems of settings. A start ends at the first error, and the doctor goes on. */
+export class Checks {
+  readonly problems: Problem[] = [];
+  /** The subjects of the checks that have passed. */
+  readonly passed = new Set<string>();
+  readonly #onError: 'throw' | 'list';
+
+  constructor(onError: 'throw' | 'list' = 'throw') {
+    this.#onError = onError;
+  }
+
+  get errors(): number {
+    return this.problems.filter(({ level }) => level === 'error').length;
+  }
+
+  /** Undefined if `check` has thrown an error that is now listed. */
+  async run<Result>(about: string, check: () => Result | Promise<Result>): Promise<Result | undefined> {
+    try {
+      const result = await check();
+      this.passed.add(about);
+      return result;
+    } catch (error) {
+      if (this.#onError === 'throw' || !(error instanceof Error && 'code' in error)) throw error;
+      this.passed.delete(about);
+      this.problems.push({ code: String(error.code), level: 'error', about, message: error.message });
+      return undefined;
+    }
+  }
+
+  warn(code: string, about: string, messages: readonly string[] | undefined): void {
+    this.problems.push(...problemsOf({ code, level: 'warn', about }, messages));
+  }
+}

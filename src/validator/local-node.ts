@@ -1,0 +1,210 @@
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agent/training/labelled-records.ts';
+import { eventFeed } from '../api/event-feed.ts';
+import type { JsonRecord } from '../app/record-format.ts';
+import type { NodeEvent } from '../client/events.ts';
+import type { StreamSource } from '../client/http/decision-source.ts';
+import { followNodes } from '../client/http/decision-stream.ts';
+import {
+  DEFAULT_TIMEOUT_MS,
+  DEFAULT_TOPICS,
+  type FollowOptions,
+  type GetOptions,
+  type LapsedOptions,
+  type ListOptions,
+  type ProposeOptions,
+  requireExpiry,
+  requireTimeout,
+  type SubmitOptions,
+} from '../client/http/decisions.ts';
+import { FollowingVerifier } from '../client/http/following-verifier.ts';
+import {
+  memoryOf,
+  type ProvenMemory,
+  type SharedMemory,
+  type SyncOptions,
+  syncMemory,
+} from '../client/http/hallucinations.ts';
+import { lapsedOf } from '../client/http/lapsed.ts';
+import { despiteOverload } from '../client/http/overload.ts';
+import type { LearnedState, Reported } from '../client/learning.ts';
+import { MAX_PAGE_SIZE } from '../client/limits.ts';
+import type { Topic } from '../client/messages.ts';
+import { isInConsensus } from '../client/node-problems.ts';
+import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../client/outcome.ts';
+import type {
+  AnswerReviewOptions,
+  ListReviewsOptions,
+  ReviewAnswer,
+  ReviewCase,
+  ReviewPage,
+} from '../client/review.ts';
+import { PqError } from '../errors.ts';
+import { loadKernels } from '../kernels/load.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
+import { Verifier } from '../protocol/proofs/verifier.ts';
+import type { NodeService } from '../service/service.ts';
+import type { OwnNode, ReportOptions, TrainingData } from './own-node.ts';
+import type { Validator } from './start.ts';
+
+const POLL_MS = 50;
+
+/** {@link OwnNode} by a validator of this process. */
+export class LocalNode implements OwnNode {
+  readonly genesis: Genesis;
+  readonly api: string | null;
+  readonly #validator: Validator;
+  readonly #service: NodeService;
+  readonly #stopping = new AbortController();
+  #verifier: FollowingVerifier | undefined;
+
+  constructor(validator: Validator, genesis: Genesis) {
+    const { node, api } = validator;
+    this.genesis = genesis;
+    this.api = api?.url ?? null;
+    this.#validator = validator;
+    this.#service = node.service;
+    void node.stopping.then(() => this.#stopping.abort());
+  }
+
+  get address(): string {
+    return this.#validator.node.address;
+  }
+
+  get exited(): Promise<0 | 1> {
+    return this.#validator.exited;
+  }
+
+  submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
+    return despiteOverload(0, options.signal, () => this.#service.records.submit(record, options));
+  }
+
+  async propose(record: JsonRecord, options: ProposeOptions = {}): Promise<Outcome> {
+    const { timeout = DEFAULT_TIMEOUT_MS } = options;
+    requireExpiry(options.expiryMs);
+    return despiteOverload(requireTimeout(timeout), options.signal, (leftMs) =>
+      this.#service.records.propose(record, { ...options, timeout: leftMs }),
+    );
+  }
+
+  async get(id: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
+    return this.#service.records.get(id, { ...options, timeout: requireTimeout(options.timeout ?? 0) });
+  }
+
+  async *list(options: ListOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    let pageToken = '';
+    do {
+      await nextTurn();
+      options.signal?.throwIfAborted();
+      if (this.#stopping.signal.aborted) throw stopped();
+      const page = await this.#service.list(options, MAX_PAGE_SIZE, pageToken);
+      if (page.warning !== undefined) options.onWarning?.(page.warning);
+      yield* page.outcomes;
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '');
+  }
+
+  /** See {@link OwnNode.follow}. It ends when this node stops. */
+  follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
+    return followNodes([this.decisionSource(options)], { ...options, signal });
+  }
+
+  lapsed(options: LapsedOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
+    return lapsedOf([(after) => this.#service.lapsed.list(after)], { ...options, signal });
+  }
+
+  /** This node as one of several sources of decisions. @internal */
+  decisionSource(options: FollowOptions): StreamSource {
+    const service = this.#service;
+    const stopping = this.#stopping.signal;
+    return {
+      name: 'This node',
+      async *open(after, signal) {
+        for await (const event of eventFeed(service, [], AbortSignal.any([stopping, signal]), { ...options, after })) {
+          if (event.type === 'decision' || event.type === 'heartbeat') yield event;
+        }
+        throw stopped();
+      },
+      prove: async (row) => row as FinalOutcome,
+    };
+  }
+
+  async *watch(
+    topics: readonly Topic[] = DEFAULT_TOPICS,
+    { signal }: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<NodeEvent, void> {
+    const until = AbortSignal.any(signal === undefined ? [this.#stopping.signal] : [this.#stopping.signal, signal]);
+    for await (const event of eventFeed(this.#service, topics, until)) {
+      if (event.type !== 'heartbeat' && event.type !== 'decision') yield event;
+    }
+  }
+
+  async status(): Promise<NetworkStatus> {
+    return this.#service.networkStatus();
+  }
+
+  async ready({ timeout = DEFAULT_TIMEOUT_MS }: { readonly timeout?: number } = {}): Promise<void> {
+    const untilMs = performance.now() + timeout;
+    for (;;) {
+      const { problem, connected, validators } = await this.status();
+      if (problem === null || isInConsensus(problem)) return;
+      if (problem === 'NODE_STOPPED' || performance.now() > untilMs) {
+        const message = `This node cannot decide yet (${problem}): ${connected} of ${validators} validators are connected.`;
+        throw new PqError(problem, message, { connected, validators });
+      }
+      await delay(POLL_MS);
+    }
+  }
+
+  addTrainingData(record: TrainingData | FeedbackRecord<JsonRecord>): boolean {
+    const { kind, data } = record.input;
+    const item = { kind, data, reject: shouldReject(record) };
+    const isForForests = this.#service.forests?.teach(item) === true;
+    return this.#service.learning.teach(item) > 0 || isForForests;
+  }
+
+  async report(id: string, label: Label, { publish = false, proposed }: ReportOptions = {}): Promise<Reported> {
+    return this.#service.report(id, isReject(label), publish, proposed);
+  }
+
+  async listReviews(options?: ListReviewsOptions): Promise<ReviewPage> {
+    return this.#service.reviews.list(options);
+  }
+
+  async getReview(id: string): Promise<ReviewCase> {
+    return this.#service.reviews.show(id, true);
+  }
+
+  answerReview(id: string, answer: ReviewAnswer, { note }: AnswerReviewOptions = {}): Promise<ReviewCase> {
+    return this.#service.reviews.answer(id, answer, '', note);
+  }
+
+  syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {
+    this.#verifier ??= new FollowingVerifier(new Verifier(loadKernels(), this.genesis));
+    const trusted = this.#verifier;
+    const epochsFrom = async (epoch: number) => this.#service.epochs.chainFrom(epoch);
+    return syncMemory(options, async (model, commit, check) =>
+      check(this.#service.learning.modelProof(model, commit), (proof) =>
+        trusted.check((verifier) => verifier.verifyModel(proof), epochsFrom),
+      ),
+    );
+  }
+
+  hallucinations(): readonly LearnedState[] {
+    return this.#service.learning.hallucinations();
+  }
+
+  sharedMemory(): ReadonlyMap<string, SharedMemory> {
+    return new Map(this.#service.learning.models.map((model) => [model.spec.name, memoryOf(model)]));
+  }
+
+  stop(options?: { readonly drain?: boolean }): Promise<void> {
+    return this.#validator.stop(options);
+  }
+}
+
+function stopped(): PqError {
+  return new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+}

@@ -1,0 +1,86 @@
+/** Compares a new policy with the one that the validator has judged by. */
+
+import type { Policy } from '../../agent/policy.ts';
+import { PqError } from '../../errors.ts';
+import { fieldValue } from '../../records/fields.ts';
+import { fieldUsersOf, type PolicyReaders } from '../../records/kind-readers.ts';
+import { kindsRefusedByMasks } from '../../records/policy-check.ts';
+import { judgesOf, type ProposalData } from '../../records/proposals.ts';
+import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
+import type { Settings } from '../settings.ts';
+
+/** People edit a shorter list by hand, and may well empty it. */
+const MIN_GUARDED_ENTRIES = 10;
+
+/** Throws `CONFIG_LIST_SHRUNK` if the file of a list has lost most of its entries, as after a failed download. */
+export function requireWholeLists(before: Policy, { lists }: Rulebook, settings: Settings): void {
+  for (const { name, entries } of lists) {
+    const setting = settings.lists![name]!;
+    const isGuarded = typeof setting === 'string' || ('file' in setting && setting.mayShrink !== true);
+    const earlier = before.lists?.find((list) => list.name === name)?.entries ?? 0;
+    if (!isGuarded || earlier < MIN_GUARDED_ENTRIES || 2 * entries >= earlier) continue;
+    const message = `The list ${name} had ${earlier} entries, and its file has only ${entries}. Fetch the file again. For a list that may lose most entries, write {file: FILE, mayShrink: true}.`;
+    throw new PqError('CONFIG_LIST_SHRUNK', message, { name });
+  }
+}
+
+/**
+ * Throws `POLICY_APPROVES_NOTHING` if no record of a kind in use could be approved any more. `isJudged`: true for a kind that a module, a
+ * forest or a shared model judges.
+ */
+export function requireApprovals(
+  before: PolicyReaders,
+  after: PolicyReaders,
+  recent: readonly ProposalData[],
+  isJudged: (kind: string) => boolean,
+): void {
+  const [refused] = new Set(kindsRefusedByMasks(after)).difference(new Set(kindsRefusedByMasks(before)));
+  if (refused !== undefined) {
+    const message = `The new policy would refuse your clients' records of ${refused}, because a validator with masks takes only kinds that have a schema. Write one with pq schema.`;
+    throw new PqError('POLICY_APPROVES_NOTHING', message, { kind: refused });
+  }
+  const obstacleIn = (policy: PolicyReaders, kind: string): string | undefined => {
+    if (!isJudged(kind) && !isSettled(policy, kind)) return 'no model or rule approves them';
+    return misfitOf(
+      policy,
+      kind,
+      recent.filter((item) => item.kind === kind),
+    );
+  };
+  const kinds = recent.length > 0 ? recent.map(({ kind }) => kind) : before.rulebook.kinds;
+  for (const kind of new Set(kinds)) {
+    // The agent itself refuses to lose the last model of a kind, also by force.
+    if (judgesOf(before.models, kind).length > 0 && judgesOf(after.models, kind).length === 0) continue;
+    const obstacle = obstacleIn(after, kind);
+    if (obstacle === undefined || obstacleIn(before, kind) !== undefined) continue;
+    const message = `The new policy could approve no records of kind ${kind}, because ${obstacle}.`;
+    throw new PqError('POLICY_APPROVES_NOTHING', message, { kind });
+  }
+}
+
+/** An operator who writes `otherwise: reject` means to stop records, and that must never be held up. */
+function isSettled({ models, rulebook }: PolicyReaders, kind: string): boolean {
+  const rules = rulebook.rules.filter((rule) => rule.kind === kind);
+  return (
+    judgesOf(models, kind).length > 0 || rules.some(({ when, verdict }) => verdict === 'approve' || when === OTHERWISE)
+  );
+}
+
+/** Says why the schema or the windows fit none of these records. */
+function misfitOf(policy: PolicyReaders, kind: string, records: readonly ProposalData[]): string | undefined {
+  if (records.length === 0) return undefined;
+  const breaches = records.map(({ data }) => policy.schemas.get(kind)?.breachOf(data));
+  if (!breaches.includes(undefined)) return `its schema refuses all recent ones: ${breaches[0]}`;
+  const read = fieldUsersOf({ ...policy, windows: [] }, kind).flatMap(({ fields }) => fields);
+  const set = policy.windows.find((each) => each.kind === kind);
+  // A rule may ask whether a record has a field that clients do not send yet.
+  const isLacking = (path: string): boolean =>
+    !read.some((field) => field.path === path && field.isOptional) &&
+    records.every((item) => fieldValue(item, path) === undefined);
+  for (const { name, by } of set?.windows ?? []) {
+    if (!read.some(({ path, isOptional }) => path === name && !isOptional)) continue;
+    const absent = by.concat(set?.time ?? []).find(isLacking);
+    if (absent !== undefined) return `the window ${name} needs ${absent}, which no recent one has`;
+  }
+  return undefined;
+}

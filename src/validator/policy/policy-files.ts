@@ -1,0 +1,124 @@
+/** Notices that the files of a validator's policy have changed since it read them. Until a reload, a new entry of a list stops nothing. */
+import { statSync } from 'node:fs';
+import { basename } from 'node:path';
+import { likelyCardPathsOf, samplePathOf } from '../../agent/card-paths.ts';
+import { checksumOf } from '../../disk/folders.ts';
+import type { Problem } from '../../node/problem.ts';
+import { filesNamedIn } from '../setting-files.ts';
+import type { Settings } from '../settings.ts';
+
+/** Time between two looks at the files, milliseconds. */
+export const POLICY_LOOK_MS = 1000;
+/** A larger file counts as changed without a look at its content, because a hash would hold up the node. */
+const MAX_HASHED_BYTES = 32 * 2 ** 20;
+
+const REFUSED = 'A reload has refused them, and a restart may fail too. The log and pq doctor say why.';
+
+/** For the settings and for each of their files, a text that changes with it. */
+export type PolicyStamps = ReadonlyMap<string, string>;
+
+export class PolicyFiles {
+  readonly #sources: readonly string[];
+  readonly #readSettings: () => Settings;
+  readonly #advice: string;
+  /** The settings that a reload takes. They are parsed again only after a change of their sources. */
+  #settings: { readonly stamp: string; readonly text: string; readonly files: readonly string[] } | undefined;
+  /** The stamp of each file, and the state in which it was taken. */
+  readonly #known = new Map<string, { readonly state: string; readonly stamp: string }>();
+  #loaded: PolicyStamps;
+  #changed: readonly string[] = [];
+  /** The stamps of the files that the last reload could not use. */
+  #refused: string | undefined;
+
+  /** Make it before the policy is read. `sources`: the files that the settings come from. */
+  constructor(sources: readonly string[], readSettings: () => Settings, advice = 'Run pq model reload --home FOLDER.') {
+    this.#sources = sources;
+    this.#readSettings = readSettings;
+    this.#advice = advice;
+    this.#loaded = this.stamps();
+  }
+
+  get problems(): Problem[] {
+    if (this.#changed.length === 0) return [];
+    const names = this.#changed.map((path) => basename(path)).join(', ');
+    const advice = this.#refused === JSON.stringify([...this.stamps()]) ? REFUSED : this.#advice;
+    const message = `This validator has not read the changes of these files: ${names}. ${advice}`;
+    return [{ code: 'POLICY_CHANGED', level: 'warn', about: 'policy', message }];
+  }
+
+  stamps(): PolicyStamps {
+    const stamp = this.#sources.map((file) => stateOf(file).state).join();
+    if (this.#settings?.stamp !== stamp) this.#settings = { stamp, ...this.#policySettings() };
+    const { text, files } = this.#settings;
+    return new Map([
+      [this.#sources.map((path) => basename(path)).join(' or '), text],
+      ...files.map((file) => [file, this.#stampOf(file)] as const),
+    ]);
+  }
+
+  /** `stamps`: those from just before the reload. */
+  reloaded(stamps: PolicyStamps): void {
+    this.#loaded = stamps;
+    this.#changed = [];
+  }
+
+  /** `stamps`: those from just before the reload that failed. */
+  refused(stamps: PolicyStamps): void {
+    this.#refused = JSON.stringify([...stamps]);
+  }
+
+  look(): void {
+    const isChanged = ([path, stamp]: [string, string]): boolean => (this.#loaded.get(path) ?? stamp) !== stamp;
+    this.#changed = [...this.stamps()].filter(isChanged).map(([path]) => path);
+  }
+
+  #stampOf(file: string): string {
+    const { state, isHashed } = stateOf(file);
+    if (this.#known.get(file)?.state !== state)
+      this.#known.set(file, { state, stamp: (isHashed && readableChecksumOf(file)) || state });
+    return this.#known.get(file)!.stamp;
+  }
+
+  #policySettings(): { text: string; files: string[] } {
+    try {
+      const { models = [], shadowModels = [], review = {}, ...more } = this.#readSettings();
+      const { thresholds, confidenceThreshold, windows, schemas, masks, rules, lists } = more;
+      const all = [...models, ...shadowModels, ...Object.values(review).flatMap((each) => each.models ?? [])];
+      const policy = {
+        models: all,
+        voting: models,
+        thresholds,
+        confidenceThreshold,
+        windows,
+        schemas,
+        masks,
+        rules,
+        lists,
+      };
+      const cards = all.flatMap((file) => [...likelyCardPathsOf(file), samplePathOf(file)]);
+      return { text: JSON.stringify(policy), files: [...filesNamedIn(policy).map(({ path }) => path), ...cards] };
+    } catch (error) {
+      // Settings that cannot be read are not the loaded ones. A reload says what is wrong with them.
+      return { text: String(error), files: [] };
+    }
+  }
+}
+
+/** The state includes `ctime`, because some deployments give every file the same time of modification. */
+function stateOf(file: string): { readonly state: string; readonly isHashed: boolean } {
+  try {
+    const { ctimeMs, mtimeMs, size } = statSync(file);
+    return { state: `${ctimeMs} ${mtimeMs} ${size}`, isHashed: size <= MAX_HASHED_BYTES };
+  } catch (error) {
+    return { state: String((error as NodeJS.ErrnoException).code), isHashed: false };
+  }
+}
+
+/** Empty if the file cannot be read. It then counts as changed, and a reload says why. */
+function readableChecksumOf(file: string): string {
+  try {
+    return checksumOf(file);
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,88 @@
+/** Loads and checks the policy that settings describe: for a start, a reload, the doctor, a rehearsal and a test network. */
+
+import type { Model } from '../../agent/model.ts';
+import { isAsked, type PolicyModule } from '../../agent/modules.ts';
+import { singleModelsOf } from '../../agent/policy.ts';
+import { misspeltThresholds } from '../../agent/thresholds.ts';
+import { fieldsOf } from '../../member/learning/source-reader.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
+import type { PolicyReaders } from '../../records/kind-readers.ts';
+import { requireOpenInputs } from '../../records/mask-check.ts';
+import { checkPolicy } from '../../records/policy-check.ts';
+import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
+import { Rulebook } from '../../records/rules/rulebook.ts';
+import { readWindowSets } from '../../records/windows/window-set.ts';
+import { Checks } from '../checks.ts';
+import type { Settings } from '../settings.ts';
+import { sharedModelsOf } from '../unworkable-settings.ts';
+import { checkForests } from './forest-settings.ts';
+import { openSchemas, type Secrets } from './masks.ts';
+import { openRules, ruleWarnings } from './rules.ts';
+
+/** It lacks the models, because the agent that uses them must open them in its own processes. */
+export interface LoadedPolicy extends Omit<PolicyReaders, 'models'> {
+  /** Throws if the policy does not fit these models, and adds its warnings to the checks. */
+  checkWith(models: readonly Model[], modules?: readonly PolicyModule[]): void;
+}
+
+/** If `checks` only lists errors, a part that cannot be loaded is empty. */
+export async function loadPolicy(
+  settings: Settings,
+  genesis: Genesis | undefined,
+  checks = new Checks(),
+  secrets: Secrets = 'files',
+): Promise<LoadedPolicy> {
+  const { forests, review, thresholds = {} } = settings;
+  const decide = genesis?.application.decide;
+  if (forests)
+    checks.warn('FOREST_NO_REVIEW', 'forests', await checks.run('forests', () => checkForests(settings, decide)));
+  const windows = (settings.windows && (await checks.run('windows', () => readWindowSets(settings.windows!)))) ?? [];
+  const schemas = await checks.run('fields of records', () => openSchemas(settings, secrets));
+  const rules =
+    (settings.rules ?? settings.lists) &&
+    (await checks.run('rules and lists', () => openRules(settings, decide, windows, schemas)));
+  checks.warn('RULES_DOUBTFUL', 'rules', rules?.notes);
+  const parts = { windows, rulebook: rules?.rulebook ?? Rulebook.EMPTY, schemas: schemas ?? new Map() };
+
+  const checkWith: LoadedPolicy['checkWith'] = (models, modules = []) => {
+    const singles = models.flatMap((outer) =>
+      singleModelsOf(outer).map(({ name, reader }) => ({ name, kind: outer.kind, ...(reader && { reader }) })),
+    );
+    checks.warn(
+      'POLICY_DOUBTFUL',
+      'records',
+      checkPolicy({ ...parts, models: singles }, otherKindsOf(settings, genesis, modules)),
+    );
+    for (const { name, kind, features } of sharedModelsOf(genesis))
+      requireOpenInputs([{ name, kind, reader: { fields: fieldsOf(features) } }], parts);
+    checks.warn('POLICY_DOUBTFUL', 'models', kindlessWarnings(parts, models));
+    checks.warn(
+      'RULES_DOUBTFUL',
+      'rules',
+      ruleWarnings({ rules: parts.rulebook.rules, models, modules }, review, forests),
+    );
+    const misspelt = misspeltThresholds(thresholds, models);
+    if (misspelt !== null) checks.warn('THRESHOLDS_UNUSED', 'thresholds', [misspelt]);
+  };
+  return { ...parts, checkWith };
+}
+
+/** Tells the kinds that forests, shared models or modules judge. */
+export function otherKindsOf(
+  { forests = {} }: Settings,
+  genesis: Genesis | undefined,
+  modules: readonly PolicyModule[],
+): (kind: string) => boolean {
+  const kinds = [...Object.keys(forests), ...sharedModelsOf(genesis).map(({ kind }) => kind)];
+  return (kind) => kinds.includes(kind) || modules.some((module) => isAsked(module, kind));
+}
+
+/** A card with the kind `*` says that the model is meant for every kind. */
+function kindlessWarnings({ rulebook, schemas }: Omit<PolicyReaders, 'models'>, models: readonly Model[]): string[] {
+  const guarded = [...rulebook.kinds, ...schemas.keys()];
+  return models.flatMap((model) => {
+    const kind = guarded.find((each) => judgesOf(models, each).includes(model));
+    if (kind === undefined || model.kind !== ANY_KIND || model.source?.card?.kind === ANY_KIND) return [];
+    return `The model ${model.name} judges every kind, so a record with a misspelt kind escapes the rules and the schema of ${kind}. Give the model "kind": "${kind}" in its card.`;
+  });
+}

@@ -1,0 +1,148 @@
+/** Gives a running validator the policy that its settings describe now. */
+
+import { basename } from 'node:path';
+import type { Agent } from '../../agent/agent.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import { doubtsOf, uncomparedNotes } from '../../agent/model-doubt.ts';
+import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
+import { isPqError } from '../../errors.ts';
+import { checkMasks, keepMasks } from '../../home/mask-notes.ts';
+import { recordData } from '../../node/drive/described.ts';
+import { errorText } from '../../records/budget.ts';
+import { KindReaders } from '../../records/kind-readers.ts';
+import { requireOpenInputs } from '../../records/mask-check.ts';
+import { trySchemas } from '../../records/policy-check.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import { tryRules } from '../../records/rules/trial.ts';
+import { requireWindows } from '../../records/windows/trial.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
+import { withAnyWindows } from '../../records/windows/window-values.ts';
+import { Checks } from '../checks.ts';
+import { picked, type Settings } from '../settings.ts';
+import type { Validator, ValidatorConfig } from '../start.ts';
+import { loadPolicy, otherKindsOf } from './policy.ts';
+import { requireApprovals, requireWholeLists } from './policy-change.ts';
+import { reloadReviews } from './review-models.ts';
+import { rulesText } from './rules.ts';
+
+/** The refusals that `--force` overrides. */
+const FORCIBLE = [
+  'MODEL_UNREADABLE',
+  'MODEL_CARD_GONE',
+  'CONFIG_LIST_SHRUNK',
+  'POLICY_APPROVES_NOTHING',
+  'WINDOWS_UNFILLED',
+];
+
+export interface ReloadResult {
+  readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT';
+  readonly message: string;
+  /** True if the policy was replaced. The models of reviews may have been kept all the same. */
+  readonly isReplaced: boolean;
+}
+
+/** Models, shadow models, thresholds, rules, lists, windows, schemas, masks and the settings of forests change together, or not at all. */
+export async function reload(
+  { agent, home, genesis, settings: atStart }: ValidatorConfig,
+  readSettings: () => Settings,
+  { node: { service }, reviewers }: Validator,
+  isForced: boolean,
+): Promise<ReloadResult> {
+  try {
+    const settings = readSettings();
+    const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, forests = {} } = settings;
+    const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = settings;
+    const { review = {} } = atStart;
+    const before = thresholdsText(agent);
+    const uncompared = agent.models().filter(({ sample }) => sample === null);
+    const recent = (sets: readonly WindowSet[]): ProposalData[] =>
+      service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
+        withAnyWindows(
+          agent.readers.one(recordData(record)),
+          sets.find(({ kind }) => kind === record.kind),
+        ),
+      );
+    const checks = new Checks();
+    // Reviews and privacy change only with a restart.
+    const policy = await loadPolicy({ ...settings, ...picked(atStart, 'privacy'), review }, genesis, checks);
+    const { windows, schemas, rulebook } = policy;
+    if (settings.masks) checkMasks(home, schemas);
+    service.windows.check(windows);
+    const hadRules = agent.policy.rules !== undefined;
+    const warnings = [
+      ...trySchemas(schemas, agent.policy.schemas ?? {}, recent([])),
+      ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
+    ];
+    const loaded = await agent.changeModels({
+      add: models,
+      shadows: shadowModels,
+      options: { allowOperators: allowOperator },
+      config: { thresholds, confidenceThreshold },
+      rulebook,
+      windows,
+      schemas,
+      check: async (added, shadows) => {
+        const { modules } = agent.policy;
+        policy.checkWith(added, modules);
+        for (const shadow of shadows) requireOpenInputs([shadow], policy);
+        if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
+        warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
+        if (!isForced) {
+          requireWholeLists(agent.policy, rulebook, settings);
+          const isJudged = otherKindsOf(atStart, genesis, modules);
+          requireApprovals(agent.readers.policy, { ...policy, models: added }, recent([]), isJudged);
+          await service.windows.prepare(new KindReaders({ ...policy, models: added, forests: agent.forestReaders() }));
+        }
+        if (settings.masks) keepMasks(home, schemas);
+      },
+    });
+    if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
+      warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
+    const trial = { atStart: review, recent: recent(windows), isForced, policy };
+    const reviews = await reloadReviews(reviewers, settings, trial);
+    warnings.push(...reviews.notes);
+    const lines = loaded.map(
+      ({ name, kind, sha256, thresholds: own }) =>
+        `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)}${own ? `, thresholds ${own.approveBelow} to ${own.rejectAbove}` : ''})`,
+    );
+    const after =
+      thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
+    const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
+    const warning = [
+      ...checks.problems.map(({ message }) => message),
+      ...warnings,
+      ...doubtsOf(agent.models()),
+      ...uncomparedNotes(loaded.filter(({ sha256 }) => !uncompared.some((model) => model.sha256 === sha256))),
+      ...service.windows.lackedImports(),
+    ].join(' ');
+    const message =
+      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${[...lines, ...(service.forests?.kinds ?? []).map((kind) => `the forests for ${kind}`)].join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
+    const kept = Array.from(
+      reviews.failures,
+      ([kind, error]) => `The previous models still review ${kind}. ${failureText(error)} `,
+    );
+    return {
+      code: kept.length > 0 ? 'MODEL_KEPT' : 'MODEL_RELOADED',
+      message: kept.join('') + message,
+      isReplaced: true,
+    };
+  } catch (error) {
+    return {
+      code: 'MODEL_KEPT',
+      message: `The previous models and thresholds stay in use, as do all rules and lists. ${failureText(error)}`,
+      isReplaced: false,
+    };
+  }
+}
+
+function failureText(error: unknown): string {
+  const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
+  const advice =
+    isPqError(error) && FORCIBLE.includes(error.code) ? ' If this change is meant, use pq model reload --force.' : '';
+  return reason + advice;
+}
+
+function thresholdsText({ config: { thresholds = {}, confidenceThreshold } }: Agent): string {
+  const pairs = Object.entries(thresholds).map(([kind, each]) => `${kind} ${each.approveBelow} to ${each.rejectAbove}`);
+  return [...pairs, `confidenceThreshold ${confidenceThreshold}`].join(', ');
+}

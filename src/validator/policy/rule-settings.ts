@@ -1,0 +1,104 @@
+/** Readers of the settings `rules` and `lists`. */
+
+import { RULING_KIND } from '../../app/record-format.ts';
+import { PqError } from '../../errors.ts';
+import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
+import { MAX_CONDITION_LENGTH, MAX_LISTS, MAX_REASON_LENGTH, MAX_RULES_PER_KIND } from '../../records/rules/limits.ts';
+import { OTHERWISE, type PolicyRule, RULE_VERDICTS, type RuleVerdict } from '../../records/rules/rulebook.ts';
+import * as read from '../setting-values.ts';
+
+/** One rule of the setting `rules`. `reason` is for people, and `name` replaces a name such as `card.2`. */
+export type RuleSetting = (
+  | { readonly when: string; readonly verdict: RuleVerdict }
+  | { readonly otherwise: RuleVerdict }
+) & { readonly reason?: string; readonly name?: string };
+
+/** One list of the setting `lists`: a file, a column of a file, or the entries themselves. */
+export type ListSetting =
+  | string
+  | { readonly file: string; readonly column?: string | number; readonly sheet?: string; readonly mayShrink?: boolean }
+  | readonly string[];
+
+const FORM = '{when: "amount > 100", verdict: reject} or {otherwise: approve}';
+
+const upTo = (length: number): read.Reader<string> =>
+  read.scalar(`a text of 1 to ${length} characters`, (text) => (text.length <= length && text.trim()) || undefined);
+
+const ruleFields = read.fieldsOf({
+  when: upTo(MAX_CONDITION_LENGTH),
+  verdict: read.oneOf(RULE_VERDICTS),
+  otherwise: read.oneOf(RULE_VERDICTS),
+  reason: upTo(MAX_REASON_LENGTH),
+  name: read.scalar('up to 64 letters, digits, spaces, _ and -', (name) =>
+    /^[\p{L}\p{N} _-]{1,64}$/u.test(name) ? name : undefined,
+  ),
+});
+
+function refuse(name: string, problem: string): never {
+  throw new PqError('CONFIG_VALUE', `${name} ${problem}.`, { name });
+}
+
+function readRule(value: unknown, name: string): RuleSetting {
+  if (typeof value !== 'object' || value === null) refuse(name, `takes ${FORM}`);
+  const { when, verdict, otherwise, ...words } = ruleFields(value, name);
+  if (when !== undefined && verdict !== undefined && otherwise === undefined) return { when, verdict, ...words };
+  if (otherwise !== undefined && (when ?? verdict) === undefined) return { otherwise, ...words };
+  return refuse(name, `takes ${FORM}`);
+}
+
+function readRulesOfKind(value: unknown, name: string): readonly RuleSetting[] {
+  const given = [value].flat();
+  if (given.length > MAX_RULES_PER_KIND) refuse(name, `takes ${MAX_RULES_PER_KIND} rules at most: use a list`);
+  const rules = given.map((rule, i) => readRule(rule, `${name}.${i + 1}`));
+  if (rules.filter((rule) => 'otherwise' in rule || rule.when === OTHERWISE).length > 1)
+    refuse(name, 'takes only one rule with otherwise');
+  return rules;
+}
+
+export const readKind: read.Reader<string> = read.scalar('a kind of records, such as card', (kind) =>
+  RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND ? kind : undefined,
+);
+
+export const readRules: read.Reader<Readonly<Record<string, readonly RuleSetting[]>>> = read.mapOf(
+  readRulesOfKind,
+  readKind,
+);
+
+const fileFields = read.fieldsOf({ file: read.text, column: read.text, sheet: read.text, mayShrink: read.onOrOff }, [
+  'file',
+]);
+
+function readList(value: unknown, name: string): ListSetting {
+  if (!Array.isArray(value))
+    return typeof value === 'object' && value ? fileFields(value, name) : read.text(value, name);
+  // YAML reads 004711 as the number 4711, and so would change the entry.
+  const wrong = value.findIndex((entry) => typeof entry !== 'string');
+  if (wrong >= 0) refuse(name, `takes texts: put entry ${wrong + 1} in quotes`);
+  return value as readonly string[];
+}
+
+const listsByName = read.mapOf(
+  readList,
+  read.scalar('a name of letters, digits and _, such as blocked_accounts', (name) =>
+    /^(?!(?:data|true|false|null|in)$)[A-Za-z_]\w{0,63}$/.test(name) ? name : undefined,
+  ),
+);
+
+export const readLists: typeof listsByName = read.nested((value, name) => {
+  const lists = listsByName(value, name);
+  return Object.keys(lists).length > MAX_LISTS ? refuse(name, `takes ${MAX_LISTS} lists at most`) : lists;
+});
+
+/** Gives each rule its name. Throws `CONFIG_RULE` if two have the same. */
+export function namedRules(byKind: ReturnType<typeof readRules>): PolicyRule[] {
+  const rules = Object.entries(byKind).flatMap(([kind, own]) =>
+    own.map(({ name, reason, ...rule }, i) => ({
+      ...{ kind, name: name ?? `${kind}.${i + 1}` },
+      ...('otherwise' in rule ? { when: OTHERWISE, verdict: rule.otherwise } : rule),
+      ...(reason !== undefined && { reason }),
+    })),
+  );
+  const [rule] = [...Map.groupBy(rules, ({ name }) => name)].find(([, same]) => same.length > 1) ?? [];
+  if (rule !== undefined) throw new PqError('CONFIG_RULE', `Two rules have the name ${rule}: rename one.`, { rule });
+  return rules;
+}

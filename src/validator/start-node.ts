@@ -1,0 +1,176 @@
+import { existsSync, rmSync } from 'node:fs';
+import { toHex } from '../bytes.ts';
+import type { StoredKeys } from '../crypto/identity.ts';
+import { homePaths } from '../disk/home-layout.ts';
+import { PqError } from '../errors.ts';
+import { readGenesis } from '../home/home.ts';
+import { keysForStart } from '../home/next-keys.ts';
+import { openMsFor } from '../node/drive/time-limit.ts';
+import { type Log, stderrLog } from '../node/log.ts';
+import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import type { Agent } from './agent.ts';
+import { devnetGenesis, devnetIdentity, devnetSeed, withOpenMs } from './devnet.ts';
+import { LocalNode } from './local-node.ts';
+import type { OwnNode } from './own-node.ts';
+import { unlockWith } from './password-file.ts';
+import { hintFor, parseSettings, SETTINGS, type SettingName, type SettingOptions, type Settings } from './settings.ts';
+import type { SignerSetting } from './signer.ts';
+import { startValidator } from './start.ts';
+import { temporaryHome } from './temporary-home.ts';
+
+/** The codes of wrong options that programs know. Any other wrong option is a `CONFIG_VALUE`. */
+const OPTION_CODES: Readonly<Record<string, string>> = {
+  USAGE_ENDPOINT: 'QZMQ_BAD_ADDRESS',
+  CONFIG_SIGNER: 'CONFIG_SIGNER',
+};
+
+/** Where the API of a node listens, and who may call. */
+export interface OwnApiOptions {
+  /** 0 takes a free port. */
+  readonly port: number;
+  /** Default: 127.0.0.1. */
+  readonly host?: string;
+  /** At least 16 characters without spaces. Required beyond the loopback. */
+  readonly token?: string;
+  /** Pages of these origins may call, such as `https://desk.example`. */
+  readonly origins?: readonly string[];
+}
+
+/**
+ * Options of {@link startNode}. Every setting of `pq start` is an option too: docs/reference/settings.md lists them. Variables and
+ * `config.yaml` are not read.
+ */
+export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
+  /** Judges the proposals. The node closes it when it stops, or does not start. */
+  readonly agent: Agent;
+  /**
+   * Folder of the node's keys and state. A member of a network needs one that `initHome` made. A network of one node makes the folder
+   * itself. Default: a temporary folder, deleted when the node stops.
+   */
+  readonly home?: string;
+  /**
+   * The parsed genesis document of the network to join. Default: that of `home`, or else a network of this one node, to try things out. Its
+   * voting window then fits the agent's `timeoutPhase`.
+   */
+  readonly genesis?: unknown;
+  /** Opens the keystore in `home`. If the members have agreed to the keys of `pq keys rotate`, the start puts these in place. */
+  readonly password?: string;
+  /** The validator's master seed, 32 bytes, in place of a keystore. */
+  readonly seed?: Uint8Array;
+  /**
+   * The maker of signatures. `openssl` is for real validators; `wasm` is faster, for keys that are no secret. A home that was made with
+   * `pq init --signer` needs the address of its signer, which must be running.
+   */
+  readonly signer?: SignerSetting;
+  /** HOST:PORT of other validators; one is enough to find the rest. */
+  readonly peers?: readonly string[];
+  /** HOST:PORT at which other validators reach this one. Default: a free port of 127.0.0.1. */
+  readonly listen?: string;
+  /**
+   * The port of the API for other programs, 0 for a free one; or all options of the API. Default: no API. docs/api.md describes it.
+   */
+  readonly api?: number | OwnApiOptions;
+  /** Default: warnings and errors on stderr. */
+  readonly log?: Log;
+}
+
+/**
+ * Starts a validator in this process: alone, to try things out, or as a member of a real network. Options are checked before anything
+ * starts, and a failure leaves nothing running.
+ *
+ * Throws `NODE_VERSION`, `AGENT_MISSING`, `AGENT_IN_USE`, `QZMQ_BAD_ADDRESS`, `DEVNET_LOOPBACK`, `GENESIS_…`, `HOME_MISSING`, `KEYSTORE_…`, `NODE_NO_KEY`,
+ * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `CONFIG_…`, `SIGNER_…`, `API_…`, and the codes of the store and the transport.
+ *
+ * @example
+ * const node = await startNode({ agent });
+ * const { accepted, decision } = await node.propose({ kind: 'order', data: { amount: 50 } });
+ * await node.stop();
+ */
+export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
+  // An older version fails later, with an error that does not name the cause.
+  if (!('withResolvers' in Promise)) {
+    const message = `photon-quasar needs Node.js 22.12 or newer, and this is ${process.versions.node}: install a newer one.`;
+    throw new PqError('NODE_VERSION', message);
+  }
+  // Programs in JavaScript can leave it out.
+  if (options?.agent === undefined) {
+    throw new PqError('AGENT_MISSING', 'A node needs an agent: startNode({ agent: new Agent() }).');
+  }
+  const { agent, log = stderrLog } = options;
+  agent.claim();
+  const temporary = options.home === undefined && options.genesis === undefined ? temporaryHome() : null;
+  const cleanUp = (): void => {
+    if (temporary !== null) rmSync(temporary, { recursive: true, force: true });
+  };
+  try {
+    const settings = settingsOf(options);
+    const home = temporary ?? options.home ?? missingHome('A member of a network needs');
+    const genesis = await genesisOf(home, options, settings);
+    const isAlone = isTrial(genesis);
+    const validator = await startValidator({
+      ...{ home, genesis, agent, log },
+      ...(isAlone ? { seed: devnetSeed(0) } : await keysOf(home, options)),
+      settings: { ...(isAlone && { signer: 'wasm' }), ...settings },
+      apiToken: typeof options.api === 'object' ? options.api.token : undefined,
+    });
+    void validator.exited.then(cleanUp);
+    const node = new LocalNode(validator, genesis);
+    const unused = agent.attach(node, validator.node.service.reasons.references());
+    if (unused > 0) {
+      const message = `${unused} of the agent's training data are left out: no shared model of this network reads them.`;
+      log({ level: 'warn', code: 'TRAINING_UNUSED', message });
+    }
+    return node;
+  } catch (error) {
+    await agent.close();
+    cleanUp();
+    throw error;
+  }
+}
+
+function settingsOf(options: StartNodeOptions): Settings {
+  const { agent, home, genesis, password, seed, log = stderrLog, api, ...others } = options;
+  const given = Object.entries(others).flatMap(([name, value]) => {
+    if (value === undefined || value === null) return [];
+    if (Object.hasOwn(SETTINGS, name)) return [{ name: name as SettingName, values: [value], source: 'startNode' }];
+    log({ level: 'warn', code: 'CONFIG_UNKNOWN', message: `startNode has no option "${name}": ${hintFor(name)}.` });
+    return [];
+  });
+  const settings = parseSettings(given, (code) => OPTION_CODES[code] ?? 'CONFIG_VALUE');
+  if (settings.learn !== undefined) {
+    throw new PqError(
+      'CONFIG_VALUE',
+      'Only commands read the table of `learn`: call agent.addTrainingData for each record.',
+    );
+  }
+  if (api === undefined) return settings;
+  const { port, host, origins }: OwnApiOptions = typeof api === 'object' ? api : { port: api };
+  return { ...settings, api: { port, ...(host !== undefined && { host }) }, ...(origins && { apiOrigins: origins }) };
+}
+
+/** The given genesis document, or that of the home, or else that of a new network of one node. */
+async function genesisOf(home: string, { genesis, agent }: StartNodeOptions, settings: Settings): Promise<Genesis> {
+  const paths = homePaths(home);
+  if (existsSync(paths.genesis)) return genesis === undefined ? readGenesis(home) : parseGenesis(genesis);
+  if (genesis !== undefined) return existsSync(paths.keystore) ? parseGenesis(genesis) : missingHome(`${home} is not`);
+  if (existsSync(paths.keystore)) {
+    throw new PqError('GENESIS_MISSING', `${home} has no genesis document yet: give the option genesis.`, { home });
+  }
+  return withOpenMs(devnetGenesis(1), openMsFor(settings.timeoutPhase ?? agent.config.timeoutPhase));
+}
+
+/** True for the network of one that is made here: everybody knows its key. */
+function isTrial({ validators }: Genesis): boolean {
+  return validators.length === 1 && validators[0]!.publicKey === toHex(devnetIdentity(0).signing.publicKey);
+}
+
+function keysOf(home: string, { seed, password, passwordFile }: StartNodeOptions): StoredKeys | Promise<StoredKeys> {
+  if (seed !== undefined) return { seed };
+  if (password !== undefined) return keysForStart(home, password);
+  if (passwordFile !== undefined) return unlockWith(passwordFile, (text) => keysForStart(home, text));
+  throw new PqError('NODE_NO_KEY', `Give the password of the keystore in ${home}, or the validator's seed.`, { home });
+}
+
+function missingHome(what: string): never {
+  throw new PqError('HOME_MISSING', `${what} a home with the validator's keys: make one with initHome.`);
+}

@@ -1,0 +1,148 @@
+/** This folder turns settings into a running validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
+
+import { existsSync } from 'node:fs';
+import { type MetricsPort, openMetrics } from '../api/metrics.ts';
+import { type Api, openApi } from '../api/server.ts';
+import { toHex } from '../bytes.ts';
+import type { StoredKeys } from '../crypto/identity.ts';
+import { watchExpiry } from '../crypto/tls-files.ts';
+import { homePaths } from '../disk/home-layout.ts';
+import { checkHome } from '../home/check-home.ts';
+import { enterNetwork, initHome } from '../home/home.ts';
+import { Access, openPortWarning } from '../node/access/access.ts';
+import { closeInOrder } from '../node/close-in-order.ts';
+import type { Log } from '../node/log.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
+import { requireEndpoint } from '../qzmq/endpoint.ts';
+import type { Agent } from './agent.ts';
+import { approvals } from './approvals.ts';
+import { Checks } from './checks.ts';
+import { isDevnetSeed } from './devnet.ts';
+import { type Node, type NodeOptions, openNode } from './node.ts';
+import { accessOptionsOf, apiTlsOf, preflight } from './preflight.ts';
+import { picked, requireLoopbackSettings, type Settings } from './settings.ts';
+import { openIdentity, waitForSigner } from './signer.ts';
+
+const FREE_LOOPBACK_PORT = { host: '127.0.0.1', port: 0 } as const;
+
+export interface ValidatorConfig extends StoredKeys {
+  readonly home: string;
+  readonly genesis: Genesis;
+  /** If `pq signer` does not answer, the start waits for it instead of failing. */
+  readonly waitsForSigner?: boolean;
+  readonly settings: Settings;
+  /** Gets the models of the settings. The validator closes it when it stops, or does not start. */
+  readonly agent: Agent;
+  readonly log: Log;
+  /** The token of the API, in place of the setting `apiTokenFile`. */
+  readonly apiToken?: string | undefined;
+  /** Further problems for the status. */
+  readonly problems?: NodeOptions['problems'];
+  /** Faults and limits that a development network tries out. */
+  readonly trial?: Pick<NodeOptions, 'clockOffsetMs' | 'learning'>;
+}
+
+export interface Validator {
+  readonly node: Node;
+  readonly api: Api | undefined;
+  /** The slow models of reviews, by kind. */
+  readonly reviewers: ReadonlyMap<string, Agent>;
+  /** Resolves with the node's exit code when everything is closed. */
+  readonly exited: Promise<0 | 1>;
+  /** Lets waiting calls end, for five seconds at most, unless `drain` is false. Then it stops the node and closes everything. */
+  stop(options?: { readonly drain?: boolean }): Promise<void>;
+}
+
+/** Opens API, models, keys, home and node. A failure leaves nothing running. */
+export async function startValidator(config: ValidatorConfig): Promise<Validator> {
+  const { home, genesis, seed, signerKey, settings, agent, log } = config;
+  /** Everything that was opened, newest first. */
+  const closers: (() => Promise<void> | void)[] = [() => agent.close()];
+  const close = () =>
+    closeInOrder(closers, (error) =>
+      log({ level: 'warn', code: 'STOP_FAILED', message: `A part did not close: ${error}` }),
+    );
+  try {
+    if (isDevnetSeed(seed)) requireLoopbackSettings(settings);
+    const accessOptions = accessOptionsOf(home, settings, config.apiToken);
+    const access = new Access({ ...accessOptions, log });
+    closers.unshift(() => access.close());
+    // The API comes first, so that a port in use is noticed before other work, and probes get an answer while models load.
+    const api = await openApiOf(config, access);
+    closers.unshift(() => api?.close());
+    const metrics = await openMetricsOf(config);
+    closers.unshift(() => metrics?.close());
+    if (!isDevelopment(config)) agent.guardUpgrades(approvals(home, log));
+    const reviewers = new Map<string, Agent>();
+    closers.unshift(async () => void (await Promise.all(reviewers.values().map((models) => models.close()))));
+    const checks = new Checks();
+    const parts = await preflight({ ...config, apiToken: accessOptions.token, reviewers }, checks);
+    for (const { level, code, message } of checks.problems) log({ level, code, message });
+    for (const models of reviewers.values()) void models.warmUp();
+    const identity = openIdentity({ seed, signerKey }, settings.signer, log, settings.signerTls);
+    closers.unshift(() => identity.signing.close?.());
+    const expiries = () => [...(api?.expiries() ?? []), ...(identity.signing.expiries?.() ?? [])];
+    closers.unshift(watchExpiry(expiries, log));
+    await (config.waitsForSigner === true ? waitForSigner(identity.signing, log) : identity.signing.check?.());
+    const publicKey = toHex(identity.signing.publicKey);
+    const joining = settings.joining === true && !genesis.validators.some((member) => member.publicKey === publicKey);
+    if (isDevelopment(config) && !existsSync(homePaths(home).genesis)) await initHome(home, { genesis, seed, joining });
+    else await enterNetwork(home, genesis);
+    if (!isDevelopment(config)) {
+      for (const { level, code, message } of await checkHome(home, 'start')) log({ level, code, message });
+      access.openHomeToken();
+    }
+
+    const node = await openNode({
+      ...{ home, genesis, identity, joining, agent, access, log },
+      ...parts,
+      listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),
+      ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
+      ...picked(settings, 'advertise', 'peers', 'forests'),
+      local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
+      problems: config.problems,
+      ...config.trial,
+      learning: { ...config.trial?.learning, ...picked(settings, 'privacy', 'plainGradients') },
+    });
+    closers.unshift(() => node.stop());
+    api?.attach(node.service);
+    metrics?.attach(node.service);
+    node.service.metrics.watchDisk(homePaths(home).data);
+    node.service.metrics.watchTls(expiries);
+    const message = access.isQzmqClosed ? null : openPortWarning(home, requireEndpoint(node.clientAddress));
+    if (message !== null) log({ level: 'warn', code: 'CLIENTS_OPEN', message });
+
+    const exited = node.exited.then(async (code) => ((await close()) ? code : 1));
+    const stop: Validator['stop'] = async ({ drain = true } = {}) => {
+      if (drain) await node.drain();
+      await node.stop();
+      await exited;
+    };
+    return { node, api, reviewers, exited, stop };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** True for a validator of a development network: everybody knows its keys, and it has no keystore and no operator. */
+function isDevelopment({ home, seed }: ValidatorConfig): boolean {
+  return isDevnetSeed(seed) && !existsSync(homePaths(home).keystore);
+}
+
+async function openApiOf({ settings, log }: ValidatorConfig, access: Access): Promise<Api | undefined> {
+  const { api, apiOrigins: origins, reportAnyMember } = settings;
+  return api && openApi({ ...api, access, origins, reportAnyMember, tls: apiTlsOf(settings), log });
+}
+
+async function openMetricsOf({ settings, log }: ValidatorConfig): Promise<MetricsPort | undefined> {
+  if (settings.metricsListen === undefined) return undefined;
+  const metrics = await openMetrics({ ...settings.metricsListen, log });
+  log({
+    level: 'info',
+    code: 'METRICS',
+    message: `Metrics are at ${metrics.url}/metrics.`,
+    data: { url: metrics.url },
+  });
+  return metrics;
+}
