@@ -7,72 +7,37 @@ export interface Breach {
   readonly what: string;
 }
 
-/** Folders of src/ that a folder may import from, besides itself and the ground. One way, from the bottom up. */
-const ARROWS: Readonly<Record<string, readonly string[]>> = {
+const BASE = ['kernels', 'crypto', 'protocol'];
+const CORE = [...BASE, 'disk', 'consensus', 'qzmq', 'store', 'app', 'records', 'agent', 'client'];
+
+/** Folders of src/ that a folder may import from, besides itself and the ground. The order is that of docs/architecture.md. */
+export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   disk: [],
   kernels: [],
   crypto: [],
   protocol: ['kernels'],
-  consensus: ['protocol', 'kernels'],
-  agent: ['disk', 'protocol', 'kernels', 'crypto'],
+  consensus: ['kernels', 'protocol'],
   qzmq: ['kernels', 'crypto'],
   store: ['disk', 'kernels', 'crypto'],
-  signer: ['disk', 'store', 'protocol', 'kernels', 'crypto'],
-  app: ['protocol', 'kernels', 'crypto'],
-  client: ['qzmq', 'protocol', 'kernels', 'crypto'],
-  api: ['disk', 'app', 'client', 'qzmq', 'protocol', 'kernels', 'crypto'],
-  node: [
-    'disk',
-    'consensus',
-    'agent',
-    'client',
-    'qzmq',
-    'signer',
-    'store',
-    'app',
-    'api',
-    'protocol',
-    'kernels',
-    'crypto',
-  ],
-  sim: [
-    'disk',
-    'library',
-    'node',
-    'consensus',
-    'agent',
-    'client',
-    'qzmq',
-    'store',
-    'app',
-    'api',
-    'protocol',
-    'kernels',
-    'crypto',
-  ],
-  library: ['disk', 'node', 'agent', 'client', 'qzmq', 'app', 'api', 'protocol', 'kernels', 'crypto'],
-  tables: ['disk', 'agent', 'app', 'protocol'],
-  bench: ['protocol', 'kernels', 'crypto'],
-  cli: [
-    ...['bench', 'sim', 'library', 'node', 'consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api'],
-    ...['tables', 'disk', 'signer', 'protocol', 'kernels', 'crypto'],
-  ],
+  signer: [...BASE, 'disk', 'store'],
+  app: BASE,
+  records: [...BASE, 'disk', 'app'],
+  tables: ['disk', 'protocol', 'app', 'records'],
+  agent: [...BASE, 'disk', 'app', 'records', 'tables'],
+  client: [...BASE, 'qzmq', 'app'],
+  node: CORE,
+  member: [...CORE, 'node'],
+  home: [...CORE, 'node', 'member'],
+  service: [...CORE, 'node', 'member'],
+  api: [...BASE, 'qzmq', 'app', 'client', 'node', 'member', 'service'],
+  validator: [...CORE, 'signer', 'node', 'member', 'home', 'service', 'api'],
+  sim: [...CORE, 'node', 'member', 'service', 'api', 'validator'],
+  bench: BASE,
+  cli: [...CORE, 'signer', 'tables', 'node', 'member', 'home', 'service', 'api', 'validator', 'sim', 'bench'],
 };
-
-/** Single files that may import more. A model's sample is a user's table of records, and there is only one reader of tables. */
-const FILE_ARROWS: Readonly<Record<string, readonly string[]>> = { 'agent/sample.ts': ['tables', 'app'] };
-
-/** The agent masks records, so it may import their formats. */
-const RECORD_FORMATS: readonly string[] = ['app/record-format.ts', 'app/masked-format.ts'];
 
 /** `import type` from these is allowed too: a type binds nothing at run time. */
-const TYPE_ARROWS: Readonly<Record<string, readonly string[]>> = {
-  store: ['protocol'],
-  api: ['node'],
-};
-
-/** The parts of node/ that may import a feature. All others are its core. */
-const ABOVE_NODE_CORE = /^node\/(?:(?:features|home|service)\/|(?:node|node-parts|running-node)\.ts$)/;
+export const TYPE_ARROWS: Readonly<Record<string, readonly string[]>> = { store: ['protocol'] };
 
 /** Files of nothing but constants, which those may import too. */
 const CONSTANTS: readonly string[] = ['protocol/constants.ts'];
@@ -86,6 +51,7 @@ const GROUND: readonly string[] = [
   'json.ts',
   'descriptors.ts',
   'bounded-map.ts',
+  'fair-queue.ts',
 ];
 
 /** What is agreed is computed here: no time, no chance, no machine. */
@@ -114,14 +80,16 @@ const IMPURE: readonly RegExp[] = [
 ];
 
 /** The simulator runs these folders with its own time and chance. */
-const SIMULATED = ['node/service/', 'node/features/review/'];
+const SIMULATED = ['service/', 'member/review/', 'node/freshness.ts'];
 const MACHINE_TIME = /(?<![.#\w$])(?:Date|performance|setTimeout|setInterval|randomBytes)\b|\bMath\.random\b/;
 
-/** A node takes its time from `node/time`, which holds leaps back. Only these files may read the system clock. */
+/** These take their time from `node/time`, which holds leaps back. */
+const KEEPS_NODE_TIME = ['node/', 'member/', 'home/', 'service/', 'validator/', 'api/client-service.ts'];
+/** Among them, only these files may read the system clock. */
 const MAY_READ_SYSTEM_TIME = [
   'node/clock.ts',
   // These run without a node, or before its start. None of them deletes by that time.
-  'node/new-genesis.ts',
+  'home/new-genesis.ts',
   'node/audit-log.ts',
   'node/check/archive.ts',
 ];
@@ -156,9 +124,9 @@ const OWN_WRITERS: Readonly<Record<string, string>> = {
   'agent/processes/worker.ts': 'sets a value of the kernel',
   'cli/propose/output.ts': 'a later run continues its partial file',
   'node/archive/stored-archive.ts': 'copies into the draft of a backup',
-  'node/features/policies/kept-models.ts': 'copies large models without blocking votes',
-  'node/features/windows/carried-windows.ts': 'moves a whole database',
-  'node/features/windows/database.ts': 'replaces a whole database',
+  'member/policies/kept-models.ts': 'copies large models without blocking votes',
+  'member/windows/carried-windows.ts': 'moves a whole database',
+  'member/windows/database.ts': 'replaces a whole database',
   'signer/pkcs11/pin.ts': 'prepares its note before a login',
   'store/archive-disk.ts': 'syncs many files together',
   'store/directory-lock.ts': 'takes a lock',
@@ -166,6 +134,19 @@ const OWN_WRITERS: Readonly<Record<string, string>> = {
   'store/signed-record.ts': 'revokes a record on a full disk',
   'store/snapshot-files.ts': 'writes in pieces without blocking',
 };
+
+/** The files and folders that rules choose by their path. A rule would lapse silently if one of them moved. */
+export const NAMED_PATHS: readonly string[] = [
+  ...CONSTANTS,
+  ...GROUND,
+  ...PURE.map((folder) => `${folder}/`),
+  ...WEB_ENTRIES,
+  ...SIMULATED,
+  ...KEEPS_NODE_TIME,
+  ...MAY_READ_SYSTEM_TIME,
+  ...MAY_WAIT,
+  ...Object.keys(OWN_WRITERS),
+];
 
 /** Only src/json.ts may use the engine's parser. This rule holds for web/ too. */
 export function jsonBreachesOf(path: string, source: string): Breach[] {
@@ -188,8 +169,8 @@ export function breachesOf(path: string, source: string): Breach[] {
   if (any !== null) report('any', any[0]);
   if (path.includes('/') && isBarrel(bare)) report('barrel', 'export … from');
   const time = SIMULATED.some((folder) => path.startsWith(folder)) ? MACHINE_TIME.exec(bare) : null;
-  const read =
-    time ?? (folderOf(path) === 'node' && !MAY_READ_SYSTEM_TIME.includes(path) ? SYSTEM_TIME.exec(bare) : null);
+  const keepsNodeTime = KEEPS_NODE_TIME.some((start) => path.startsWith(start)) && !MAY_READ_SYSTEM_TIME.includes(path);
+  const read = time ?? (keepsNodeTime ? SYSTEM_TIME.exec(bare) : null);
   if (read !== null) report('purity', read[0]);
   if (PURE.includes(folderOf(path)) || folderOf(path) === 'app') {
     const strict = MAY_WAIT.includes(path) ? IMPURE : [...IMPURE, WAITING];
@@ -244,6 +225,13 @@ function importsOf(code: string): Import[] {
   }));
 }
 
+/** The files of src/ that a file imports, also for their types alone. */
+export function importedBy(path: string, source: string): string[] {
+  return importsOf(blank(source, false))
+    .filter(({ specifier }) => specifier.startsWith('.'))
+    .map(({ specifier }) => resolve(path, specifier));
+}
+
 function checkImport(path: string, found: Import, report: (rule: Breach['rule'], what: string) => void): void {
   const folder = folderOf(path);
   if (!found.specifier.startsWith('.')) {
@@ -253,17 +241,10 @@ function checkImport(path: string, found: Import, report: (rule: Breach['rule'],
   if (!/\.(?:ts|json)$/.test(found.specifier)) report('extension', found.specifier);
   const target = resolve(path, found.specifier);
   const targetFolder = folderOf(target);
-  if (folder === 'node' && target.startsWith('node/features/') && !ABOVE_NODE_CORE.test(path))
-    report('arrow', `${path} belongs to the core, and imports ${target}`);
   if (targetFolder === folder && folder !== '') return;
   if (GROUND.includes(target) || (folder === '' && !GROUND.includes(path))) return;
   if (CONSTANTS.includes(target) && TYPE_ARROWS[folder]?.includes(targetFolder)) return;
-  if (folder === 'agent' && RECORD_FORMATS.includes(target)) return;
-  const allowed = [
-    ...(ARROWS[folder] ?? []),
-    ...(FILE_ARROWS[path] ?? []),
-    ...(found.typeOnly ? (TYPE_ARROWS[folder] ?? []) : []),
-  ];
+  const allowed = [...(ARROWS[folder] ?? []), ...(found.typeOnly ? (TYPE_ARROWS[folder] ?? []) : [])];
   if (!allowed.includes(targetFolder))
     report('arrow', `${path} imports ${found.typeOnly ? 'a type of ' : ''}${target}`);
 }

@@ -3,11 +3,15 @@ import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import {
+  ARROWS,
   blank,
   breachesOf,
   folderOf,
+  importedBy,
   isKnownFolder,
   jsonBreachesOf,
+  NAMED_PATHS,
+  TYPE_ARROWS,
   WEB_ENTRIES,
   webBreachesOf,
 } from './architecture-rules.ts';
@@ -35,6 +39,60 @@ describe('src/', () => {
   it('keeps every rule', () => {
     const breaches = files.flatMap((path) => breachesOf(path, readFileSync(join(SRC, path), 'utf8')));
     expect(breaches).toEqual([]);
+  });
+
+  it('has every file and folder that a rule names', () => {
+    expect(NAMED_PATHS.filter((named) => !files.some((path) => path.startsWith(named)))).toEqual([]);
+  });
+});
+
+describe('the order of folders', () => {
+  const MAX_CIRCLE = 20;
+  const order = Object.keys(ARROWS);
+  const imports = new Map(files.map((path) => [path, importedBy(path, readFileSync(join(SRC, path), 'utf8'))]));
+
+  function reachedFrom(starts: readonly string[]): Set<string> {
+    const reached = new Set(starts);
+    for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target);
+    return reached;
+  }
+
+  const foldersReachedFrom = (starts: readonly string[]) => new Set([...reachedFrom(starts)].map(folderOf));
+
+  it.each(order)('lets %s import only folders above it', (folder) => {
+    const above = order.slice(0, order.indexOf(folder));
+    const allowed = [...ARROWS[folder], ...(TYPE_ARROWS[folder] ?? [])];
+    expect(allowed.filter((target) => !above.includes(target))).toEqual([]);
+  });
+
+  it('is the order of the table in docs/architecture.md', () => {
+    const page = readFileSync(join(SRC, '../docs/architecture.md'), 'utf8');
+    const section = page.split('\n## ').find((text) => text.startsWith('Folders'));
+    expect([...section.matchAll(/^\| `(\w+)` \|/gm)].map((row) => row[1])).toEqual(order);
+  });
+
+  it.each([
+    ['node', ['member', 'home', 'service', 'api', 'validator']],
+    ['client', ['agent', 'node']],
+    ['records', ['agent']],
+    ['tables', ['agent']],
+  ])('keeps %s from reaching %j, however indirectly', (folder, forbidden) => {
+    const reached = foldersReachedFrom(files.filter((path) => folderOf(path) === folder));
+    expect(reached).toContain(folder);
+    expect(forbidden.filter((target) => reached.has(target))).toEqual([]);
+  });
+
+  it.each(['connect.ts', 'verify.ts'])('keeps %s from reaching the server, the models and the consensus', (entry) => {
+    const allowed = ['', 'kernels', 'crypto', 'protocol', 'qzmq', 'app', 'client'];
+    const reached = [...foldersReachedFrom([entry])];
+    expect(reached).toContain('protocol');
+    expect(reached.filter((folder) => !allowed.includes(folder))).toEqual([]);
+  });
+
+  it(`has no circle of more than ${MAX_CIRCLE} files`, () => {
+    const reached = new Map(files.map((path) => [path, reachedFrom([path])]));
+    const circleOf = (path: string) => [...reached.get(path)].filter((other) => reached.get(other)?.has(path));
+    expect(files.map(circleOf).find((circle) => circle.length > MAX_CIRCLE)).toBeUndefined();
   });
 });
 
@@ -98,6 +156,11 @@ describe('the checker', () => {
   it.each(['Date.now()', 'new Date()', 'f(Date.now)'])('refuses %s in a node, except in its clock', (source) => {
     expect([rules('node/archive/a.ts', source), rules('node/clock.ts', source)]).toEqual([['purity'], []]);
   });
+
+  it.each(['member/a.ts', 'home/a.ts', 'service/a.ts', 'validator/a.ts', 'api/client-service.ts'])(
+    'refuses the system clock in %s',
+    (path) => expect(rules(path, 'Date.now()')).toEqual(['purity']),
+  );
 
   it.each([
     ['the consensus imports the node', 'consensus/a.ts', "import { startNode } from '../node/start.ts';"],
@@ -198,7 +261,7 @@ describe('the checker', () => {
 });
 
 it('the core of a node may not import a feature, not even its types', () => {
-  const source = "import type { Windows } from '../features/windows/windows.ts';";
+  const source = "import type { Windows } from '../../member/windows/windows.ts';";
   expect(breachesOf('node/drive/judge.ts', source)).toMatchObject([{ rule: 'arrow' }]);
-  expect(breachesOf('node/service/service.ts', source)).toEqual([]);
+  expect(breachesOf('validator/policy/policy.ts', source)).toEqual([]);
 });

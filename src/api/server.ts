@@ -1,6 +1,6 @@
 /**
- * The API for programs: this folder serves a node's service over HTTP and gRPC. It imports the formats of `src/app`, `src/client` and
- * `src/protocol`, and only types of the node. This file routes requests and decodes their messages.
+ * The API for programs: this folder serves a node's service over HTTP, gRPC and QZMQ, and serves the page. It may import
+ * `src/service`, the node and the formats of `src/client`. This file routes requests and decodes their messages.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';

@@ -1,4 +1,7 @@
-/** Makes the home of a validator, and reads its keys and its genesis document. */
+/**
+ * This folder makes, checks, backs up and hands over the home of a validator. It may import `src/member` and the folders above that.
+ * This file makes a home, and reads its keys and its genesis document.
+ */
 
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';

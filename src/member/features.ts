@@ -1,6 +1,6 @@
 /**
- * Each folder here is a feature: something that a member does beside the consensus. Its `feature.ts` connects it with the core, and its
- * `home-part.ts` declares its stored data. Features may import the core and each other, but the core imports no feature.
+ * This folder holds the features: the work that a member does beside the consensus. It may import `src/node` and the folders above that.
+ * A feature's `feature.ts` connects it with the core, and its `home-part.ts` declares its stored data. Features may import each other.
  * `pq backup` loads this list too, so a feature imports the readers of models only when it needs them.
  */
 import { Screening } from '../node/admission/screening.ts';

@@ -1,3 +1,7 @@
+/**
+ * The core of a node: this folder drives the consensus, and keeps its history. It may import the agent, the client's formats and the
+ * folders above them. It knows the features of `src/member` only by the types of `feature.ts`.
+ */
 import { randomBytes } from 'node:crypto';
 import { pooledKindsOf } from '../app/decision-rules.ts';
 import { toHex } from '../bytes.ts';

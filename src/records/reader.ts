@@ -1,6 +1,7 @@
 /**
  * The one reader of records. Models, forests, rules, windows and tables get their values from this folder, and convert nothing themselves.
  * A field is a value, absent, or unusable. The folder has no clock and no state of the network. docs/reference/schemas.md states its rules.
+ * It holds fields, schemas, masks, rules and windows. It may import the formats of `src/app`, but no model.
  */
 
 import type { Cell, Column } from './column.ts';

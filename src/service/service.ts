@@ -1,7 +1,7 @@
 /**
  * The service of a node answers every call, whether it comes over HTTP, gRPC or QZMQ, or from the node's own process. This file builds its
- * parts, and none of them imports it. The folder knows no transport: `src/api` and `sessions/client-service.ts` decode the calls. It reads
- * time and chance only from the node's parts, so the simulator runs it.
+ * parts, and none of them imports it. The folder knows no transport: `src/api` decodes the calls. It may import `src/node` and `src/member`.
+ * It reads time and chance only from the node's parts, so the simulator runs it.
  */
 
 import { RECEIPT } from '../app/application.ts';

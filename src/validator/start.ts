@@ -1,4 +1,7 @@
-/** This folder turns settings into a running validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
+/**
+ * This folder reads settings, and puts all parts of a validator together. It may import every folder but `tables`, `sim`, `bench` and `cli`.
+ * This file turns settings into a running validator. `pq start`, `pq node` and `startNode` only gather its configuration.
+ */
 
 import { existsSync } from 'node:fs';
 import { type MetricsPort, openMetrics } from '../api/metrics.ts';

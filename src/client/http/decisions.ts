@@ -1,3 +1,7 @@
+/**
+ * This folder calls nodes over HTTP, and checks their answers. It imports nothing of a node or its models, so that `connect` runs in a
+ * browser. This file has the calls that a client shares with a validator in the program's own process.
+ */
 import type { JsonRecord } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
 import type { NodeEvent } from '../events.ts';

@@ -1,4 +1,7 @@
-/** A part of a home: its files, its names in the store, and how it reaches a backup or a home with new keys. */
+/**
+ * This folder has the means with which a feature declares, checks and carries its stored data. `src/home` uses these declarations.
+ * This file describes a part of a home: its files, its names in the store, and how it reaches a backup or a home with new keys.
+ */
 
 import type { Log } from '../../node/log.ts';
 import type { Store } from '../../store/store.ts';

@@ -1,6 +1,6 @@
 /**
- * The node: everything around the consensus. The driver passes inputs to one consensus, and carries out its outputs. This folder may use
- * clocks, timers, files and sockets; `src/consensus` may not.
+ * The driver passes inputs to one consensus, and carries out its outputs. This folder may use clocks, timers, files and sockets;
+ * `src/consensus` may not.
  */
 
 import type { MissingCause } from '../../client/events.ts';

@@ -1,4 +1,7 @@
-/** Loads and checks the policy that settings describe: for a start, a reload, the doctor, a rehearsal and a test network. */
+/**
+ * This folder turns settings into a policy, and replaces it at a reload. This file loads and checks the policy: for a start, a reload, the
+ * doctor, a rehearsal and a test network.
+ */
 
 import type { Model } from '../../agent/model.ts';
 import { isAsked, type PolicyModule } from '../../agent/modules.ts';
