@@ -84,6 +84,21 @@ describe('an opinion', () => {
     expect(wave.takeVotes()).toEqual([]);
   });
 
+  test.each([
+    [OPINION.NONE, OPINION.NONE],
+    [OPINION.APPROVE, OPINION.NONE],
+    [OPINION.NONE, OPINION.REJECT],
+    [OPINION.APPROVE, 4],
+    [0x80 | OPINION.REJECT, OPINION.APPROVE],
+  ])('with an empty or unknown verdict is no vote, and so no approval: %i, %i', (...verdicts) => {
+    const wave = new Wave();
+    const whole = target(1, 1);
+    formed(wave, target(1, 0, 2), verdicts);
+    formed(wave, whole);
+    expect(wave.isForming(9)).toBe(false);
+    expect(wave.takeVotes(1).map((vote) => vote.target)).toEqual([whole.block.ref]);
+  });
+
   test('stands as it came first', () => {
     const wave = new Wave();
     const vertex = target(1, 0);

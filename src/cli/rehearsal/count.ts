@@ -1,6 +1,7 @@
 /** Counts the members' votes as the consensus does. An undecided record gets the verdict `ABSTAIN`. */
 import { logitByte, type Opinion, VERDICT, type Verdict } from '../../agent/opinion.ts';
 import { poolScores } from '../../consensus/focus/pooled-score.ts';
+import { isComplete } from '../../consensus/wave.ts';
 import { BALLOT_CONFIDENCE_BITS, type Kernels, TALLY } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { bitlistOf } from '../../protocol/blocks/block.ts';
@@ -13,10 +14,11 @@ const SLOTS = 1024;
 /** Some tables are decided row by row, so a tally is used again. */
 const tallies = new WeakMap<Committee, ReturnType<Kernels['createTally']>>();
 
-/** `opinions`: by member; null for one that is down. */
+/** `opinions`: by member; null for one that is down. As in a network, an incomplete opinion is no vote. */
 export function decide(rule: Rule, committee: Committee, opinions: readonly (Opinion | null)[]): Uint8Array {
   const count = opinions.find((opinion) => opinion !== null)?.verdicts.length ?? 0;
-  return (rule === 'quorum' ? byQuorum : byPooledScore)(committee, opinions, count).map(verdictOf);
+  const counted = opinions.map((opinion) => (opinion && isComplete(opinion, count) ? opinion : null));
+  return (rule === 'quorum' ? byQuorum : byPooledScore)(committee, counted, count).map(verdictOf);
 }
 
 function verdictOf(tallied: number): Verdict {
