@@ -16,12 +16,14 @@ import { openIdentity } from '../../src/validator/signer.ts';
 import { PATIENCE } from '../cli/running.ts';
 import { certified, submit } from '../node/network.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { proposalOf, seedOf, startTestValidator, testGenesis } from '../node/test-validator.ts';
+import { proposalExpiringIn, proposalOf, seedOf, startTestValidator, testGenesis } from '../node/test-validator.ts';
 import { PLUGIN } from '../signer/serving.ts';
 import { installed } from './programs.ts';
 import { commandsOf, folderWithToken, PIN, run, start } from './token.ts';
 
 const POLL = { timeout: 60_000 };
+/** Proposals and their voting windows last as long as a test may, so none ends while the signer restarts. */
+const EXPIRY_MS = 300_000;
 const [INIT, START, ROTATE] = ['pq signer init', 'pq signer start', 'pq keys rotate'].map(
   (words) => commandsOf(words)[0]!,
 ) as [string, string, string];
@@ -40,8 +42,9 @@ async function networkWithToken(folder: string) {
   const keys = { seed: seedOf(0), signerKey: await unusedKeyOf(address, undefined) };
   const plain = testGenesis(4);
   const validators = plain.validators.with(0, entryOf(openIdentity(keys, address), { name: 'token' }));
-  // The voting window outlasts a restart of the signer.
-  const genesis = { ...plain, validators, parameters: { ...plain.parameters, openMs: 25_000 } };
+  // A node takes half of the agreed expiry at most.
+  const parameters = { ...plain.parameters, openMs: EXPIRY_MS, maxExpiryMs: 2 * EXPIRY_MS };
+  const genesis = { ...plain, validators, parameters };
   const homes = validators.map(() => temporaryDirectory());
   await initKeys(homes[0]!, keys.seed, 'password', keys.signerKey);
   await enterNetwork(homes[0]!, genesis);
@@ -81,7 +84,7 @@ test(
         node,
         await submit(
           node,
-          Array.from({ length: 100 }, (_, i) => proposalOf(batch, i)),
+          Array.from({ length: 100 }, (_, i) => proposalExpiringIn(EXPIRY_MS, batch, i)),
         ),
       );
       if (batch === 2 || batch === 7) {
@@ -92,13 +95,11 @@ test(
       decisions.push(...(await decided).map(({ decision }) => decision));
     }
     expect(decisions).toEqual(Array(1000).fill('APPROVED'));
-    expect(lines.filter(({ code }) => code.startsWith('SIGNER_')).map(({ code }) => code)).toEqual([
-      'SIGNER_UNREACHABLE',
-      'SIGNER_BACK',
-      'SIGNER_UNREACHABLE',
-      'SIGNER_BACK',
-    ]);
-    expect([problem(), other.service.evidence.all()]).toEqual([null, []]);
+    // A long outage is logged more than once, and a slow signature counts as a further outage.
+    const logged = () => lines.flatMap(({ code }) => (code.startsWith('SIGNER_') ? `${code} ` : [])).join('');
+    await expect.poll(logged, POLL).toMatch(/^(?:(?:SIGNER_UNREACHABLE )+SIGNER_BACK ){2,}$/);
+    await expect.poll(problem, POLL).toBe(null);
+    expect(other.service.evidence.all()).toEqual([]);
     // An idle validator notices it too.
     await signer.stop();
     expect(await signer.code()).toBe(0);

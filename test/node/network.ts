@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import type { DecidedProposal } from '../../src/client/messages.ts';
+import { type DecidedProposal, NO_COMMIT } from '../../src/client/messages.ts';
 import { initHome } from '../../src/home/home.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
 import type { LogLine } from '../../src/node/log.ts';
@@ -110,15 +110,16 @@ export async function submit(node: Node, proposals: readonly Uint8Array[]): Prom
   });
 }
 
-/** Resolves when every one of `ids` is decided and certified at `node`. */
+/** Resolves when every one of `ids` is decided and certified at `node`. Rejects if one lapses, because no certificate would ever come. */
 export function certified(node: Node, ids: readonly ProposalId[]): Promise<DecidedProposal[]> {
   return Promise.all(
     ids.map((id) => {
-      const { promise, resolve } = Promise.withResolvers<DecidedProposal>();
+      const { promise, resolve, reject } = Promise.withResolvers<DecidedProposal>();
       let known: { readonly index: number; readonly decided: DecidedProposal } | undefined;
       node.service.proposals.follow(id, {
         decided: (index, [decided]) => {
-          known = { index, decided: decided! };
+          if (index === NO_COMMIT) reject(new Error(`Proposal ${Buffer.from(id).toString('hex')} lapsed.`));
+          else known = { index, decided: decided! };
         },
         certified: (index) => {
           if (known !== undefined && index >= known.index) resolve(known.decided);

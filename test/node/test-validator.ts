@@ -74,7 +74,11 @@ const OF_NOBODY = { version: 1, sender: new Uint8Array(0), signature: new Uint8A
 
 /** A proposal that expires in 25 s; models reject it if the body begins with 0xff. */
 export function proposalOf(...body: number[]): Uint8Array {
-  return encodeProposal({ ...OF_NOBODY, kind: 1, expiryMs: Date.now() + 25_000, body: Uint8Array.from(body) });
+  return proposalExpiringIn(25_000, ...body);
+}
+
+export function proposalExpiringIn(ms: number, ...body: number[]): Uint8Array {
+  return encodeProposal({ ...OF_NOBODY, kind: 1, expiryMs: Date.now() + ms, body: Uint8Array.from(body) });
 }
 
 /** One that `kv` takes: writes `value` under `key`; models reject it for a key of 255 bytes. */
