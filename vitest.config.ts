@@ -30,15 +30,19 @@ const EVERY_TEST = {
 /** Vitest's default leaves one core free, which is half of a small machine. A further worker runs while others wait for the disk. */
 const FIRST_QUEUE = { maxWorkers: availableParallelism() + 1 };
 
+/** A test with processes or sockets needs more time than all its waits together, also on a busy machine. */
+const SYSTEM_LIMITS = { testTimeout: 300_000, hookTimeout: 300_000 };
+
 /** The longest system files and the deployment files share one queue. */
 const SLOW_QUEUE = {
+  ...SYSTEM_LIMITS,
   // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
   maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
   sequence: { groupOrder: 1 },
 };
 
 /** The other system files follow. Most of them use one core at most and wait for timers, so a further worker fills the gaps. */
-const LIGHT_QUEUE = { maxWorkers: SLOW_QUEUE.maxWorkers + 1, sequence: { groupOrder: 2 } };
+const LIGHT_QUEUE = { ...SYSTEM_LIMITS, maxWorkers: SLOW_QUEUE.maxWorkers + 1, sequence: { groupOrder: 2 } };
 
 /**
  * The two projects of a tier. Node.js loads most files itself, which saves a third of the CPU time: Vite's runner turns each use of an

@@ -1,0 +1,27 @@
+/**
+ * Builds the earlier releases that tests run: `RELEASES_FOLDER=FOLDER node scripts/build-releases.ts`. Otherwise the first test that needs
+ * a release spends its time on the build, and other tests wait for it.
+ */
+import { releasedProgram } from '../test/support/released-program.ts';
+
+const COMMITS = ['5bab973', '4606d6c0', '6a719d6f', 'cb91f39a', 'b5ac8780'];
+
+/** The tests that need a missing commit are skipped, so this is no failure. */
+class MissingCommit extends Error {}
+
+function skip(reason: string): never {
+  throw new MissingCommit(reason);
+}
+
+if (!process.env.RELEASES_FOLDER) {
+  console.error('Name a folder for the builds in RELEASES_FOLDER, and give the tests the same folder.');
+  process.exit(2);
+}
+for (const commit of COMMITS) {
+  try {
+    console.log(releasedProgram(commit, skip));
+  } catch (error) {
+    if (!(error instanceof MissingCommit)) throw error;
+    console.log(error.message);
+  }
+}
