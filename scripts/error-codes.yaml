@@ -341,6 +341,7 @@ topics:
       CONFIG_UNKNOWN: There is no such setting or option. | Check the spelling.
       CONFIG_VALUE: A setting has a wrong value, or lacks a part. | Correct it as the message says.
       EPOCHS_IGNORED: A file of epochs does not prove this network's committees, and is ignored. | Replace it with a file of `pq committee chain`.
+      GENESIS_CONSENSUS: The consensus rules are unknown. | Give the number 3 or 2.
       GENESIS_DUPLICATE: Two validators share a name or a key. | Give each its own entry from `pq init`.
       GENESIS_FIELD: A field of the genesis document is missing or wrong. | Copy the network's document again. For a new network, correct the field.
       GENESIS_JSON: The genesis document is not JSON, or is too large. | Copy it again.

@@ -25,7 +25,7 @@ async function main(): Promise<number> {
     options: {
       scenario: { type: 'string' },
       validators: { type: 'string' },
-      consensus: { type: 'string', default: '2' },
+      consensus: { type: 'string' },
       json: { type: 'string' },
     },
   });
@@ -35,7 +35,7 @@ async function main(): Promise<number> {
     return 2;
   }
   const sizes = values.validators === undefined ? SIZES : [Number(values.validators)];
-  const consensus = consensusRules(values.consensus);
+  const consensus = values.consensus === undefined ? undefined : consensusRules(values.consensus);
   const rows: Row[] = [];
   const failures: string[] = [];
   for (const validators of sizes) {

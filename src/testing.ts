@@ -8,7 +8,7 @@ export type { TestJudge, TestNetwork, TestNetworkOptions, TestVerdict } from './
 
 /**
  * Starts real validators in this process, on free ports of the loopback, with their state in a temporary folder. Resolves when all are
- * connected. The keys are known to everybody: it is for tests only. Throws `DEVNET_SIZE`, and the codes of `startNode`.
+ * connected. The keys are known to everybody: it is for tests only. Throws `DEVNET_SIZE`, `GENESIS_…`, and the codes of `startNode`.
  *
  * @example
  * const network = await startTestNetwork({ judge: ({ data }) => (data.amount > 100 ? 'reject' : 'approve') });

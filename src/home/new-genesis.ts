@@ -1,6 +1,7 @@
 /** Making the genesis document of a new network. */
 import { toHex } from '../bytes.ts';
 import { type Identity, identityFromSeed } from '../crypto/identity.ts';
+import { PqError } from '../errors.ts';
 import {
   ALL_LEAD,
   DEFAULT_PARAMETERS,
@@ -44,15 +45,19 @@ export function entryOf({ signing, ed25519, gate }: Identity, details: Validator
 
 /** The parts of a genesis document. Those with a default are optional, and so is each parameter. */
 export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> &
-  Partial<Omit<Genesis, 'version' | 'parameters'>> & { readonly parameters?: Partial<Parameters> };
+  Partial<Omit<Genesis, 'version' | 'parameters'>> & {
+    readonly parameters?: Partial<Parameters>;
+    /** The consensus rules. Rules 3 answer sooner, and allow at most 12 validators. Default: 2. */
+    readonly consensus?: 2 | 3;
+  };
 
 /**
  * The genesis document of a new network that decides on records, and deletes their bodies after 30 days. All its validators must use the
  * same document: write it down as JSON, and compare the chain ids. Throws `GENESIS_…`.
  */
-export function createGenesis({ validators, parameters, ...rest }: GenesisDetails): Genesis {
-  const leadersPerRound = Math.min(validators.length, MAX_LEADERS_PER_ROUND);
-  return parseGenesis({
+export function createGenesis({ validators, parameters, consensus, ...rest }: GenesisDetails): Genesis {
+  const leadersPerRound = consensus === 3 ? ALL_LEAD : Math.min(validators.length, MAX_LEADERS_PER_ROUND);
+  const genesis = parseGenesis({
     version: PROTOCOL_VERSION,
     timeMs: Date.now(),
     validators,
@@ -60,11 +65,22 @@ export function createGenesis({ validators, parameters, ...rest }: GenesisDetail
     application: { name: 'modules', state: { records: DEFAULT_RECORDS } },
     ...rest,
   });
+  if (consensus === undefined) return genesis;
+  requireRules(consensus);
+  if ((genesis.parameters.leadersPerRound === ALL_LEAD) === (consensus === 3)) return genesis;
+  const message = `parameters.leadersPerRound does not fit consensus rules ${consensus}: leave it out.`;
+  throw new PqError('GENESIS_LEADERS', message, { path: 'parameters.leadersPerRound' });
 }
 
-/** A network of rules 2 with these consensus rules. Rules 3 give it another chain id. Throws `GENESIS_LEADERS` for too many validators. */
+/** A network of rules 2 with these consensus rules. Rules 3 give it another chain id. Throws `GENESIS_CONSENSUS`, and `GENESIS_LEADERS` for too many validators. */
 export function withConsensus(genesis: Genesis, rules: 2 | 3 = 2): Genesis {
+  requireRules(rules);
   return rules === 2
     ? genesis
     : parseGenesis({ ...genesis, parameters: { ...genesis.parameters, leadersPerRound: ALL_LEAD } });
+}
+
+function requireRules(rules: unknown): void {
+  if (rules === 2 || rules === 3) return;
+  throw new PqError('GENESIS_CONSENSUS', 'The option consensus must be the number 3 or 2.', { path: 'consensus' });
 }

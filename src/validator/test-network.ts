@@ -17,6 +17,7 @@ import type { Topic } from '../client/messages.ts';
 import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../client/outcome.ts';
 import { PqError } from '../errors.ts';
 import { initHome } from '../home/home.ts';
+import { withConsensus } from '../home/new-genesis.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
@@ -44,6 +45,8 @@ export type TestJudge = (record: ProposalData, validator: number) => TestVerdict
 export interface TestNetworkOptions {
   /** 1 … 16. Default: 4, of which one may be down. */
   readonly validators?: number;
+  /** The consensus rules. Rules 3 are those of `pq genesis create`, and allow at most 12 validators. Default: 2. */
+  readonly consensus?: 2 | 3;
   /** Stands for the models of every validator. Default: approves everything. */
   readonly judge?: TestJudge;
   /** Makes the agent of each validator, in place of `judge`. It is called again when the validator is restarted. */
@@ -84,7 +87,8 @@ export class TestNetwork implements Decisions {
 
   private constructor(options: TestNetworkOptions) {
     this.#options = options;
-    const genesis = withOpenMs(devnetGenesis(options.validators ?? 4), options.openMs);
+    const devnet = withConsensus(devnetGenesis(options.validators ?? 4), options.consensus);
+    const genesis = withOpenMs(devnet, options.openMs);
     const { decide } = options;
     this.genesis = parseGenesis({ ...genesis, application: { ...genesis.application, ...(decide && { decide }) } });
     this.#nodes = this.genesis.validators.map(() => null);

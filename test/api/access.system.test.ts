@@ -40,7 +40,11 @@ const ALLOWED = {
 async function start(options = {}) {
   const home = temporaryDirectory();
   const seed = new Uint8Array(32).fill(7);
-  const genesis = createGenesis({ chainName: 'access', validators: [validatorEntry(seed, { name: 'alice' })] });
+  const genesis = createGenesis({
+    consensus: 3,
+    chainName: 'access',
+    validators: [validatorEntry(seed, { name: 'alice' })],
+  });
   await initHome(home, { genesis, seed });
   const agent = new Agent();
   agent.addModule('yes', () => ({ verdict: 'approve', weight: 1 }), ['loan']);

@@ -15,7 +15,7 @@ let network: TestNetwork;
 let id = '';
 
 beforeAll(async () => {
-  network = await startTestNetwork({ validators: 1, api: true, judge: () => 'approve' });
+  network = await startTestNetwork({ consensus: 3, validators: 1, api: true, judge: () => 'approve' });
   ({ id } = await network.propose({ ...record, key: 'first' }));
 }, 120_000);
 afterAll(() => network?.stop());

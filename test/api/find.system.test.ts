@@ -28,7 +28,7 @@ async function take(decisions, count) {
 }
 
 beforeAll(async () => {
-  network = await startTestNetwork({ api: true, judge: ({ data }) => data.verdict, log: () => {} });
+  network = await startTestNetwork({ consensus: 3, api: true, judge: ({ data }) => data.verdict, log: () => {} });
   const ids = [];
   for (const record of [loan('a', 'reject'), loan('a'), loan('b', 'reject'), loan(ODD_KEY)])
     ids.push((await network.propose(record)).id);

@@ -11,7 +11,11 @@ import { call } from './calls.ts';
 
 test('reasons, votes and events give a client with a scope no score that a window has moved', async () => {
   const [home, folder, seed] = [temporaryDirectory(), temporaryDirectory(), new Uint8Array(32).fill(7)];
-  const genesis = createGenesis({ chainName: 'windows', validators: [validatorEntry(seed, { name: 'alice' })] });
+  const genesis = createGenesis({
+    consensus: 3,
+    chainName: 'windows',
+    validators: [validatorEntry(seed, { name: 'alice' })],
+  });
   await initHome(home, { genesis, seed });
   const file = (name, content) => {
     writeFileSync(join(folder, name), JSON.stringify(content));

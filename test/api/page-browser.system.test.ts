@@ -34,7 +34,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
   beforeAll(async () => {
     const judge = ({ data }: { readonly data: unknown }) => (data as { verdict: 'approve' | 'reject' }).verdict;
     const rules = { card: [{ when: 'amount > 100', verdict: 'review', reason: 'A <b>large</b> sum.' }] } as const;
-    network = await startTestNetwork({ api: true, judge, rules });
+    network = await startTestNetwork({ consensus: 3, api: true, judge, rules });
     browser = await chromium.launch({ executablePath: CHROMIUM!, args: ARGS });
   }, 120_000);
   // An open page goes on drawing, and slows the later tests down.

@@ -46,7 +46,7 @@ test('an undecided record is found in the queue with its reasons, answered at th
   const page = await browse(skip);
   const problems = [];
   page.on('pageerror', ({ message }) => problems.push(message));
-  const network = await startTestNetwork({ api: true, agent, review: REVIEW, log: () => {} });
+  const network = await startTestNetwork({ consensus: 3, api: true, agent, review: REVIEW, log: () => {} });
   onTestFinished(() => network.stop());
   await network.propose({ kind: 'loan', data: { amount: 10 } });
   await network.propose({ kind: 'loan', key: '<b>loan-7', data: { amount: 1000 } });
@@ -162,7 +162,13 @@ test('a finding needs the token of a reviewer: the cookie of the page gives none
 
 test("the page shows each member's forest, and a case shows the rarities of its record", async ({ skip }) => {
   const page = await browse(skip);
-  const network = await startTestNetwork({ api: true, log: () => {}, review: REVIEW, forests: { loan: {} } });
+  const network = await startTestNetwork({
+    consensus: 3,
+    api: true,
+    log: () => {},
+    review: REVIEW,
+    forests: { loan: {} },
+  });
   onTestFinished(() => network.stop());
   for (const [index, family] of [0, 1, 2, undefined].entries())
     for (const { reject, ...input } of loans(index, 600, family))

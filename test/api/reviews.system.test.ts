@@ -16,7 +16,7 @@ let client: Connection;
 
 beforeAll(async () => {
   const judge = ({ data }) => data.verdict ?? 'abstain';
-  network = await startTestNetwork({ api: true, judge, review: { loan: { within: '1h' } } });
+  network = await startTestNetwork({ consensus: 3, api: true, judge, review: { loan: { within: '1h' } } });
   client = await connect(network.urls, { genesis: network.genesis });
 }, 120_000);
 afterAll(() => network?.stop());

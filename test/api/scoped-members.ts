@@ -11,7 +11,7 @@ export const AMOUNTS = { approved: 10, doubted: 1000, rejected: 10_000_000 };
 export async function scopedMembers(homes: readonly string[]) {
   const seeds = homes.map((_, i) => new Uint8Array(32).fill(i + 1));
   const validators = seeds.map((seed, i) => validatorEntry(seed, { name: `bank-${i}` }));
-  const genesis = createGenesis({ chainName: 'scopes', validators });
+  const genesis = createGenesis({ consensus: 3, chainName: 'scopes', validators });
   const nodes = [];
   for (const [i, home] of homes.entries()) {
     await initHome(home, { genesis, seed: seeds[i] });

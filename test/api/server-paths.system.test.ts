@@ -23,7 +23,7 @@ test('reasons, alarms, metrics and the page name the files of a node without the
   });
   const logged = [];
   const log = ({ message }) => logged.push(message);
-  const network = await startTestNetwork({ validators: 1, api: true, agent: () => agent, log });
+  const network = await startTestNetwork({ consensus: 3, validators: 1, api: true, agent: () => agent, log });
   onTestFinished(() => network.stop());
   const [url] = network.urls;
   const streams = { '/events?topics=alarm': '', '/v1/view': '' };

@@ -173,6 +173,7 @@ describe('pq', PATIENCE, () => {
     const verify = (...args: string[]): Promise<number | null> => pq('verify', ...args).code();
     const certificate = join(folder, '.pq/demo/certificate.bin');
     const genesis = join(folder, '.pq/demo/genesis.json');
+    expect(JSON.parse(readFileSync(genesis, 'utf8')).parameters.leadersPerRound).toBe(0);
     expect(await verify(certificate, '--genesis', genesis)).toBe(0);
     const flipped = readFileSync(certificate);
     flipped[flipped.length - 1]! ^= 1;

@@ -61,7 +61,12 @@ test('--reasons adds the causes to rows that were not approved, also to the outp
 
 test('a validator that approved a rejected row gives no reasons for it, and the next one is asked', async () => {
   let made = 0;
-  const network = await startTestNetwork({ api: true, agent: () => agentOf(made++ === 0 ? -20 : 2), log: () => {} });
+  const network = await startTestNetwork({
+    consensus: 3,
+    api: true,
+    agent: () => agentOf(made++ === 0 ? -20 : 2),
+    log: () => {},
+  });
   onTestFinished(() => network.stop());
   const propose = proposer();
   const alone = await propose({ api: network.urls.slice(0, 1), reasons: true });

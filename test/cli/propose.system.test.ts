@@ -28,7 +28,7 @@ beforeAll(async () => {
     judge.addModel(SimpleModel.of({ kind: 'rent', input: ['area', 'default(risk, 0)'], weights: [1, 1], bias: 0 }));
     return judge;
   };
-  network = await startTestNetwork({ validators: 2, api: true, agent, log: () => {} });
+  network = await startTestNetwork({ consensus: 3, validators: 2, api: true, agent, log: () => {} });
 });
 afterAll(() => network?.stop());
 

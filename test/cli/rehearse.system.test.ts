@@ -43,7 +43,13 @@ test.each(['quorum', 'pooled'])('a network with the printed thresholds decides a
     made.configure(settings[member]);
     return made;
   };
-  const network = await startTestNetwork({ agent, decide: { loan: rule }, openMs: 10_000, log: () => {} });
+  const network = await startTestNetwork({
+    consensus: 3,
+    agent,
+    decide: { loan: rule },
+    openMs: 10_000,
+    log: () => {},
+  });
   onTestFinished(() => network.stop());
   const outcomes = await Promise.all(rows.map(({ data }) => network.node(1).propose({ kind: 'loan', data })));
   const rehearsed = read('out.csv').trim().split('\n').slice(1);

@@ -281,6 +281,19 @@ describe('the choice of rules 3', () => {
     expect(makeCommittee(kernels).rules).toBe(2);
   });
 
+  test('is an option of createGenesis, which refuses unknown rules and leaders that do not fit', () => {
+    const details = { chainName: 'chosen', timeMs: 1, validators: makeGenesis().validators };
+    const create = (consensus, parameters = {}) => createGenesis({ ...details, consensus, parameters });
+    const coded = (code) => expect.objectContaining({ code });
+    expect(create(2)).toEqual(createGenesis(details));
+    expect(create(3)).toEqual(create(undefined, { leadersPerRound: 0 }));
+    expect(create(2, { leadersPerRound: 1 }).parameters.leadersPerRound).toBe(1);
+    for (const wrong of [0, 1, 4, '3', null, Number.NaN])
+      expect(() => create(wrong)).toThrow(coded('GENESIS_CONSENSUS'));
+    expect(() => create(3, { leadersPerRound: 2 })).toThrow(coded('GENESIS_LEADERS'));
+    expect(() => create(2, { leadersPerRound: 0 })).toThrow(coded('GENESIS_LEADERS'));
+  });
+
   test('allows 12 members, in a genesis and after a join', () => {
     expect(codeOf(() => parseGenesis(makeGenesis({ validators: 13, parameters })))).toBe('GENESIS_LEADERS');
     const full = makeCommittee(kernels, { validators: 12, parameters });

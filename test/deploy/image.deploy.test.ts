@@ -159,7 +159,7 @@ test(
     const printed = () => JSON.parse(pod.containers.prepare.output);
     await Promise.race([starting, expect.poll(printed, POLL).toMatchObject({ name: 'alice' })]);
     const entry = printed();
-    const genesis = JSON.stringify(createGenesis({ chainName: 'one', validators: [entry] }));
+    const genesis = JSON.stringify(createGenesis({ consensus: 3, chainName: 'one', validators: [entry] }));
     await cluster.create('ConfigMap', { name: 'genesis' }, { data: { 'genesis.json': genesis } });
     await sync();
     await starting;

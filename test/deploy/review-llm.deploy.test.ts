@@ -20,6 +20,7 @@ test('a real language model reviews a record that the first vote left undecided'
     JSON.stringify({ type: 'llm', url: SERVER, model: 'any', kind: 'message', question, thresholds }),
   );
   const network = await startTestNetwork({
+    consensus: 3,
     api: true,
     judge: () => 'abstain',
     review: { message: { models: [file] } },

@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { defaultRules } from '../../src/cli/consensus-option.ts';
 import { ChildProcesses, isAlive } from '../../src/cli/devnet/child-processes.ts';
 import { launchNode, type NodeLaunch, shippedModel } from '../../src/cli/devnet/launch.ts';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -31,7 +32,7 @@ export interface ClusterOptions {
   readonly folder: string;
   /** How far the clock of each is off; 0 where none is given. */
   readonly clockOffsetsMs?: readonly number[];
-  /** Default: 2, as in development networks. */
+  /** Default: as for a new network. */
   readonly consensus?: 2 | 3 | undefined;
 }
 
@@ -87,7 +88,7 @@ export class Cluster {
 
   /** Starts all, and waits until every one has a session with every other. */
   static async start(options: ClusterOptions): Promise<Cluster> {
-    const { size, folder, consensus } = options;
+    const { size, folder, consensus = defaultRules(size) } = options;
     mkdirSync(folder, { recursive: true });
     const ports = await freePorts(2 * size);
     const genesis = withConsensus(devnetGenesis(size), consensus);

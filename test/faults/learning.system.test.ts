@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { toHex } from '../../src/bytes.ts';
 import { initHome } from '../../src/home/home.ts';
+import { withConsensus } from '../../src/home/new-genesis.ts';
 import { bytesOf } from '../../src/protocol/proofs/model-state.ts';
 import { devnetGenesis, devnetSeed, ORIGINS } from '../../src/validator/devnet.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -45,7 +46,7 @@ const LOANS: SharedModelSpec = {
 const MODELS = [SITES, LOANS];
 
 test('three processes adopt one good model and refuse a bad one, while a fourth sends each of them other gradients', async () => {
-  const genesis = devnetGenesis(4, MODELS);
+  const genesis = withConsensus(devnetGenesis(4, MODELS), 3);
   const children: ChildProcess[] = [];
   const addresses: string[] = [];
   const heads: Head[][] = [[], [], [], []];

@@ -18,6 +18,7 @@ import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { ADOPTION_ROUNDS } from '../../src/app/learning/shared-model.ts';
 import { fromHex } from '../../src/bytes.ts';
 import { type Client, connectQzmq } from '../../src/client.ts';
+import { withConsensus } from '../../src/home/new-genesis.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
@@ -49,7 +50,7 @@ process.once('disconnect', () => {
   for (const client of clients) void client.close();
   void node.stop();
 });
-const genesis = devnetGenesis(4, models);
+const genesis = withConsensus(devnetGenesis(4, models), 3);
 const kernels = loadKernels();
 if (lies) for (const peer of options.peers) clients.push(await connectQzmq(peer, genesis));
 process.send?.({ address: node.address });

@@ -50,8 +50,8 @@ export interface Row extends StoredCounts {
 export interface RunOptions {
   readonly validators: number;
   readonly perSecond: number;
-  /** Default: 2. */
-  readonly consensus?: 2 | 3;
+  /** Default: as for a new network. */
+  readonly consensus?: 2 | 3 | undefined;
   /** Homes, logs and certificates are left here. */
   readonly folder: string;
 }

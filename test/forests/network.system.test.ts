@@ -111,6 +111,7 @@ test.for(['4606d6c0', '6a719d6f'])(
 
 test('forests decide a pooled kind beside a rule, from the records of a program', PATIENCE, async () => {
   const network = await startTestNetwork({
+    consensus: 3,
     ...{ api: true, log: () => {}, decide: { loan: 'pooled' }, forests: { loan: { alone: 'reject' } } },
     rules: { loan: [{ when: 'age == 41', verdict: 'reject' }] },
   });

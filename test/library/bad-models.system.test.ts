@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
+import { withConsensus } from '../../src/home/new-genesis.ts';
 import { Agent, initHome, type Model, OnnxModel, SimpleModel, startNode } from '../../src/index.ts';
 import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
 import { torchMlp, write } from '../agent/fixtures.ts';
@@ -33,7 +34,7 @@ test('a model that hangs, crashes, says NaN or answers 10 s late costs its own v
     sha256: '00'.repeat(32),
     score: (items, deadlineMs) => faults[items[0]!.data.fault as string]!(items, deadlineMs),
   };
-  const genesis = devnetGenesis(4);
+  const genesis = withConsensus(devnetGenesis(4), 3);
   const nodes = [];
   const agents = [GOOD, GOOD, GOOD, bad].map((model) => {
     const agent = new Agent();

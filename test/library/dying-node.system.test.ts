@@ -17,7 +17,7 @@ interface Member {
 test('a client whose node is killed while it waits gets its answer from another node, and one decision exists', async () => {
   const numbers = [0, 1, 2, 3];
   const validators = numbers.map((i) => validatorEntry(seedOf(i), { name: `validator-${i}` }));
-  const genesis = createGenesis({ chainName: 'orders', validators });
+  const genesis = createGenesis({ consensus: 3, chainName: 'orders', validators });
   const homes = numbers.map(() => temporaryDirectory());
   for (const [i, home] of homes.entries()) await initHome(home, { genesis, seed: seedOf(i) });
 

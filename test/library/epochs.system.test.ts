@@ -7,7 +7,7 @@ import { startTestNetwork } from '../../src/testing.ts';
 import { makeUpgrade } from '../support/upgrades.ts';
 
 test('a client with nothing but the genesis document checks decisions of later epochs', async () => {
-  const network = await startTestNetwork({ validators: 2, api: true });
+  const network = await startTestNetwork({ consensus: 3, validators: 2, api: true });
   onTestFinished(() => network.stop());
   const { genesis } = network;
   const far = await connect(network.urls, { genesis });

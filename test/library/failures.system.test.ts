@@ -23,6 +23,7 @@ test('a message that its language model never answers expires, and the loans bes
   });
   const logged: string[] = [];
   const network = await startTestNetwork({
+    consensus: 3,
     openMs: 10_000,
     agent: () => agentOf(LOANS, languageModel(url)),
     log: ({ message }) => logged.push(message),
@@ -38,6 +39,7 @@ test('a message that its language model never answers expires, and the loans bes
 test('two failed models of four do not make up the quorum of a pooled score', async () => {
   const broken: Model = { name: 'broken', kind: 'loan', sha256: '00', score: () => Promise.reject(new Error('no')) };
   const network = await startTestNetwork({
+    consensus: 3,
     decide: { loan: 'pooled' },
     openMs: 4000,
     agent: (validator) => {

@@ -49,7 +49,7 @@ async function endsOf(rows) {
 
 beforeAll(async () => {
   const judge = ({ data }) => data.verdict;
-  network = await startTestNetwork({ api: true, judge, review: { loan: {} }, log: () => {} });
+  network = await startTestNetwork({ consensus: 3, api: true, judge, review: { loan: {} }, log: () => {} });
   const good = await network.propose({ kind: 'loan', key: 'good', data: { verdict: 'approve' } });
   ends = [{ id: good.id, act: 'YES' }];
   for (const [answer, act] of [

@@ -17,7 +17,7 @@ function example(): { readonly isFraud: boolean; readonly input: { kind: string;
 let network: TestNetwork;
 let nodes: readonly OwnNode[];
 beforeAll(async () => {
-  network = await startTestNetwork({ validators: 4, api: true });
+  network = await startTestNetwork({ consensus: 3, validators: 4, api: true });
   nodes = [0, 1, 2, 3].map((index) => network.node(index));
   for (const node of nodes) {
     for (let i = 0; i < 300; i++) {

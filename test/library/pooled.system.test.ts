@@ -8,7 +8,7 @@ afterAll(() => network?.stop());
 test('one member in doubt and one that always rejects stop a good record of a quorum kind, not one of a pooled kind', async () => {
   const opinions = ['approve', 'approve', 'abstain', 'reject'] as const;
   const judge = (_: unknown, validator: number) => opinions[validator]!;
-  network = await startTestNetwork({ api: true, judge, decide: { loan: 'pooled', order: 'quorum' } });
+  network = await startTestNetwork({ consensus: 3, api: true, judge, decide: { loan: 'pooled', order: 'quorum' } });
   const data = { amount: 50 };
   expect(await network.propose({ kind: 'order', data })).toMatchObject({ decision: 'EXPIRED', reason: 'SPLIT' });
   // Three votes decide whatever the fourth is. So a loan counts the rejection only if that does not come last.

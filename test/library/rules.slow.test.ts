@@ -17,6 +17,7 @@ test.each(['quorum', 'pooled'] as const)('a test network decides by rules alone,
   const blocked = join(temporaryDirectory(), 'blocked.csv');
   writeFileSync(blocked, 'payee\n4711\n');
   const network = await startTestNetwork({
+    consensus: 3,
     lists: { blocked },
     rules: { card: [{ when: 'payee in blocked', verdict: 'reject' }, { otherwise: 'approve' }] },
     decide: { card: rule },
@@ -30,7 +31,11 @@ test.each(['quorum', 'pooled'] as const)('a test network decides by rules alone,
 });
 
 test('a validator does not start with a review rule for a pooled kind', async () => {
-  const started = startTestNetwork({ rules: { card: [{ otherwise: 'review' }] }, decide: { card: 'pooled' } });
+  const started = startTestNetwork({
+    consensus: 3,
+    rules: { card: [{ otherwise: 'review' }] },
+    decide: { card: 'pooled' },
+  });
   await expect(started).rejects.toMatchObject({ code: 'CONFIG_RULE' });
 });
 

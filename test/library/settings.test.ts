@@ -80,7 +80,11 @@ test.each(['listen', 'clientListen', 'advertise', 'peers'])(
 
 test('keys that are not in genesis start only with joining, and then follow', async () => {
   const [member, seed] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
-  const genesis = createGenesis({ chainName: 'loans', validators: [validatorEntry(member, { name: 'alice' })] });
+  const genesis = createGenesis({
+    consensus: 3,
+    chainName: 'loans',
+    validators: [validatorEntry(member, { name: 'alice' })],
+  });
   const home = temporaryDirectory();
   await initHome(home, { genesis, seed, joining: true });
   await expect(startNode({ agent: new Agent(), home, seed })).rejects.toMatchObject({ code: 'NODE_NOT_A_VALIDATOR' });

@@ -19,7 +19,7 @@ beforeAll(async () => {
     return made;
   };
   const rules = { order: [{ when: 'amount > 1000', verdict: 'veto' }] } as const;
-  network = await startTestNetwork({ validators: 1, api: true, openMs: 10_000, agent, rules });
+  network = await startTestNetwork({ consensus: 3, validators: 1, api: true, openMs: 10_000, agent, rules });
 }, 60_000);
 afterAll(() => network.stop());
 

@@ -93,7 +93,11 @@ test('a node that is started again in its folder knows what was decided', async 
 test('a member of a real network starts from the home that initHome made, with its password', async () => {
   const home = temporaryDirectory();
   const seed = crypto.getRandomValues(new Uint8Array(32));
-  const genesis = createGenesis({ chainName: 'orders', validators: [validatorEntry(seed, { name: 'alice' })] });
+  const genesis = createGenesis({
+    consensus: 3,
+    chainName: 'orders',
+    validators: [validatorEntry(seed, { name: 'alice' })],
+  });
   const start = (options: object) => startNode({ agent: limitingAgent(), home, genesis, ...options });
   await expect(start({ seed })).rejects.toMatchObject({ code: 'HOME_MISSING' });
   await initHome(home, { genesis, seed, password: 'correct horse' });

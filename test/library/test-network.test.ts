@@ -5,7 +5,7 @@ import type { LogLine } from '../../src/node/log.ts';
 import { startTestNetwork, type TestNetworkOptions } from '../../src/testing.ts';
 
 async function started(options: TestNetworkOptions) {
-  const network = await startTestNetwork(options);
+  const network = await startTestNetwork({ consensus: 3, ...options });
   onTestFinished(() => network.stop());
   return network;
 }
@@ -33,6 +33,25 @@ test('a network for tests decides again after all its validators restart at once
   await network.propose({ kind: 'order', data: { amount: 1 } });
   await Promise.all([0, 1, 2, 3].map((index) => network.restart(index)));
   expect(await network.propose({ kind: 'order', data: { amount: 2 } })).toMatchObject({ accepted: true });
+});
+
+test.for([
+  [undefined, 2],
+  [2, 2],
+  [3, 0],
+])(
+  'a network of two with the option consensus %s has %i as leadersPerRound, and decides',
+  async ([consensus, leaders]) => {
+    const network = await started({ validators: 2, consensus });
+    expect(network.genesis.parameters.leadersPerRound).toBe(leaders);
+    expect(await network.propose({ kind: 'order', data: {} })).toMatchObject({ accepted: true });
+  },
+);
+
+test('a network for tests refuses unknown consensus rules, and rules 3 for 13 validators', async () => {
+  for (const consensus of [1, '3', null])
+    await expect(startTestNetwork({ consensus })).rejects.toMatchObject({ code: 'GENESIS_CONSENSUS' });
+  await expect(startTestNetwork({ consensus: 3, validators: 13 })).rejects.toMatchObject({ code: 'GENESIS_LEADERS' });
 });
 
 test('judges can differ by validator, and one that throws or returns no verdict costs its validator the vote', async () => {

@@ -34,7 +34,7 @@ const first = async (outcomes) => {
 
 beforeAll(async () => {
   const judge = ({ data }) => (data.isBad ? 'reject' : 'approve');
-  network = await startTestNetwork({ api: true, judge, log: () => {} });
+  network = await startTestNetwork({ consensus: 3, api: true, judge, log: () => {} });
   const { id } = await network.propose({ kind: 'loan', key: 'pay-1', data: {} });
   rejection = await network.propose({ ...REJECTED, data: { isBad: true } });
   approval = (await call({ url: network.urls[0] }, 'Get', { id, wait: '30s', votes: true, proof: true })).json;

@@ -61,7 +61,9 @@ async function prepare(way, hasDevelopmentKeys = way === 'pq node') {
   const listen = `127.0.0.1:${port}`;
   const seed = hasDevelopmentKeys ? devnetSeed(0) : crypto.getRandomValues(new Uint8Array(32));
   const entry = validatorEntry(seed, { name: 'alice', endpoint: listen });
-  const genesis = hasDevelopmentKeys ? devnetGenesis(1) : createGenesis({ chainName: 'loans', validators: [entry] });
+  const genesis = hasDevelopmentKeys
+    ? devnetGenesis(1)
+    : createGenesis({ consensus: 3, chainName: 'loans', validators: [entry] });
   await initHome(home, { genesis, seed, ...(way !== 'pq node' && { password: PASSWORD }) });
   file('validator.json', JSON.stringify(entry));
   const model = (kind) => file(`${kind}.json`, JSON.stringify({ kind, input: ['risk'], weights: [1], bias: 0 }));

@@ -37,7 +37,7 @@ async function idsOf(decisions, count = Number.POSITIVE_INFINITY) {
 }
 
 beforeAll(async () => {
-  network = await startTestNetwork({ api: true, judge: () => 'approve', log: () => {} });
+  network = await startTestNetwork({ consensus: 3, api: true, judge: () => 'approve', log: () => {} });
   const first = { url: network.urls[0] };
   await call(first, 'ProposeMany', { records: KEYS.map(loan), wait: '30s' });
   rows = (await call(first, 'List', { after: '0', votes: true, proof: true })).json.proposals;

@@ -155,6 +155,7 @@ test('pq learn names hidden values only if it gets no mask, and warns then', PAT
 test('the validators of startTestNetwork have one shared secret, and an own one each', PATIENCE, async () => {
   const schemas = { [KIND]: join(folderWith({}), 'schema.json') };
   const network = await startTestNetwork({
+    consensus: 3,
     validators: 2,
     api: true,
     log: () => {},

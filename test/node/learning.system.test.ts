@@ -21,6 +21,7 @@ interface Status {
 
 test("every node tells how the members' votes compare with decisions and with labels", async () => {
   const network = await startTestNetwork({
+    consensus: 3,
     api: true,
     judge: ({ data }, validator) => (validator === 3 || Number(data.amount) > 100 ? 'reject' : 'approve'),
   });

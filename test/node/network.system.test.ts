@@ -20,8 +20,8 @@ function expectAgreement(nodes: readonly Node[], network: TestNetwork): void {
   for (const node of nodes) expect(node.stats().equivocations).toBe(0);
 }
 
-test('four nodes decide proposals of their clients by what their models say', async () => {
-  const network = await makeNetwork(4);
+test.for([3, 2])('four nodes of rules %i decide proposals by what their models say', async (rules) => {
+  const network = await makeNetwork(4, rules);
   const nodes = await network.startAll(0, 1, 2, 3);
   const ids = await submit(nodes[1]!, [proposalOf(1), proposalOf(0xff, 2), proposalOf(3)]);
   const decided = await certified(nodes[1]!, ids);
@@ -36,7 +36,7 @@ test('four nodes decide proposals of their clients by what their models say', as
   expect(proven.signers.length).toBeGreaterThanOrEqual(3);
   await expect
     .poll(() => nodes[1]!.status(), { timeout: 20_000 })
-    .toMatchObject({ validator: 1, validators: 4, ready: true });
+    .toMatchObject({ validator: 1, validators: 4, ready: true, consensus: rules });
   expectAgreement(nodes, network);
   await nodes[1]!.stop();
   const { store, close } = await openStoreToRead(homePaths(network.homes[1]!).data);
@@ -58,8 +58,8 @@ test('the network is silent when nothing is left to decide', async () => {
   expect(rounds).toBeLessThan(40);
 });
 
-test('a node that was stopped replays what it has and catches up with the rest', async () => {
-  const network = await makeNetwork(4);
+test.for([3, 2])('a stopped node of rules %i replays what it has and catches up with the rest', async (rules) => {
+  const network = await makeNetwork(4, rules);
   const nodes = await network.startAll(0, 1, 2, 3);
   await certified(nodes[2]!, await submit(nodes[2]!, [proposalOf(1), proposalOf(2)]));
   await nodes[2]!.stop();

@@ -94,8 +94,8 @@ export class TestNetwork {
 }
 
 /** Homes of `validators` members with a genesis document of their own. */
-export async function makeNetwork(validators: number): Promise<TestNetwork> {
-  const genesis = testGenesis(validators);
+export async function makeNetwork(validators: number, consensus?: 2 | 3): Promise<TestNetwork> {
+  const genesis = testGenesis(validators, consensus);
   const homes = Array.from({ length: validators }, () => temporaryDirectory());
   for (const [index, home] of homes.entries()) await initHome(home, { genesis, seed: seedOf(index) });
   return new TestNetwork(genesis, homes);

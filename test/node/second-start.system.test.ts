@@ -21,7 +21,7 @@ test('a home that two containers start at random moments never signs twice', {
   timeout: 60_000 + RUNS * 10_000,
 }, async () => {
   const codes = new Set();
-  const network = await startTestNetwork({ log: ({ code }) => codes.add(code) });
+  const network = await startTestNetwork({ consensus: 3, log: ({ code }) => codes.add(code) });
   onTestFinished(() => network.stop());
   // Validator 3 has signed nothing in an idle network, so a new home may take its place.
   await network.stop(3);

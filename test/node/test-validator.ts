@@ -5,7 +5,7 @@ import { validatorEntry } from '../../src/home/new-genesis.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
 import type { Log } from '../../src/node/log.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
-import { DEFAULT_PARAMETERS, type Genesis } from '../../src/protocol/committee/genesis.ts';
+import { ALL_LEAD, DEFAULT_PARAMETERS, type Genesis } from '../../src/protocol/committee/genesis.ts';
 import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
 import { type Node, openNode } from '../../src/validator/node.ts';
 import { EchoApplication } from './echo-application.ts';
@@ -13,7 +13,7 @@ import { EchoApplication } from './echo-application.ts';
 /** Validators of tests, in this process or in one of their own. */
 export const seedOf = (index: number): Uint8Array => new Uint8Array(32).fill(index + 1);
 
-export function testGenesis(validators: number): Genesis {
+export function testGenesis(validators: number, consensus: 2 | 3 = 3): Genesis {
   return {
     version: 2,
     chainName: 'test',
@@ -21,7 +21,7 @@ export function testGenesis(validators: number): Genesis {
     validators: Array.from({ length: validators }, (_, index) =>
       validatorEntry(seedOf(index), { name: `validator-${index}` }),
     ),
-    parameters: DEFAULT_PARAMETERS,
+    parameters: consensus === 3 ? { ...DEFAULT_PARAMETERS, leadersPerRound: ALL_LEAD } : DEFAULT_PARAMETERS,
     application: { name: 'kv', state: [] },
   };
 }

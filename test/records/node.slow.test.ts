@@ -287,6 +287,7 @@ test("a member rejects another's record by its veto, and its imports keep apart 
   for (const agent of agents) agent.addModule('all', { verdict: 'approve', weight: 1 }, ['card']);
   const windows = [jsonFile({ ...SET, windows: { spent: SPENT, reported: { ...SPENT, value: 'reported' } } })];
   const network = await startTestNetwork({
+    consensus: 3,
     validators: 2,
     agent: (i) => agents[i],
     windows,
@@ -372,7 +373,13 @@ test('a name with dots passes no veto that asks for the object around it', async
 });
 
 test('a member that is cut off warns that its windows may count too little', async () => {
-  const network = await startTestNetwork({ validators: 4, windows: [jsonFile(SET)], api: true, log: () => {} });
+  const network = await startTestNetwork({
+    consensus: 3,
+    validators: 4,
+    windows: [jsonFile(SET)],
+    api: true,
+    log: () => {},
+  });
   onTestFinished(() => network.stop());
   const shown = () => new HttpNode(network.urls[0]).call('ShowWindows', { kind: 'card', data: { card: 'A' } }, 30_000);
   await expect.poll(shown, SOON).toEqual({ windows: [expect.objectContaining({ name: 'spent' })] });
@@ -399,7 +406,7 @@ test.each([
 test('members change their schemas one after another, and no good payment gets a lasting NO', async () => {
   const agents = Array.from({ length: 4 }, () => new Agent());
   for (const agent of agents) agent.addModule('all', { verdict: 'approve', weight: 1 }, ['card']);
-  const network = await startTestNetwork({ validators: 4, agent: (i) => agents[i], log: () => {} });
+  const network = await startTestNetwork({ consensus: 3, validators: 4, agent: (i) => agents[i], log: () => {} });
   onTestFinished(() => network.stop());
   const use = async (members, document) => {
     const schema = await schemaOf(document);

@@ -27,6 +27,7 @@ async function start(options = {}) {
     return agents[i];
   };
   const network = await startTestNetwork({
+    consensus: 3,
     agent,
     api: true,
     windows: [jsonFile(SET)],

@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { initHome } from '../../src/home/home.ts';
+import { withConsensus } from '../../src/home/new-genesis.ts';
 import { connect } from '../../src/index.ts';
 import { Agent } from '../../src/validator/agent.ts';
 import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
@@ -78,7 +79,7 @@ export async function startMaskedNetwork({
     writeFileSync(join(folder, name), typeof content === 'string' ? content : JSON.stringify(content));
     return join(folder, name);
   };
-  const genesis = devnetGenesis(validators);
+  const genesis = withConsensus(devnetGenesis(validators), 3);
   const homes = genesis.validators.map((_, index) => join(folder, `home-${index}`));
   const logs = homes.map(() => []);
   const nodes = [];

@@ -38,6 +38,7 @@ const kernels = loadKernels();
 const validators = [validatorEntry(seedOf(0), { name: 'alice' })];
 const { records, learning } = devnetGenesis(1).application.state;
 const genesis = createGenesis({
+  consensus: 3,
   chainName: 'bank',
   validators,
   application: { name: 'modules', state: { records, learning } },

@@ -79,7 +79,11 @@ test('four validators hold a limit on approved spending, and take no payee for k
     { when: 'payer == "D" && declined >= 2', verdict: 'reject' },
     { otherwise: 'approve' },
   ];
-  const network = await startTestNetwork({ windows: [jsonFile({ kind: 'card', windows })], rules: { card } });
+  const network = await startTestNetwork({
+    consensus: 3,
+    windows: [jsonFile({ kind: 'card', windows })],
+    rules: { card },
+  });
   onTestFinished(() => network.stop());
   /** Sends payments at once, and returns the number of approvals. The same arguments repeat them. */
   async function pay(count, payer, amount) {

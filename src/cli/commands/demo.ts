@@ -10,7 +10,7 @@ import { withConsensus } from '../../home/new-genesis.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts';
 import type { SignerName } from '../../validator/signer.ts';
 import { hasFailed } from '../client-report.ts';
-import { type ConsensusRules, consensusRules } from '../consensus-option.ts';
+import { CONSENSUS_OPTION, type ConsensusRules, defaultRules } from '../consensus-option.ts';
 import { type DemoRun, decideRecords } from '../devnet/demo-run.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { checkOffline, type OfflineCheck } from '../devnet/offline-check.ts';
@@ -104,7 +104,7 @@ export function addDemoCommand(program: Command): void {
       integer('validators', 1, MAX_DEVNET_VALIDATORS),
       4,
     )
-    .option('--consensus <3|2>', 'consensus rules; 3 answers sooner; default: 2', consensusRules)
+    .option(...CONSENSUS_OPTION)
     .option('--count <n>', 'held-out records to replay', integer('count', 1, SHIPPED_COUNT), SHIPPED_COUNT)
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 50)
     .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/files.md)')
@@ -136,9 +136,9 @@ async function demonstrate(
   folder: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { signer = DEFAULT_SIGNER, verbose = false } = options;
+  const { signer = DEFAULT_SIGNER, verbose = false, consensus = defaultRules(options.validators) } = options;
   const genesis = genesisIn(folder);
-  replaceJsonFile(genesis, withConsensus(devnetGenesis(options.validators), options.consensus));
+  replaceJsonFile(genesis, withConsensus(devnetGenesis(options.validators), consensus));
   const network = await networkOf({ genesis });
   const task = await taskOf(options);
   const story = new DemoStory(terminal);

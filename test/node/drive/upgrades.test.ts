@@ -23,7 +23,7 @@ import { temporaryDirectory } from '../temporary.ts';
 import { testGenesis } from '../test-validator.ts';
 
 const kernels = loadKernels();
-const committee = committeeOf(kernels, testGenesis(4));
+const committee = committeeOf(kernels, testGenesis(4, 2));
 const identity = identityFromSeed(new Uint8Array(32).fill(77));
 const propose = (changes: Partial<Upgrade>) => makeUpgrade(kernels, committee, changes);
 

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { reach } from '../../../src/cli/reach.ts';
 import { connectQzmq } from '../../../src/client.ts';
 import { identityFromSeed } from '../../../src/crypto/identity.ts';
+import { withConsensus } from '../../../src/home/new-genesis.ts';
 import { Agent, createGenesis, initHome, openVerifier, startNode, validatorEntry } from '../../../src/index.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { checkStore } from '../../../src/node/check/check-store.ts';
@@ -48,7 +49,7 @@ function forgetful(genesis, seedAt) {
 }
 
 test('a validator that was away for longer than anybody keeps history fetches a snapshot, proves old decisions, votes, and restarts', async () => {
-  const genesis = devnetGenesis(4);
+  const genesis = withConsensus(devnetGenesis(4), 3);
   const { nodes, homeOf, start, said, order } = forgetful(genesis, devnetSeed);
   for (const i of [0, 1, 2, 3]) await start(i, i === 0 ? [] : [0]);
   await Promise.all(nodes.map((node) => node.ready()));
@@ -85,7 +86,11 @@ test('a validator that was away for longer than anybody keeps history fetches a 
 }, 180_000);
 
 test('a newcomer joins with a file of epochs and a checkpoint after the only key of genesis was replaced', async () => {
-  const genesis = createGenesis({ chainName: 'keys', validators: [validatorEntry(seedOf(0), { name: 'first' })] });
+  const genesis = createGenesis({
+    consensus: 3,
+    chainName: 'keys',
+    validators: [validatorEntry(seedOf(0), { name: 'first' })],
+  });
   const { folder, nodes, homeOf, start, said, order } = forgetful(genesis, seedOf);
   const first = await start(0, []);
   const client = await connectQzmq(first.address, genesis);

@@ -4,6 +4,7 @@ import { startTestNetwork } from '../../../src/testing.ts';
 
 test('chargebacks show the member that approves everything, and nobody else, also after a restart', async () => {
   const network = await startTestNetwork({
+    consensus: 3,
     api: true,
     judge: ({ data }, validator) => (validator < 3 && Number(data.amount) > 100 ? 'reject' : 'approve'),
     log: () => {},

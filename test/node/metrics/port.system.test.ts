@@ -63,7 +63,7 @@ test('metricsListen serves the figures of real work without a token, and nothing
 });
 
 test('a proposal that is stuck without a quorum shows in its age, in the stake and in the problem', async () => {
-  const network = await startTestNetwork({ validators: 2, api: true, log: () => undefined });
+  const network = await startTestNetwork({ consensus: 3, validators: 2, api: true, log: () => undefined });
   onTestFinished(() => network.stop());
   await network.stop(1);
   await network.node(0).submit({ kind: 'order', data: {} });

@@ -190,7 +190,7 @@ test('under load and reloads, each of four validators explains each record by th
     agents.push(made);
     return made;
   };
-  const network = await startTestNetwork({ api: true, agent, log: () => {} });
+  const network = await startTestNetwork({ consensus: 3, api: true, agent, log: () => {} });
   onTestFinished(() => network.stop());
   const outcomes = [];
   for (let weight = 2; weight < 6; weight++) {
