@@ -38,6 +38,7 @@ RELEASED = {
     },
     "6a719d6f": {"approved": "YES"},
     "cb91f39a": {"approved": "YES", "rejected": "NO", "ruled": "NO", "switched": "YES"},
+    "b5ac8780": {"approved": "YES", "rejected": "NO", "masked": "YES", "masked-rejected": "NO", "shared-key": "YES"},
 }
 ODD_VALUES = [None, True, 0, -1, 1e300, "", "YES", "APPROVE", "APPROVED", "AAAA", "\ud800", [], [1], {}, {"proof": 1}]
 
@@ -141,6 +142,18 @@ def test_answers_of_a_release_verify_and_no_change_gives_a_false_yes(release, wr
     answers = {name: json.loads((FIXTURES / release / f"{name}.json").read_bytes()) for name in acts}
     cases = [each for name in acts for each in changes_of(name, answers[name], acts[name], answers.values())]
     assert wrong_results(network_of(FIXTURES / release), cases) == {}
+
+
+def test_a_masked_answer_of_release_0_4_0_proves_its_plain_record():
+    verifier = Verifier(network_of(FIXTURES / "b5ac8780")[0])
+    answer = json.loads((FIXTURES / "b5ac8780/masked.json").read_bytes())
+    proved = verifier.verify(answer, record=answer["plain"]["record"])
+    assert proved.verified
+    assert proved.plain_key == "T-1"
+    assert proved.plain["data"]["customer"] == "Zoë Müller"
+    answer["plain"]["record"]["data"]["customer"] = "Eve"
+    with pytest.raises(PqError):
+        verifier.verify(answer)
 
 
 def test_real_signatures_prove_only_what_a_quorum_has_approved_in_its_epoch(wrong_results):

@@ -14,6 +14,7 @@ test.for([
   ['metric and label', '4606d6c0', 'metrics.txt'],
   ['export, argument, command, flag, call, field and metric', '6a719d6f', 'interface.txt'],
   ['export, argument, command, flag, call, field and metric', 'cb91f39a', 'interface.txt'],
+  ['export, argument, command, flag, call, field and metric', 'b5ac8780', 'interface.txt'],
 ])('every %s of release %s still exists', async ([, release, list]) => {
   const present = new Set(await lines);
   // A type that has become a value too is no break.
@@ -29,8 +30,8 @@ test('every name that release 0.1.0-a exported still exists', async () => {
   expect(names.split('\n').filter((name) => name !== '' && !present.has(name))).toEqual([]);
 });
 
-test('every setting of release 0.3.0 is read with the value of its example', () => {
-  const { path } = filesOf('cb91f39a');
+test.for(['cb91f39a', 'b5ac8780'])('every setting of release %s is read with the value of its example', (release) => {
+  const { path } = filesOf(release);
   const names = Object.keys(parse(readFileSync(path('config.yaml'), 'utf8')));
   const settings = parseSettings(givenSettings(path(''), {}, {}));
   expect(names.filter((name) => settings[name] === undefined)).toEqual([]);

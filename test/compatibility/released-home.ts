@@ -113,7 +113,7 @@ export function testReleasedHome(version: string, commit: string) {
 
   test(`tables that release ${version} imported are not counted again`, async () => {
     for (const table of [['keyed.csv', '--key', 'order'], ['keyless.csv']]) {
-      const output = await pq('windows', 'import', ...table, '--label', 'fraud', '--home', 'alice');
+      const output = await pq('windows', 'import', ...table, '--kind', 'card', '--label', 'fraud', '--home', 'alice');
       expect.soft(output, table[0]).toContain('Counted: 0 rows. Known already: 7.');
     }
     await expectReleasedWindows();
