@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
+/** The commit of the newest release. */
+export const LAST_RELEASE = 'b5ac8780';
+
 /** Readers of the files that the release with this commit wrote. */
 export function filesOf(release: string) {
   const path = (name: string) => fileURLToPath(new URL(`fixtures/${release}/${name}`, import.meta.url));
