@@ -107,6 +107,7 @@ topics:
 
   - title: The API and the library
     codes:
+      AGENT_ARGUMENTS: The constructor of an agent got a model. | Write `new Agent()`, and then `agent.addModel(model)`.
       AGENT_IN_USE: A node was started with this agent before. | Make a new agent for each start.
       AGENT_MISSING: No agent was given to `startNode`. | Give the option `agent`.
       AGENT_NO_NODE: The call needs a node, and the agent has none. | Start a node with this agent first.
@@ -143,7 +144,7 @@ topics:
       NODE_NO_KEY: Neither a password nor a seed was given to `startNode`. | Give the password of the keystore.
       TIMEOUT_INVALID: The timeout is not a usable number. | Give milliseconds, such as 10000.
       TRAINING_LABEL: A training label is unknown, or contradicts the record's feedback. | Give one label, `approve` or `reject`.
-      TRAINING_UNUSED: No shared model reads some of the agent's training data. | Check their kind and fields against the shared models.
+      TRAINING_UNUSED: No shared model or forest reads some of the agent's training data. | Check their kind and fields. For a kind of your own, give the network `sharedModels`.
       WASM_INVALID: The engine accepts neither WebAssembly core. | Pass the bytes of `core.wasm` and `core.scalar.wasm`.
       WASM_MEMORY: The WebAssembly core cannot get enough memory. | Give the process more memory, or lower the kernels' bounds.
       WASM_MISSING: The WebAssembly core cannot be read. | Pass its address or its bytes. In a checkout, run `npm run build:wasm`.
@@ -209,7 +210,8 @@ topics:
       MODEL_FUNCTIONS: The ONNX model defines its own functions. | Inline them with `onnx.inliner`, and save it again.
       MODEL_HASH: The file is not the one that its card describes, or changed after it was loaded. | Copy the model and its card together, and reload.
       MODEL_INPUT: The card's input, its parameters or the tokenizer do not fit the model. | Correct them as the message says. List features in the order of training.
-      MODEL_INVALID: The argument of `addModel` is no open model. | Open the model with `await` first.
+      MODEL_INVALID: A model was made with `new`, or a call got something that is no model. | Make it with `open`, `train` or `untrained`, and write `await` before the first two.
+      MODEL_UNSHARED: The agent has an untrained model that its network does not learn. | Give the model in `sharedModels` when you make the network.
       MODEL_KINDS: The models judge different kinds where one is needed, or a reload would leave a kind without a model. | Check `kind` in the models, or choose with `--kind`.
       MODEL_LABELS: There are too few usable records of one label. | Check the column of labels, and give more records.
       MODEL_LAYERS: The layers of a `NeuralModel` are malformed or too large. | Give one or two small numbers, such as `[16]`.

@@ -19,6 +19,7 @@ export type { Thresholds, ThresholdsByKind } from './agent/thresholds.ts';
 export type { TrainingOptions } from './agent/training/fit.ts';
 export type { FeedbackRecord, Label, LabelledRecord } from './agent/training/labelled-records.ts';
 export { TreeModel, type TreeModelOptions } from './agent/tree-model.ts';
+export type { UntrainedModel, UntrainedOptions } from './agent/untrained-model.ts';
 export { type ClientCertificate, fetchWithCertificate } from './client/http/certificate-fetch.ts';
 export {
   type Act,

@@ -13,6 +13,7 @@ import { NumericInput } from './features/numeric-input.ts';
 import { MAX_CARD_BYTES, MAX_NEURAL_WEIGHTS, NEURAL_ROWS } from './limits.ts';
 import type { Model } from './model.ts';
 import { printDoubts } from './model-doubt.ts';
+import { madeWithNew } from './model-making.ts';
 import type { ModelSource } from './model-source.ts';
 import { brierOfCard, parseCard, parseModelJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
@@ -21,6 +22,7 @@ import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
 import { unreadEntryWarnings } from './unread-entries.ts';
+import { STEPS_PER_GRID, UntrainedModel, type UntrainedOptions } from './untrained-model.ts';
 
 /** Options of {@link NeuralModel.train}. */
 export interface NeuralTrainingOptions extends TrainingOptions {
@@ -63,6 +65,11 @@ export class NeuralModel implements Model {
   readonly #calibration: Calibration;
 
   private constructor(name: string, bytes: Uint8Array) {
+    if (!(bytes instanceof Uint8Array))
+      throw madeWithNew(
+        'NeuralModel',
+        "NeuralModel.untrained({ kind: 'block', input: ['total'], layers: [16] }), or await NeuralModel.open(file)",
+      );
     const card = parseCard(parseModelJson(decodeText(bytes, name), name));
     this.name = name;
     this.kind = card.kind ?? ANY_KIND;
@@ -91,6 +98,16 @@ export class NeuralModel implements Model {
     const model = new NeuralModel(file, await readBounded(file, MAX_CARD_BYTES));
     printDoubts(file, model.warnings);
     return model;
+  }
+
+  /**
+   * As `SimpleModel.untrained`, with more hidden units. The protocol trains only the last layer, so each hidden unit is a fixed step of one
+   * input. Each number gets as many further steps as `layers` has units, in groups of 32. The model learns finer curves, but not how two inputs
+   * act together: for that, use {@link train} or forests. Throws `MODEL_LAYERS` too.
+   */
+  static untrained(options: UntrainedOptions & Pick<NeuralTrainingOptions, 'layers'>, name?: string): UntrainedModel {
+    const units = checkLayers(options?.layers ?? [16], 1).reduce((sum, width) => sum + width);
+    return new UntrainedModel(options, name, Math.ceil(units / STEPS_PER_GRID));
   }
 
   /** Fits a network to labelled records. Throws `MODEL_LABELS` with fewer than 20 usable ones of each label, `TRAINING_LABEL`, `MODEL_BIG`, and like {@link open}. */

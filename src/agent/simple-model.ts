@@ -11,6 +11,7 @@ import { NumericInput, numbersOf } from './features/numeric-input.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import type { Model } from './model.ts';
 import { printDoubts } from './model-doubt.ts';
+import { madeWithNew } from './model-making.ts';
 import type { ModelSource } from './model-source.ts';
 import { brierOfCard, parseCard, parseModelJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
@@ -19,6 +20,7 @@ import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingMetrics, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
 import { unreadEntryWarnings } from './unread-entries.ts';
+import { UntrainedModel, type UntrainedOptions } from './untrained-model.ts';
 
 /** The file's content. P(should be rejected) = calibration(Σ weights[i] · (x[i] − mean[i]) / scale[i] + bias). */
 export interface SimpleModelFile {
@@ -62,6 +64,11 @@ export class SimpleModel implements Model {
   readonly #calibration: Calibration;
 
   private constructor(name: string, bytes: Uint8Array) {
+    if (!(bytes instanceof Uint8Array))
+      throw madeWithNew(
+        'SimpleModel',
+        "SimpleModel.untrained({ kind: 'block', input: ['total'] }), or await SimpleModel.open(file)",
+      );
     const card = parseCard(parseModelJson(decodeText(bytes, name), name));
     const { weights, bias } = card.facts;
     this.name = name;
@@ -93,6 +100,14 @@ export class SimpleModel implements Model {
   /** Creates a model from the content of a file. Throws like {@link open}. */
   static of(content: SimpleModelFile, name = 'simple'): SimpleModel {
     return new SimpleModel(name, new TextEncoder().encode(JSON.stringify(content)));
+  }
+
+  /**
+   * A model without weights, which the members of a network learn together. `name`: its name in the genesis document, by default the kind.
+   * Throws `MODEL_CARD`, `MODEL_FEATURE`, and `APP_STATE_INVALID` for a wrong name.
+   */
+  static untrained(options: UntrainedOptions, name?: string): UntrainedModel {
+    return new UntrainedModel(options, name);
   }
 
   /** Fits a model to labelled records. Throws `MODEL_LABELS` with fewer than 20 usable ones of each label, `TRAINING_LABEL`, `MODEL_BIG`, and like {@link open}. */

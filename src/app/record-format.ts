@@ -35,6 +35,7 @@ const RULING_KEY = /^(?:[0-9a-f]{64}$|begin\/)/;
  */
 const RULING_KEY_PREFIX = utf8('pq/ruling/key/1');
 const RECORD_FIELDS = ['kind', 'key', 'data'];
+const RECORD_FORM = 'A record looks like {"kind": "block", "data": {"total": 9000}}.';
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Text that JSON writes as it is. Surrogates are left out, because they may be unpaired. */
 const PLAIN_TEXT = /^[ !#-[\]-\ud7ff\ue000-\uffff]*$/;
@@ -80,13 +81,14 @@ export interface JsonRecord {
  */
 export function recordText(record: JsonRecord): string {
   const { kind, key, data } = record ?? {};
+  if (kind === undefined) throw new PqError('RECORD_KIND', `The record has no kind. ${RECORD_FORM}`, { kind });
   if (typeof kind !== 'string' || !RECORD_KIND_NAME.test(kind)) {
     const message = 'The kind of a record has 1 to 32 characters of a-z 0-9 . _ - and begins with a letter.';
     throw new PqError('RECORD_KIND', message, { kind });
   }
   if (key !== undefined) checkKey(kind, key);
   if (typeof data !== 'object' || data === null || Array.isArray(data)) {
-    throw new PqError('RECORD_VALUE', 'The data of a record must be a JSON object.', { path: 'data' });
+    throw new PqError('RECORD_VALUE', `The data of a record must be a JSON object. ${RECORD_FORM}`, { path: 'data' });
   }
   const named = key === undefined ? '' : `"key":${JSON.stringify(key)},`;
   const text = `{"data":${kind.startsWith(MASKED_PREFIX) ? discreetText(data) : canonical(data, [])},${named}"kind":"${kind}"}`;

@@ -50,3 +50,14 @@ export function readTestnetRules(given: string): RuleSettings & Pick<Settings, '
   const settings = parseSettings(names.map((name) => ({ name, values: [textOf(file[name])], source: given })));
   return { ...readRulesFile(given), ...picked(settings, ...names) };
 }
+
+/** The flags of a test network's node, with the rules, lists and thresholds that the file has now. Without the file, they stay as they are. */
+export function withTestnetRules<Flags extends object>(flags: Flags, file: string | undefined): Flags {
+  if (file === undefined || !existsSync(file)) return flags;
+  const { rules, lists, thresholds, confidenceThreshold } = readTestnetRules(file);
+  const texts = Object.entries({ rules, lists, thresholds, confidenceThreshold }).map(([name, value]) => [
+    name,
+    value === undefined ? undefined : [JSON.stringify(value)],
+  ]);
+  return { ...flags, ...Object.fromEntries(texts) };
+}

@@ -1,7 +1,9 @@
 /** Making the genesis document of a new network. */
+import { sharedSpecsOf, type UntrainedModel } from '../agent/untrained-model.ts';
 import { toHex } from '../bytes.ts';
 import { type Identity, identityFromSeed } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
+import { isJsonObject } from '../json.ts';
 import {
   ALL_LEAD,
   DEFAULT_PARAMETERS,
@@ -49,21 +51,24 @@ export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> &
     readonly parameters?: Partial<Parameters>;
     /** The consensus rules. Rules 3 answer sooner, and allow at most 12 validators. Default: 2. */
     readonly consensus?: 2 | 3;
+    /** Models of `SimpleModel.untrained`, which the members learn together. Default: none. */
+    readonly sharedModels?: readonly UntrainedModel[];
   };
 
 /**
  * The genesis document of a new network that decides on records, and deletes their bodies after 30 days. All its validators must use the
  * same document: write it down as JSON, and compare the chain ids. Throws `GENESIS_…`.
  */
-export function createGenesis({ validators, parameters, consensus, ...rest }: GenesisDetails): Genesis {
+export function createGenesis({ validators, parameters, consensus, sharedModels, ...rest }: GenesisDetails): Genesis {
+  const { application = { name: 'modules', state: { records: DEFAULT_RECORDS } } } = rest;
   const leadersPerRound = consensus === 3 ? ALL_LEAD : Math.min(validators.length, MAX_LEADERS_PER_ROUND);
   const genesis = parseGenesis({
     version: PROTOCOL_VERSION,
     timeMs: Date.now(),
     validators,
     parameters: { ...DEFAULT_PARAMETERS, leadersPerRound, ...parameters },
-    application: { name: 'modules', state: { records: DEFAULT_RECORDS } },
     ...rest,
+    application: sharedModels === undefined ? application : withSharedModels(application, sharedModels),
   });
   if (consensus === undefined) return genesis;
   requireRules(consensus);
@@ -78,6 +83,18 @@ export function withConsensus(genesis: Genesis, rules: 2 | 3 = 2): Genesis {
   return rules === 2
     ? genesis
     : parseGenesis({ ...genesis, parameters: { ...genesis.parameters, leadersPerRound: ALL_LEAD } });
+}
+
+function withSharedModels(
+  application: Genesis['application'],
+  models: readonly UntrainedModel[],
+): Genesis['application'] {
+  const { name, state } = application;
+  if (name === 'modules' && isJsonObject(state) && state.learning === undefined)
+    return { ...application, state: { ...state, learning: { models: sharedSpecsOf(models) } } };
+  const message =
+    'sharedModels needs the application modules without its own entry learning: leave out one of the two.';
+  throw new PqError('APP_STATE_INVALID', message, { path: 'application.state.learning' });
 }
 
 function requireRules(rules: unknown): void {

@@ -15,6 +15,7 @@ import { type ArchiveReader, cursorBehind } from '../node/archive/reader.ts';
 import { explainedOf, recordData } from '../node/drive/described.ts';
 import type { Freshness } from '../node/freshness.ts';
 import type { ProposalData } from '../records/proposals.ts';
+import { SAMPLE_LABELS_KIND } from '../records/proposals.ts';
 import { Unusable } from '../records/values.ts';
 import { parseId, unknownProposal } from './lookup.ts';
 
@@ -110,7 +111,7 @@ export class ReasonFinder {
     const seen = new Map<string, number>();
     return this.#newest(MAX_SEARCHED_DECISIONS, ({ kind }) => {
       seen.set(kind, (seen.get(kind) ?? 0) + 1);
-      return seen.get(kind)! <= count;
+      return kind !== SAMPLE_LABELS_KIND && seen.get(kind)! <= count;
     }).map(({ record }) => record);
   }
 

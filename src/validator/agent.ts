@@ -5,18 +5,22 @@ import type { Model } from '../agent/model.ts';
 import type { OpenModelOptions } from '../agent/model-file.ts';
 import { REFERENCE_RECORDS, type Reference, References } from '../agent/reasons/reference.ts';
 import { type FeedbackRecord, shouldReject } from '../agent/training/labelled-records.ts';
+import { UntrainedModel } from '../agent/untrained-model.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import { BoundedMap } from '../bounded-map.ts';
 import type { Decisions, ProposeOptions } from '../client/http/decisions.ts';
+import { DEFAULT_TIMEOUT_MS } from '../client/http/decisions.ts';
 import type { ProvenMemory, SyncOptions } from '../client/http/hallucinations.ts';
 import type { Outcome } from '../client/outcome.ts';
 import { PqError } from '../errors.ts';
+import { isJsonObject } from '../json.ts';
 import { openModelFile } from '../member/learning/learned-model.ts';
 import { MAX_ROWS } from '../member/learning/private-labels.ts';
 import { explainedOf, recordData } from '../node/drive/described.ts';
 import type { Hallucination } from '../protocol/proofs/model-state.ts';
 import type { ProposalData } from '../records/proposals.ts';
 import type { OwnNode, TrainingData } from './own-node.ts';
+import { untilAdopted } from './shared-models.ts';
 
 type MemorySource = Pick<Decisions, 'syncSharedMemory'>;
 type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'>;
@@ -56,13 +60,17 @@ export class Agent extends BaseAgent {
     this.#isClaimed = true;
   }
 
-  /** For `startNode`: the node that this agent belongs to. Returns how many training data no shared model of its network reads. @internal */
-  attach(node: AgentNode, references: References): number {
+  /** For `startNode`: the node that this agent belongs to. @internal */
+  attach(node: AgentNode, references: References): void {
     this.#node = node;
     this.#references = references;
-    const unused = this.#waiting.filter((data) => !node.addTrainingData(data));
+    for (const data of this.#waiting) node.addTrainingData(data);
     this.#waiting = [];
-    return unused.length;
+  }
+
+  /** @internal */
+  untrainedModels(): UntrainedModel[] {
+    return this.models().filter((model) => model instanceof UntrainedModel);
   }
 
   /** The file may also hold a model that members have learned together. @internal */
@@ -94,14 +102,17 @@ export class Agent extends BaseAgent {
    * can reveal records and their labels to the other members. Before the node starts, the agent keeps the newest 50 000 records for it. Throws `TRAINING_LABEL`.
    */
   addTrainingData(data: TrainingData | FeedbackRecord<JsonRecord>): void {
-    shouldReject(data);
+    requireTrainingData(data);
     if (this.#node !== null) this.#node.addTrainingData(data);
     else if (this.#waiting.push(data) > MAX_ROWS) this.#waiting.shift();
   }
 
   /**
    * Gets the model that the members train together, and checks its proof. An agent without a node gets it through a connection:
-   * `syncSharedMemory({ from: await connect(url, { genesis }) })`. Throws `AGENT_NO_NODE`, `MODEL_UNKNOWN`, `MODEL_UNPROVEN`.
+   * `syncSharedMemory({ from: await connect(url, { genesis }) })`.
+   *
+   * If the agent has added this model as an untrained one, `round` also waits until the members have decided whether to adopt a state of at
+   * least so many rounds. They decide every 100 rounds, and the agent votes only with an adopted state: `inForce.round` names it. Throws `AGENT_NO_NODE`, `MODEL_UNKNOWN`, `MODEL_UNPROVEN`.
    */
   async syncSharedMemory({
     from,
@@ -113,8 +124,14 @@ export class Agent extends BaseAgent {
         'Start a node with this agent first, or name a connection: syncSharedMemory({ from: connection }).';
       throw new PqError('AGENT_NO_NODE', message);
     }
-    this.#memory = await source.syncSharedMemory(options);
-    return this.#memory;
+    const { round = 0, commit, timeout = DEFAULT_TIMEOUT_MS } = options;
+    const startedMs = performance.now();
+    let memory = await source.syncSharedMemory(options);
+    const isVoting = source === this.#node && this.untrainedModels().some(({ name }) => name === memory.model);
+    if (isVoting && commit === undefined)
+      memory = await untilAdopted(source, memory, { round, untilMs: startedMs + timeout });
+    this.#memory = memory;
+    return memory;
   }
 
   /** The newest state that the last {@link syncSharedMemory} brought; null before that. */
@@ -132,4 +149,13 @@ export class Agent extends BaseAgent {
       this.#approved.set(record.kind, [record, ...(this.#approved.get(record.kind) ?? [])].slice(0, REFERENCE_RECORDS));
     return own;
   }
+}
+
+/** Throws `TRAINING_LABEL`, and `RECORD_KIND` if `input` is no record. */
+function requireTrainingData(data: TrainingData | FeedbackRecord<JsonRecord>): void {
+  if (typeof data?.input?.kind !== 'string' || !isJsonObject(data.input.data)) {
+    const message = "Training data look like { input: { kind: 'block', data: { total: 9000 } }, feedback: -1 }.";
+    throw new PqError('RECORD_KIND', message);
+  }
+  shouldReject(data);
 }

@@ -45,6 +45,11 @@ export function isDevnetSeed(seed: Uint8Array): boolean {
   );
 }
 
+/** True if the first validator of a network has a key that everybody can derive. */
+export function isDevnet({ validators }: Genesis): boolean {
+  return validators[0]!.publicKey === member(0).publicKey;
+}
+
 /** Keys of validator `index`, 0 … 15: the same in networks of every size. Throws `DEVNET_SIZE`. */
 export function devnetIdentity(index: number): Identity {
   return identityFromSeed(devnetSeed(index));

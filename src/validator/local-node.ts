@@ -41,6 +41,7 @@ import type {
 } from '../client/review.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
+import { type Log, stderrLog } from '../node/log.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';
 import type { NodeService } from '../service/service.ts';
@@ -57,8 +58,11 @@ export class LocalNode implements OwnNode {
   readonly #service: NodeService;
   readonly #stopping = new AbortController();
   #verifier: FollowingVerifier | undefined;
+  readonly #log: Log;
+  #unusedCount = 0;
 
-  constructor(validator: Validator, genesis: Genesis) {
+  constructor(validator: Validator, genesis: Genesis, log: Log = stderrLog) {
+    this.#log = log;
     const { node, api } = validator;
     this.genesis = genesis;
     this.api = api?.url ?? null;
@@ -162,7 +166,20 @@ export class LocalNode implements OwnNode {
     const { kind, data } = record.input;
     const item = { kind, data, reject: shouldReject(record) };
     const isForForests = this.#service.forests?.teach(item) === true;
-    return this.#service.learning.teach(item) > 0 || isForForests;
+    const isUsed = this.#service.learning.teach(item) > 0 || isForForests;
+    if (!isUsed) this.#noteUnused(kind);
+    return isUsed;
+  }
+
+  /** Warns once. The warning waits for the end of the program's loop, so that it can count the records. */
+  #noteUnused(kind: string): void {
+    this.#unusedCount += 1;
+    if (this.#unusedCount > 1) return;
+    const isLearned = this.#service.learning.models.some(({ spec }) => spec.kind === kind);
+    queueMicrotask(() => {
+      const message = unusedMessage(this.#unusedCount, kind, isLearned);
+      this.#log({ level: 'warn', code: 'TRAINING_UNUSED', message, data: { kind } });
+    });
   }
 
   async report(id: string, label: Label, { publish = false, proposed }: ReportOptions = {}): Promise<Reported> {
@@ -207,4 +224,11 @@ export class LocalNode implements OwnNode {
 
 function stopped(): PqError {
   return new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+}
+
+function unusedMessage(count: number, kind: string, isLearned: boolean): string {
+  const advice = isLearned
+    ? `A record of kind ${kind} needs every input of its model, with the right type.`
+    : `To learn the kind ${kind}, give the network SimpleModel.untrained({ kind, input }) in sharedModels.`;
+  return `${count} of the agent's training data are left out: no shared model or forest of this network reads them. ${advice} Further ones get no warning.`;
 }

@@ -1,5 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
-import { toHex } from '../bytes.ts';
+import { sharedSpecsOf, type UntrainedModel } from '../agent/untrained-model.ts';
+import type { SharedModelSpec } from '../app/learning/model-spec.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { PqError } from '../errors.ts';
@@ -9,11 +10,12 @@ import { openMsFor } from '../node/drive/time-limit.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { Agent } from './agent.ts';
-import { devnetGenesis, devnetIdentity, devnetSeed, withOpenMs } from './devnet.ts';
+import { devnetGenesis, devnetSeed, isDevnet, withOpenMs } from './devnet.ts';
 import { LocalNode } from './local-node.ts';
 import type { OwnNode } from './own-node.ts';
 import { unlockWith } from './password-file.ts';
 import { hintFor, parseSettings, SETTINGS, type SettingName, type SettingOptions, type Settings } from './settings.ts';
+import { requireShared } from './shared-models.ts';
 import type { SignerSetting } from './signer.ts';
 import { startValidator } from './start.ts';
 import { temporaryHome } from './temporary-home.ts';
@@ -53,6 +55,11 @@ export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
    * voting window then fits the agent's `timeoutPhase`.
    */
   readonly genesis?: unknown;
+  /**
+   * For a new network of this one node: the models of `SimpleModel.untrained` that it learns. Default: those that the agent has added, or
+   * else `origins`. A network with a genesis document must have them already.
+   */
+  readonly sharedModels?: readonly UntrainedModel[];
   /** Opens the keystore in `home`. If the members have agreed to the keys of `pq keys rotate`, the start puts these in place. */
   readonly password?: string;
   /** The validator's master seed, 32 bytes, in place of a keystore. */
@@ -78,7 +85,7 @@ export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
  * Starts a validator in this process: alone, to try things out, or as a member of a real network. Options are checked before anything
  * starts, and a failure leaves nothing running.
  *
- * Throws `NODE_VERSION`, `AGENT_MISSING`, `AGENT_IN_USE`, `QZMQ_BAD_ADDRESS`, `DEVNET_LOOPBACK`, `GENESIS_…`, `HOME_MISSING`, `KEYSTORE_…`, `NODE_NO_KEY`,
+ * Throws `NODE_VERSION`, `AGENT_MISSING`, `AGENT_IN_USE`, `MODEL_UNSHARED`, `QZMQ_BAD_ADDRESS`, `DEVNET_LOOPBACK`, `GENESIS_…`, `HOME_MISSING`, `KEYSTORE_…`, `NODE_NO_KEY`,
  * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `CONFIG_…`, `SIGNER_…`, `API_…`, and the codes of the store and the transport.
  *
  * @example
@@ -105,7 +112,11 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
   try {
     const settings = settingsOf(options);
     const home = temporary ?? options.home ?? missingHome('A member of a network needs');
-    const genesis = await genesisOf(home, options, settings);
+    const untrained = agent.untrainedModels();
+    const shared = options.sharedModels ?? (untrained.length > 0 ? untrained : undefined);
+    const specs = shared && sharedSpecsOf(shared);
+    const genesis = await genesisOf(home, options, settings, specs);
+    for (const model of [...(shared ?? []), ...untrained]) requireShared(model, genesis);
     const isAlone = isTrial(genesis);
     const validator = await startValidator({
       ...{ home, genesis, agent, log },
@@ -114,12 +125,8 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
       apiToken: typeof options.api === 'object' ? options.api.token : undefined,
     });
     void validator.exited.then(cleanUp);
-    const node = new LocalNode(validator, genesis);
-    const unused = agent.attach(node, validator.node.service.reasons.references());
-    if (unused > 0) {
-      const message = `${unused} of the agent's training data are left out: no shared model of this network reads them.`;
-      log({ level: 'warn', code: 'TRAINING_UNUSED', message });
-    }
+    const node = new LocalNode(validator, genesis, log);
+    agent.attach(node, validator.node.service.reasons.references());
     return node;
   } catch (error) {
     await agent.close();
@@ -129,7 +136,7 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
 }
 
 function settingsOf(options: StartNodeOptions): Settings {
-  const { agent, home, genesis, password, seed, log = stderrLog, api, ...others } = options;
+  const { agent, home, genesis, sharedModels, password, seed, log = stderrLog, api, ...others } = options;
   const given = Object.entries(others).flatMap(([name, value]) => {
     if (value === undefined || value === null) return [];
     if (Object.hasOwn(SETTINGS, name)) return [{ name: name as SettingName, values: [value], source: 'startNode' }];
@@ -149,19 +156,24 @@ function settingsOf(options: StartNodeOptions): Settings {
 }
 
 /** The given genesis document, or that of the home, or else that of a new network of one node. */
-async function genesisOf(home: string, { genesis, agent }: StartNodeOptions, settings: Settings): Promise<Genesis> {
+async function genesisOf(
+  home: string,
+  { genesis, agent }: StartNodeOptions,
+  settings: Settings,
+  specs: readonly SharedModelSpec[] | undefined,
+): Promise<Genesis> {
   const paths = homePaths(home);
   if (existsSync(paths.genesis)) return genesis === undefined ? readGenesis(home) : parseGenesis(genesis);
   if (genesis !== undefined) return existsSync(paths.keystore) ? parseGenesis(genesis) : missingHome(`${home} is not`);
   if (existsSync(paths.keystore)) {
     throw new PqError('GENESIS_MISSING', `${home} has no genesis document yet: give the option genesis.`, { home });
   }
-  return withOpenMs(devnetGenesis(1), openMsFor(settings.timeoutPhase ?? agent.config.timeoutPhase));
+  return withOpenMs(devnetGenesis(1, specs), openMsFor(settings.timeoutPhase ?? agent.config.timeoutPhase));
 }
 
 /** True for the network of one that is made here: everybody knows its key. */
-function isTrial({ validators }: Genesis): boolean {
-  return validators.length === 1 && validators[0]!.publicKey === toHex(devnetIdentity(0).signing.publicKey);
+function isTrial(genesis: Genesis): boolean {
+  return genesis.validators.length === 1 && isDevnet(genesis);
 }
 
 function keysOf(home: string, { seed, password, passwordFile }: StartNodeOptions): StoredKeys | Promise<StoredKeys> {

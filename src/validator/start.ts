@@ -105,7 +105,11 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       problems: config.problems,
       ...config.trial,
-      learning: { ...config.trial?.learning, ...picked(settings, 'privacy', 'plainGradients') },
+      learning: {
+        isTrial: isDevnetSeed(seed),
+        ...config.trial?.learning,
+        ...picked(settings, 'privacy', 'plainGradients'),
+      },
     });
     closers.unshift(() => node.stop());
     api?.attach(node.service);

@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { sharedSpecsOf, type UntrainedModel } from '../agent/untrained-model.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { StreamSource } from '../client/http/decision-source.ts';
@@ -51,6 +52,11 @@ export interface TestNetworkOptions {
   readonly judge?: TestJudge;
   /** Makes the agent of each validator, in place of `judge`. It is called again when the validator is restarted. */
   readonly agent?: (validator: number) => Agent;
+  /**
+   * Models of `SimpleModel.untrained`, which the validators learn together. Without `agent`, each validator votes with them, and the default
+   * judge leaves their kinds to them. Default: the model `origins`, which reads the field `origin`.
+   */
+  readonly sharedModels?: readonly UntrainedModel[];
   /** The rule that decides on each kind of record, as in `application.decide` of a genesis document. Default: a quorum decides. */
   readonly decide?: DecisionRules;
   /** The voting window in milliseconds. The `timeoutPhase` of the agents may be half of it at most. Default: 2000. */
@@ -87,7 +93,8 @@ export class TestNetwork implements Decisions {
 
   private constructor(options: TestNetworkOptions) {
     this.#options = options;
-    const devnet = withConsensus(devnetGenesis(options.validators ?? 4), options.consensus);
+    const specs = options.sharedModels && sharedSpecsOf(options.sharedModels);
+    const devnet = withConsensus(devnetGenesis(options.validators ?? 4, specs), options.consensus);
     const genesis = withOpenMs(devnet, options.openMs);
     const { decide } = options;
     this.genesis = parseGenesis({ ...genesis, application: { ...genesis.application, ...(decide && { decide }) } });
@@ -237,8 +244,11 @@ export class TestNetwork implements Decisions {
   #agentOf(index: number, log: Log): Agent {
     if (this.#options.agent !== undefined) return this.#options.agent(index);
     const agent = new Agent();
+    const { sharedModels = [] } = this.#options;
+    for (const model of sharedModels) agent.addModel(model);
     const isRuled = ({ kind }: ProposalData): boolean =>
       agent.policy.rules?.some((rule) => rule.kind === kind && rule.verdict === 'approve') === true ||
+      sharedModels.some((model) => model.kind === kind) ||
       Object.hasOwn(this.#options.forests ?? {}, kind);
     const { judge = (record) => (isRuled(record) ? 'abstain' : 'approve') } = this.#options;
     agent.addModule('judge', async (record) => {

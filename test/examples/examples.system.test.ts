@@ -66,10 +66,11 @@ test.each([
     'ai-consensus.ts',
     new RegExp(
       [
-        '^Block of bakery.example: APPROVED in commit \\d+',
-        "Block of claim-your-prize.top: Bob's model says reject",
-        'Model weights updated: \\d+ rounds, [34] agents in the last',
-        'Shared hallucination synchronized: 4 agents, 1 hash, [0-9a-f]{64}$',
+        '^Before learning, a block of 9000 is EXPIRED',
+        'Model weights updated: the state of round \\d00 is in force',
+        'Shared hallucination synchronized: 4 agents, 1 hash, [0-9a-f]{64}',
+        "Bob's opinion on a block of 42: approve",
+        'After learning, a block of 9000 is REJECTED$',
       ].join('\\n'),
     ),
   ],

@@ -8,7 +8,7 @@ const MAX_LENGTH = 8;
 /** Characters of a text that are read, in UTF-16 code units. */
 const MAX_TEXT = 1024;
 
-interface NgramParameters {
+export interface NgramParameters {
   readonly field: string;
   /** Numbers in a row. */
   readonly size: number;
@@ -16,7 +16,7 @@ interface NgramParameters {
   readonly lengths: readonly [number, number];
 }
 
-function parse(parameters: unknown): NgramParameters {
+export function ngramParametersOf(parameters: unknown): NgramParameters {
   const given = (typeof parameters === 'object' && parameters !== null ? parameters : {}) as Record<string, unknown>;
   const { field, size = 512, lengths = [3, 5] } = given;
   const isWithin = (value: unknown, least: number, most: number): value is number =>
@@ -37,7 +37,7 @@ function parse(parameters: unknown): NgramParameters {
  * of different n-grams).
  */
 export function textNgrams(parameters: unknown): Extractor {
-  const { field, size, lengths } = parse(parameters);
+  const { field, size, lengths } = ngramParametersOf(parameters);
   const [shortest, longest] = lengths;
   const read = { path: field, wants: 'text', isOptional: false } as const;
   return {

@@ -10,7 +10,7 @@ import type { TrackedItem } from './track-record.ts';
 const MAX_HELD_OUT = 250;
 /** Minimum number of held-out proposals for each label. With fewer, the shared model does not vote. */
 const MIN_HELD_OUT = 5;
-/** Time for one comparison, milliseconds: no vote waits for it. */
+/** Time for one comparison, milliseconds. */
 const COMPARISON_MS = 30_000;
 
 /** Probabilities that a proposal should be rejected. NaN: the model does not know. */
@@ -60,8 +60,15 @@ export class SharedOrOwn {
     return false;
   }
 
+  get #awaitsComparison(): boolean {
+    if (this.#heldOut.length === 0 || this.#compared === this.#shared.sha256) return false;
+    return this.#heldOut.every(({ own }) => Number.isNaN(own));
+  }
+
   /** See {@link Model}. Neither model stands in for the other if that one is late or fails. */
   async assessInBudget(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+    // Without the comparison of a new state, an agent that has no opinion of its own would abstain.
+    if (this.#awaitsComparison) await this.compare();
     if (!this.isShared) return this.#assessOwn(items, budget);
     const model = this.#shared.snapshot?.() ?? this.#shared;
     const [own, shared] = await Promise.all([this.#assessOwn(items, budget), assess(this.#shared, items, budget)]);

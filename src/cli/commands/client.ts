@@ -1,4 +1,5 @@
 /** `pq client`: submits records to a node, waits for the certified decision on each, and prints how long that took. */
+
 import { fstatSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { Client } from '../../client/client.ts';
@@ -7,13 +8,14 @@ import type { LabelFlags } from '../../tables/labels.ts';
 import { hasFailed, jsonReport } from '../client-report.ts';
 import { type PaymentRecord, readPayments, SAMPLES } from '../devnet/records.ts';
 import { type Outcome, replay } from '../devnet/replay.ts';
+import { teachSamples } from '../devnet/sample-labels.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { rate } from '../options.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
 import { addFormatOptions, addLabelOptions, type TableFlags } from '../table-options.ts';
-import { printOutcome, printRun } from '../ui/outcomes.ts';
+import { printExpiries, printOutcome, printRun } from '../ui/outcomes.ts';
 import { Progress } from '../ui/progress.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { EXIT_CODES, saveProof } from './decision.ts';
@@ -56,7 +58,8 @@ async function runClient(options: ClientCommandOptions): Promise<ExitCode> {
   if (options.proof !== undefined) requireFolderOf(options.proof);
   const onProblem = problemPrinter(terminal);
   const { client, network } = await reach(options, { reconnect: true, reconnectForMs: RECONNECT_MS, onProblem });
-  const { problem } = await client.status();
+  const status = await client.status();
+  const { problem } = status;
   if (problem !== null) {
     const message = `${problem}: The node cannot decide now, so the records wait. pq status and pq testnet status say more.`;
     terminal.line(terminal.paint('yellow', message));
@@ -70,6 +73,10 @@ async function runClient(options: ClientCommandOptions): Promise<ExitCode> {
       process.stdout.write(`${JSON.stringify(jsonReport(outcomes, records.length), null, 2)}\n`);
     else printRun(terminal, outcomes, { records: records.length, endpoint: options.endpoint });
     const isWhole = outcomes.length === records.length && outcomes.every(isDone);
+    if (isWhole && options.json !== true) {
+      printExpiries(terminal, outcomes, status);
+      if (records === SAMPLES) await teachSamples(terminal, client, network.genesis);
+    }
     if (options.proof !== undefined && outcomes[0]?.certified != null)
       await saveProof(terminal, client, outcomes[0].certified, options.proof);
     return isWhole ? EXIT.OK : EXIT.NEGATIVE;

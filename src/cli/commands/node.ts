@@ -1,13 +1,14 @@
 /** `pq node`: one validator of the well-known development network, without any set-up. INSECURE by design. */
 
 import { existsSync } from 'node:fs';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { ModuleVerdict } from '../../agent/modules.ts';
 import { equalBytes } from '../../bytes.ts';
 import type { Topic } from '../../client/messages.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { readGenesis } from '../../home/home.ts';
-import { withConsensus } from '../../home/new-genesis.ts';
+import { entryOf, withConsensus } from '../../home/new-genesis.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { LEARN, type LearnData } from '../../member/learning/progress-log.ts';
 import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
@@ -15,12 +16,14 @@ import type { Log } from '../../node/log.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
 import { ALL_LEAD, chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint, isSameEndpoint } from '../../qzmq/endpoint.ts';
-import { ANY_KIND, PROTOCOL_DATA } from '../../records/proposals.ts';
+import { ANY_KIND, PROTOCOL_DATA, SAMPLE_LABELS_KIND } from '../../records/proposals.ts';
+import type { NodeService } from '../../service/service.ts';
 import { Agent } from '../../validator/agent.ts';
 import {
   DEFAULT_DEVNET_VALIDATORS,
   devnetGenesis,
   devnetHome,
+  devnetIdentity,
   devnetSeed,
   MAX_DEVNET_VALIDATORS,
   requireLoopback,
@@ -29,14 +32,18 @@ import {
 import { parseSettings, requireLoopbackSettings, type Settings } from '../../validator/settings.ts';
 import type { Validator } from '../../validator/start.ts';
 import { NO_MODEL, shippedModel } from '../devnet/launch.ts';
+import { sampleLabelsModule } from '../devnet/sample-labels.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { addMember, learningOf, reportRefusal, reportStates, teach } from '../learning/member.ts';
 import { readGenesis as readGenesisFile } from '../network.ts';
 import { startReloadable } from '../operator/reload.ts';
+import { announce } from '../operator/running.ts';
 import { addSettings, givenSettings } from '../operator/settings.ts';
 import { integer, offsetMs } from '../options.ts';
 import { devnetAt } from '../reach.ts';
+import { withTestnetRules } from '../rules-file.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
+import { BurstFigures } from '../ui/burst-figures.ts';
 import { learnLine, PHASE_TOPICS, PhasePrinter } from '../ui/phases.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -54,6 +61,7 @@ interface NodeFlags {
   readonly learnRounds?: number;
   readonly lie?: boolean;
   readonly quiet?: boolean;
+  readonly testnetRules?: string;
 }
 
 /** Flags and settings, with the size of the network filled in. */
@@ -84,6 +92,7 @@ export function addNodeCommand(program: Command): void {
     .option('--genesis <file>', 'genesis document of a development network with other modules; the same for every node')
     .option('--home <folder>', 'where its state and its config.yaml are kept; default: .pq/devnet-…')
     .option('--clock-offset-ms <n>', 'run with a clock that is wrong by this time', offsetMs('clock-offset-ms'))
+    .addOption(new Option('--testnet-rules <file>', 'the file of pq testnet start --rules').hideHelp())
     .option('--quiet', 'print no phases');
   addMember(addSettings(command))
     .addHelpText(
@@ -91,7 +100,7 @@ export function addNodeCommand(program: Command): void {
       `\nWithout --model, the node judges with a shipped model. With --model ${NO_MODEL}, it has no model.`,
     )
     .action(async (flags: NodeFlags & Readonly<Record<string, unknown>>) => {
-      process.exitCode = await runNode(flags, () => settingsOf(flags));
+      process.exitCode = await runNode(flags, () => settingsOf(withTestnetRules(flags, flags.testnetRules)));
     });
 }
 
@@ -134,6 +143,12 @@ async function runNode(flags: NodeFlags, readSettings: () => Settings): Promise<
     requireThisRelease(home, committee.chainId, usual);
   const agent = new Agent();
   agent.addModule('devnet-protocol', APPROVE_ALL, Object.values(PROTOCOL_DATA));
+  let service: NodeService | undefined;
+  agent.addModule(
+    'devnet-samples',
+    sampleLabelsModule(() => service?.learning),
+    [SAMPLE_LABELS_KIND],
+  );
   const withModels = (given: Settings): Settings => ({
     ...given,
     models: given.models?.filter((name) => name !== NO_MODEL) ?? [shippedModel(options.node)],
@@ -145,11 +160,15 @@ async function runNode(flags: NodeFlags, readSettings: () => Settings): Promise<
     log: logTo(terminal, options.quiet === true),
     trial: { learning, clockOffsetMs: options.clockOffsetMs ?? 0 },
   };
-  const validator = await startReloadable(config, () => withModels(readSettings()), {
-    reloadAdvice: 'Restart it. For a test network, run pq testnet stop and pq testnet start.',
-  });
+  const validator = await startReloadable(config, () => withModels(readSettings()), { rulesFile: flags.testnetRules });
   try {
     const { node, api } = validator;
+    service = node.service;
+    // Commands that get --home read these files.
+    const entry = entryOf(devnetIdentity(options.node - 1), { name: `node-${options.node}`, endpoint: node.address });
+    if (!existsSync(homePaths(home).keystore)) replaceJsonFile(homePaths(home).entry, entry);
+    announce(home, node, { ...config.settings, ...(api && { api: { ...settings.api, port: api.port } }) });
+    terminal.line(`its home is ${home}`);
     if (api !== undefined) terminal.line(`its page and API are at ${api.url}`);
     if (genesis.parameters.openMs !== DEFAULT_PARAMETERS.openMs) {
       const file = homePaths(home).genesis;
@@ -229,7 +248,8 @@ function logTo(terminal: Terminal, quiet: boolean): Log {
       reportRefusal(data as LearnData);
       if (!quiet) terminal.line(learnLine(terminal, message));
     }
-    if (level === 'info' && code !== 'QUORUM') return;
+    // People start these nodes one by one, and usually leave out the last one.
+    if ((level === 'info' && code !== 'QUORUM') || code === 'PEER_ADDRESS_UNKNOWN') return;
     const style = { info: 'green', warn: 'yellow', error: 'red' } as const;
     errors.line(errors.paint(style[level], harmless(`${level} ${code}: ${message}`)));
   };
@@ -245,7 +265,11 @@ async function serve(terminal: Terminal, validator: Validator, number: number, q
   const names = members.map(({ name }) => name);
   const printer = new PhasePrinter(terminal, node.index ?? -1, names, { kind: 'all' });
   const topics = quiet ? [] : PHASE_TOPICS.filter((topic) => !LOGGED_TOPICS.includes(topic));
-  node.service.events.subscribe(topics, (event) => printer.handle(event));
+  const figures = new BurstFigures(terminal, () => node.stats());
+  node.service.events.subscribe(topics, (event) => {
+    printer.handle(event);
+    figures.handle(event);
+  });
   const stop = (): void => void validator.stop();
   const abandon = (): void => void validator.stop({ drain: false });
   process.once('SIGINT', stop).once('SIGTERM', stop).once('disconnect', abandon);

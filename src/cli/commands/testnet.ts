@@ -347,7 +347,7 @@ async function rereadRules(terminal: Terminal): Promise<void> {
   if (!existsSync(rulesFile)) return warn('is gone, so the nodes keep its last rules. Give --rules to change them.');
   if (!hasLiveNode()) return chooseRules(terminal, rulesFile);
   if (JSON.stringify(readTestnetRules(rulesFile)) === JSON.stringify(ruled)) return;
-  warn('has changed, but the nodes keep its earlier rules until you stop all of them and start again.');
+  warn('has changed: run pq model reload --home for each running node. Masks and schemas need pq testnet stop first.');
 }
 
 /** Gives the models of all nodes this time from the next start on. Throws `CONFIG_TIMEOUT_PHASE`, `TESTNET_RUNNING`. */

@@ -46,6 +46,8 @@ export interface NodeLaunch extends Omit<SettingOptions, 'api'>, Pick<MemberOpti
   readonly quiet?: boolean;
   /** Genesis document; default: that of the development network. */
   readonly genesis?: string;
+  /** The file that the rules came from. The node reads it at its start, and at each reload. */
+  readonly testnetRules?: string;
   /** The file for its output. */
   readonly log: string;
   /** Variables that are added to the environment of this process. */

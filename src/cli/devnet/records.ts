@@ -14,7 +14,7 @@ import type { TableFlags } from '../table-options.ts';
 export interface PaymentRecord {
   /** The web origin that asked for the payment. The origin models judge it. */
   readonly origin: string;
-  /** True if the payment should be rejected. It is for the summary only, and is never sent. */
+  /** True if the payment should be rejected. A table's labels are for the summary only, and are never sent. */
   readonly positive?: boolean;
   /** Number of a development account. */
   readonly from?: number;
@@ -37,20 +37,23 @@ const HEADLESS = ['origin', 'label'];
 
 /**
  * Five ordinary origins, and five that look like phishing. Their names are reserved for examples (RFC 2606), so nobody owns them.
- * No model was tested on them.
+ * The shipped models agree on them, so that three nodes of four can decide.
  */
 export const SAMPLES: readonly PaymentRecord[] = [
   'https://shop.example',
   'https://library.example.org',
   'https://docs.example.net',
   'https://bank.example.com',
-  'https://weather.example',
+  'https://news.example.org',
   'https://metamask-wallet-restore.example',
   'https://claim-airdrop-uniswap-v3.example',
   'https://secure-login-verify-coinbase.example',
   'https://opensea-nft-free-mint.example',
   'https://walletconnect-dapp-sync.example',
 ].map((origin, i) => ({ origin, line: i + 1 }));
+
+/** The samples before this place are harmless. */
+export const HARMLESS_SAMPLES = 5;
 
 /**
  * All payments of a table with the column origin, and any of label, from, to and amount. CSV may also hold `origin` or `origin,label`

@@ -25,8 +25,6 @@ const FORCED = 'force';
 interface ReloadOptions {
   /** The file of `--rules`. */
   readonly rulesFile?: string | undefined;
-  /** Says how to load changed files, where `pq model reload` cannot. */
-  readonly reloadAdvice?: string;
 }
 
 function filesOf(home: string): RequestFiles {
@@ -37,15 +35,11 @@ function filesOf(home: string): RequestFiles {
 export function startReloadable(
   config: ValidatorConfig,
   readSettings: () => Settings,
-  { rulesFile = '', reloadAdvice }: ReloadOptions = {},
+  { rulesFile = '' }: ReloadOptions = {},
 ): Promise<Validator> {
   const { home, log } = config;
   const file = homePaths(home).config;
-  const files = new PolicyFiles(
-    existsSync(rulesFile) ? [...new Set([file, rulesFile])] : [file],
-    readSettings,
-    reloadAdvice,
-  );
+  const files = new PolicyFiles(existsSync(rulesFile) ? [...new Set([file, rulesFile])] : [file], readSettings);
   // The listeners are added during the start, so that an early SIGHUP does not end the process.
   const started = startValidator({ ...config, problems: () => files.problems });
   let hadFile = existsSync(file);

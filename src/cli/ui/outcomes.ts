@@ -1,6 +1,7 @@
 /** The results of records as lines. */
 
 import { receiptName } from '../../app/application.ts';
+import type { NodeStatus } from '../../client/messages.ts';
 import { type DecidedProposal, NO_COMMIT } from '../../client/messages.ts';
 import type { Outcome as Answer } from '../../client/outcome.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
@@ -9,6 +10,7 @@ import type { Outcome } from '../devnet/replay.ts';
 import { percentiles } from '../statistics.ts';
 import { confidence, duration, plural } from './format.ts';
 import { DECISION_STYLES } from './phases.ts';
+import { EXPIRY_REASONS } from './record-phases.ts';
 import { harmless, type Terminal } from './terminal.ts';
 
 /** Width of the word that a line begins with, and a blank. */
@@ -90,6 +92,23 @@ export function printRun(
   if (refused > 0) terminal.line(terminal.paint('red', `${refused} refused: the node did not take them`));
   if (outcomes.length < records) terminal.line(`${plural(records - outcomes.length, 'record')} not submitted`);
   printUnknown(terminal, outcomes, endpoint);
+}
+
+/** Says why proposals have expired. `status`: that of the node before the run. */
+export function printExpiries(
+  terminal: Terminal,
+  outcomes: readonly Outcome[],
+  { validators, peers }: NodeStatus,
+): void {
+  const reasons = outcomes.flatMap(({ certified }) =>
+    certified?.decision.decision === 'EXPIRED' ? certified.decision.reason : [],
+  );
+  for (const [reason, same] of Map.groupBy(reasons, (each) => each))
+    terminal.line(`${same.length} expired because ${EXPIRY_REASONS[reason] ?? `of the reason ${harmless(reason)}`}.`);
+  if (reasons.length > 0 && peers.length + 1 < validators)
+    terminal.line(
+      `Only ${peers.length + 1} of the ${validators} validators run. The vote of another one could decide such a proposal.`,
+    );
 }
 
 function printUnknown(terminal: Terminal, outcomes: readonly Outcome[], endpoint: string): void {

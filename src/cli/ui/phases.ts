@@ -1,6 +1,8 @@
 /** The five phases of a block as lines: Photon, Wave, Focus, Prism, Horizon, each with the time since the block was first seen. */
+
 import { receiptName } from '../../app/application.ts';
 import type { BlockName, DecisionReport, NodeEvent, ProposalOpinion } from '../../client/events.ts';
+import { LEARNING_SUMMARY } from '../../client/events.ts';
 import { bytes, confidence, duration, percent, plural } from './format.ts';
 import { harmless, type Style, shorten, type Terminal } from './terminal.ts';
 
@@ -110,7 +112,7 @@ export class PhasePrinter {
 
   #photon(event: Extract<NodeEvent, { type: 'photon' }>): void {
     const count = event.proposals.length;
-    const story = count === 0 ? null : this.#begin(event.block, count, event.atMs);
+    const story = count === 0 || isLearning(event.summaries) ? null : this.#begin(event.block, count, event.atMs);
     if (story === null) return;
     event.proposals.forEach((id, i) => void story.proposals.set(id, event.summaries[i] ?? shortId(id)));
     const links = `${plural(event.parents, 'parent')}, ${plural(event.votes, 'vote')} inside`;
@@ -133,7 +135,8 @@ export class PhasePrinter {
   #dag(event: DagEvent): void {
     let story = this.#stories.get(keyOf(event.block)) ?? null;
     if (event.block.author === this.#self) this.#ownDag = event;
-    if (story === null && event.proposals > 0 && event.block.author !== this.#self) {
+    const isNews = event.proposals > 0 && !isLearning(event.described.map(({ summary }) => summary));
+    if (story === null && isNews && event.block.author !== this.#self) {
       story = this.#begin(event.block, event.proposals, event.atMs);
       if (story !== null)
         this.#say(
@@ -311,6 +314,11 @@ export const DECISION_STYLES = {
 } as const satisfies Readonly<Record<DecisionReport['decision'], Style>>;
 
 export const VERDICT_STYLES = { APPROVE: 'green', REJECT: 'red', ABSTAIN: 'grey' } as const;
+
+/** True for a block with nothing but gradients and adoptions. The lines of the phase LEARN tell their result. */
+function isLearning(summaries: readonly string[]): boolean {
+  return summaries.length > 0 && summaries.every((summary) => summary.startsWith(LEARNING_SUMMARY));
+}
 
 function keyOf(block: BlockName): string {
   return `${block.round}/${block.author}/${block.digest}`;

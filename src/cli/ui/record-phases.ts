@@ -8,7 +8,7 @@ type EventOf<Type extends NodeEvent['type']> = Extract<NodeEvent, { type: Type }
 
 const VERDICTS: Readonly<Record<string, keyof typeof VERDICT_STYLES>> = { A: 'APPROVE', R: 'REJECT', '-': 'ABSTAIN' };
 /** Why a record expired. */
-const EXPIRY_REASONS: Readonly<Partial<Record<DecisionReport['reason'], string>>> = {
+export const EXPIRY_REASONS: Readonly<Partial<Record<DecisionReport['reason'], string>>> = {
   SPLIT: 'the models are unsure or disagree',
   TIMEOUT: 'too few models voted in time',
 };

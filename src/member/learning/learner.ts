@@ -70,6 +70,8 @@ export interface LearningOptions {
   readonly lastRound?: number;
   /** The member sends −10 times its gradients and approves every state, to show that the network learns all the same. Default: false. */
   readonly lies?: boolean;
+  /** True if all members run on this machine with keys that everybody knows. Gradients then reveal nothing to others. Default: false. */
+  readonly isTrial?: boolean;
 }
 
 export interface LearnerParts {
@@ -144,6 +146,19 @@ export class Learner {
     const parts = this.#parts.models().map((model) => this.#pupilOf(model).gradients.labels.add(item));
     this.#alarm.arm(this.#parts.clock.now());
     return { models: parts.filter((part) => part !== null).length, isHeldOut: !parts.includes('learn') };
+  }
+
+  /** Keeps the samples of a development network. Unlike other labels, they make the member learn only until `lastRound`. */
+  teachSamples(items: readonly TrainingItem[], lastRound: (headRound: number) => number): void {
+    for (const model of this.#parts.models()) {
+      const pupil = this.#pupilOf(model);
+      const { labels } = pupil.gradients;
+      const before = labels.changes;
+      for (const item of items) labels.add(item);
+      pupil.changes += labels.changes - before;
+      if (labels.changes > before) pupil.lastRound = Math.max(pupil.lastRound, lastRound(model.head.state.round));
+    }
+    this.#alarm.arm(this.#parts.clock.now());
   }
 
   /** Call it when the node stops. */
@@ -362,7 +377,7 @@ export class Learner {
     this.#hasWarned = true;
     const message =
       'This member begins to send gradients. They can reveal its records and their labels to the other members, and archives keep them. The setting privacy limits this (docs/learning.md).';
-    this.#parts.log({ level: 'warn', code: 'GRADIENTS_REVEAL', message });
+    this.#parts.log({ level: this.#parts.options.isTrial ? 'info' : 'warn', code: 'GRADIENTS_REVEAL', message });
   }
 
   #propose(body: LearningBody, author: number): void {

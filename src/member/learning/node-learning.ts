@@ -115,6 +115,11 @@ export class NodeLearning {
     return models;
   }
 
+  /** See {@link Learner.teachSamples}. The agent does not get these labels, so they change no vote. */
+  teachSamples(items: readonly TrainingItem[], lastRound: (headRound: number) => number): void {
+    this.learner.teachSamples(items, lastRound);
+  }
+
   /** The states that the shared models have had, model by model, newest first. */
   hallucinations(): LearnedState[] {
     return this.#rounds.all(this.models);

@@ -18,7 +18,7 @@ export type LearnData = {
 };
 
 /** A line is written for every so many rounds. */
-const ROUNDS_PER_LINE = 10;
+export const ROUNDS_PER_LINE = 10;
 /** Proposals to adopt a candidate that are remembered until they are decided. */
 const MAX_ADOPTIONS = 256;
 const HASH_DIGITS = 8;
@@ -66,19 +66,16 @@ export class ProgressLog {
     if (this.#told.size === 0) this.skip();
     for (const { spec, head, inForce, candidate } of this.#models()) {
       const told = this.#told.get(spec.name)!;
-      const tell = (change: LearnData['change'], { state, hash }: typeof head, text: string): void => {
+      const tell = (change: LearnData['change'], { state, hash }: typeof head, text?: string): void => {
         const data: LearnData = { model: spec.name, change, round: state.round, hash: toHex(hash) };
-        const message = `model ${spec.name}, round ${state.round} (${data.hash.slice(0, HASH_DIGITS)}): ${text}`;
+        const message =
+          text === undefined ? advanceText({ ...data, contributors: state.contributors }) : lineOf(data, text);
         this.#log({ level: 'info', code: LEARN, message, data });
       };
-      const { round, contributors } = head.state;
+      const { round } = head.state;
       if (round !== told.head && (!told.hasAdvanced || round % ROUNDS_PER_LINE === 0)) {
         told.hasAdvanced = true;
-        tell(
-          'advanced',
-          head,
-          `weights updated with ${contributors.length} ${contributors.length === 1 ? 'gradient' : 'gradients'}`,
-        );
+        tell('advanced', head);
       }
       if (inForce.state.round !== told.inForce) tell('adopted', inForce, 'this state is now in force');
       if (candidate !== null && candidate.state.round !== told.refused && this.#refuses(decisions, candidate.hash)) {
@@ -98,4 +95,17 @@ export class ProgressLog {
     }
     return false;
   }
+}
+
+type NamedRound = Pick<LearnData, 'model' | 'round' | 'hash'>;
+
+/** The line about a new round. Nodes and `pq client` print the same one. */
+export function advanceText(state: NamedRound & { readonly contributors: readonly unknown[] }): string {
+  const { length } = state.contributors;
+  const gradients = `${length} ${length === 1 ? 'gradient' : 'gradients'}`;
+  return lineOf(state, `weights updated with ${gradients}; shared hallucination synchronized`);
+}
+
+function lineOf({ model, round, hash }: NamedRound, text: string): string {
+  return `model ${model}, round ${round} (${hash.slice(0, HASH_DIGITS)}): ${text}`;
 }

@@ -20,7 +20,6 @@ export type PolicyStamps = ReadonlyMap<string, string>;
 export class PolicyFiles {
   readonly #sources: readonly string[];
   readonly #readSettings: () => Settings;
-  readonly #advice: string;
   /** The settings that a reload takes. They are parsed again only after a change of their sources. */
   #settings: { readonly stamp: string; readonly text: string; readonly files: readonly string[] } | undefined;
   /** The stamp of each file, and the state in which it was taken. */
@@ -31,17 +30,17 @@ export class PolicyFiles {
   #refused: string | undefined;
 
   /** Make it before the policy is read. `sources`: the files that the settings come from. */
-  constructor(sources: readonly string[], readSettings: () => Settings, advice = 'Run pq model reload --home FOLDER.') {
+  constructor(sources: readonly string[], readSettings: () => Settings) {
     this.#sources = sources;
     this.#readSettings = readSettings;
-    this.#advice = advice;
     this.#loaded = this.stamps();
   }
 
   get problems(): Problem[] {
     if (this.#changed.length === 0) return [];
     const names = this.#changed.map((path) => basename(path)).join(', ');
-    const advice = this.#refused === JSON.stringify([...this.stamps()]) ? REFUSED : this.#advice;
+    const advice =
+      this.#refused === JSON.stringify([...this.stamps()]) ? REFUSED : 'Run pq model reload --home FOLDER.';
     const message = `This validator has not read the changes of these files: ${names}. ${advice}`;
     return [{ code: 'POLICY_CHANGED', level: 'warn', about: 'policy', message }];
   }

@@ -1,0 +1,85 @@
+/**
+ * Lets a development network learn from the samples of `pq client`. The client proposes their labels as a record. Only `pq node` takes such a
+ * record as labels, so the samples teach nothing to a validator of `pq start` or `startNode`.
+ */
+
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Module } from '../../agent/modules.ts';
+import { PAYMENT_DATA } from '../../app/payments-format.ts';
+import type { Client } from '../../client/client.ts';
+import type { LearnedState } from '../../client/learning.ts';
+import { encodeRecord } from '../../client.ts';
+import { isPqError } from '../../errors.ts';
+import type { NodeLearning } from '../../member/learning/node-learning.ts';
+import { advanceText, ROUNDS_PER_LINE } from '../../member/learning/progress-log.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { SAMPLE_LABELS_KIND } from '../../records/proposals.ts';
+import { isDevnet, ORIGINS } from '../../validator/devnet.ts';
+import { harmless, type Terminal } from '../ui/terminal.ts';
+import { HARMLESS_SAMPLES, SAMPLES } from './records.ts';
+
+/** The nodes learn for at least so many rounds, and go on to a round that they print. */
+const LEAST_ROUNDS = 15;
+/** The client stops waiting after this time without a new round. Milliseconds. */
+const PATIENCE_MS = 15_000;
+const POLL_MS = 200;
+
+function lastRoundAfter(headRound: number): number {
+  return Math.ceil((headRound + LEAST_ROUNDS) / ROUNDS_PER_LINE) * ROUNDS_PER_LINE;
+}
+
+/** The module with which `pq node` approves a record of labels, and learns from it. `learner`: undefined until the node has started. */
+export function sampleLabelsModule(learner: () => Pick<NodeLearning, 'teachSamples'> | undefined): Module {
+  return ({ data: { approve, reject } }) => {
+    if (!isOrigins(approve) || !isOrigins(reject)) return { verdict: 'reject', weight: 1 };
+    const itemsOf = (origins: readonly string[], isBad: boolean) =>
+      origins.map((origin) => ({ kind: PAYMENT_DATA, data: { origin }, reject: isBad }));
+    learner()?.teachSamples([...itemsOf(approve, false), ...itemsOf(reject, true)], lastRoundAfter);
+    return { verdict: 'approve', weight: 1 };
+  };
+}
+
+function isOrigins(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((origin) => typeof origin === 'string');
+}
+
+/** Publishes the labels, and prints the state that the nodes learn from them. Does nothing unless this is a development network. */
+export async function teachSamples(terminal: Terminal, client: Client, genesis: Genesis): Promise<void> {
+  if (!isDevnet(genesis)) return;
+  const newest = async (): Promise<LearnedState[]> =>
+    (await client.hallucinations()).filter(({ model }) => model === ORIGINS.name);
+  try {
+    const [before] = await newest();
+    if (before === undefined || !(await publishLabels(client, genesis))) return;
+    terminal.line(`\nThe labels of the ${SAMPLES.length} samples are published, and the nodes learn from them.`);
+    const learned = await untilRound(newest, lastRoundAfter(before.round));
+    terminal.line(
+      learned ? `LEARN  ${harmless(advanceText(learned))}` : 'Too few nodes have learned: see their terminals.',
+    );
+  } catch (error) {
+    // A network with masks or schemas may refuse the record. The samples are decided all the same.
+    if (!isPqError(error)) throw error;
+    terminal.line(harmless(`The nodes do not learn from the samples (${error.code}).`));
+  }
+}
+
+async function publishLabels(client: Client, genesis: Genesis): Promise<boolean> {
+  const origins = SAMPLES.map(({ origin }) => origin);
+  const data = { approve: origins.slice(0, HARMLESS_SAMPLES), reject: origins.slice(HARMLESS_SAMPLES) };
+  const [labels] = client.submit([encodeRecord({ kind: SAMPLE_LABELS_KIND, data }, undefined, genesis)]);
+  return (await labels!.certified).decision.decision === 'APPROVED';
+}
+
+/** The state of this round. Undefined if learning stops before it. */
+async function untilRound(newest: () => Promise<LearnedState[]>, round: number): Promise<LearnedState | undefined> {
+  let head = -1;
+  let untilMs = Number.POSITIVE_INFINITY;
+  while (performance.now() < untilMs) {
+    const states = await newest();
+    if (states[0]!.round >= round) return states.find((state) => state.round === round) ?? states[0];
+    if (states[0]!.round > head) untilMs = performance.now() + PATIENCE_MS;
+    head = states[0]!.round;
+    await delay(POLL_MS);
+  }
+  return undefined;
+}

@@ -1,0 +1,74 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Agent, NeuralModel, SimpleModel, startNode } from '../../src/index.ts';
+import { startTestNetwork } from '../../src/testing.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { seeded } from '../support/random.ts';
+
+const random = seeded(1);
+const blockOf = (total, more = {}) => ({ kind: 'block', data: { total, count: 1 + random.below(20), ...more } });
+const PATIENT = { timeout: 200_000 };
+
+function agentWith(model) {
+  const agent = new Agent();
+  agent.addModel(model);
+  return agent;
+}
+
+test('four agents abstain at first, learn their own kind, and then decide clear blocks rightly', async () => {
+  const model = SimpleModel.untrained({ kind: 'block', input: ['log1p(total)', 'count'] });
+  const agents = [0, 1, 2, 3].map(() => agentWith(model));
+  const warnings = [];
+  const log = ({ level, code }) => level !== 'info' && warnings.push(code);
+  const network = await startTestNetwork({ sharedModels: [model], agent: (i) => agents[i], consensus: 3, log });
+  onTestFinished(() => network.stop());
+  expect(await network.propose(blockOf(9000))).toMatchObject({ decision: 'EXPIRED', reason: 'SPLIT' });
+
+  for (const agent of agents)
+    for (let i = 0; i < 200; i++) {
+      const total = random.below(10_000);
+      agent.addTrainingData({ input: blockOf(total), feedback: total > 5000 ? -1 : 1 });
+    }
+  const { commit, inForce } = await agents[0].syncSharedMemory({ round: 30, ...PATIENT });
+  expect(inForce.round).toBeGreaterThanOrEqual(100);
+  const totals = Array.from({ length: 100 }, (_, i) => random.below(3500) + (i % 2) * 6500);
+  const outcomes = await Promise.all(totals.map((total) => network.propose(blockOf(total))));
+  const right = outcomes.filter(({ decision }, i) => decision === (totals[i] > 5000 ? 'REJECTED' : 'APPROVED'));
+  expect(right.length).toBeGreaterThanOrEqual(95);
+  await Promise.all(agents.map((agent) => agent.syncSharedMemory({ commit })));
+  expect(new Set(agents.map((agent) => agent.getSharedHallucination().hash)).size).toBe(1);
+  expect(warnings).toEqual([]);
+});
+
+test('a node of its own learns the model of its agent, approves nothing that it cannot read, and keeps the model', async () => {
+  const model = NeuralModel.untrained({ kind: 'block', input: ['total', "equal(country, 'XX')"], layers: [8, 4] });
+  const home = join(temporaryDirectory(), 'home');
+  const agent = agentWith(model);
+  const lines = [];
+  const node = await startNode({ agent, home, log: (line) => line.level !== 'info' && lines.push(line) });
+  onTestFinished(() => node.stop());
+  for (let i = 0; i < 200; i++) {
+    const country = i % 3 === 0 ? 'XX' : 'DE';
+    agent.addTrainingData({ input: blockOf(random.below(1000), { country }), feedback: country === 'XX' ? -1 : 1 });
+  }
+  await agent.syncSharedMemory({ round: 30, ...PATIENT });
+  const verdictOn = async (data) => (await agent.validateProposal({ kind: 'block', data })).verdict;
+  expect(await verdictOn({ total: 500, country: 'XX' })).toBe('reject');
+  expect(await verdictOn({ total: 500, country: 'DE' })).toBe('approve');
+  expect(await verdictOn({ country: 'DE' })).toBe('abstain');
+  expect(await verdictOn({ total: 'much', country: 'DE' })).toBe('abstain');
+  expect(await verdictOn({ total: 500, country: ['XX'] })).toBe('abstain');
+
+  for (let i = 0; i < 2; i++) {
+    agent.addTrainingData({ input: { kind: 'other', data: { total: 1 } }, feedback: 1 });
+    await node.status();
+  }
+  expect(lines).toMatchObject([{ code: 'TRAINING_UNUSED', message: expect.stringContaining('sharedModels') }]);
+  await node.stop();
+
+  const other = agentWith(SimpleModel.untrained({ kind: 'block', input: ['count'] }));
+  await expect(startNode({ agent: other, home })).rejects.toMatchObject({ code: 'MODEL_UNSHARED' });
+  const again = await startNode({ agent: agentWith(model), home });
+  onTestFinished(() => again.stop());
+  expect(again.sharedMemory().get('block').inForce.round).toBeGreaterThanOrEqual(100);
+});
