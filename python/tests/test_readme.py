@@ -9,7 +9,7 @@ EXAMPLE = ROOT / "examples/start"
 
 @pytest.mark.parametrize(("language", "file"), [("python", "train.py"), ("yaml", "policy.yaml")])
 def test_the_readme_quotes_its_example(language, file):
-    [block] = re.findall(f"```{language}\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+    [block] = re.findall(f"```{language}\n(.*?)```", (EXAMPLE / "README.md").read_text(), re.DOTALL)
     assert block in (EXAMPLE / file).read_text()
 
 
