@@ -1,14 +1,7 @@
 /** ML-DSA-65: verification with a key that was used before, verification with a new key, and signing. */
-import {
-  createPrivateKey,
-  createPublicKey,
-  generateKeyPairSync,
-  type KeyObject,
-  randomFillSync,
-  sign,
-  verify,
-} from 'node:crypto';
+import { createPrivateKey, createPublicKey, type KeyObject, randomFillSync, sign, verify } from 'node:crypto';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
+import { mlDsa } from '../../crypto/mldsa.ts';
 import { loadSigner } from '../../kernels/load.ts';
 import { type Column, checksum, type RowSpec } from '../harness.ts';
 import { bytesOf, KERNELS, perKernel } from './kernels.ts';
@@ -19,23 +12,40 @@ const CONTEXT = new TextEncoder().encode('bench context');
 
 interface Signed {
   readonly raw: Uint8Array;
-  readonly key: KeyObject;
   readonly signature: Uint8Array;
 }
 
-/** Signatures of different keys; every third one is broken, so that both answers are in the checksum. */
+const SIGNED: Signed[] = [];
+
+/** Signatures of different keys, made when a row first needs them. Every third one is broken, so that both answers are in the checksum. */
 function signatures(count: number): Signed[] {
-  return Array.from({ length: count }, (_, i) => {
-    const { publicKey: key, privateKey } = generateKeyPairSync('ml-dsa-65');
-    const raw = new Uint8Array(key.export({ format: 'raw-public' }));
-    const signature = new Uint8Array(sign(null, MESSAGE, { key: privateKey, context: CONTEXT }));
+  for (let i = SIGNED.length; i < count; i++) {
+    const { publicKey: raw, secretKey } = ml_dsa65.keygen(bytesOf(32, i));
+    const signature = ml_dsa65.sign(MESSAGE, secretKey, { context: CONTEXT });
     if (i % 3 === 2) signature[20]! ^= 1;
-    return { raw, key, signature };
-  });
+    SIGNED.push({ raw, signature });
+  }
+  return SIGNED.slice(0, count);
 }
 
-function column(all: readonly Signed[], isValid: (signed: Signed) => boolean): () => Column {
-  return () => ({ run: () => checksum(all.map((signed) => Number(isValid(signed)))) });
+function column<Item>(all: readonly Item[], isValid: (item: Item) => boolean): Column {
+  return { run: () => checksum(all.map((item) => Number(isValid(item)))) };
+}
+
+/** Older versions of Node.js have no ML-DSA, or cannot import its raw keys. */
+function ifNative(make: () => Column): (() => Column) | null {
+  return mlDsa.name === 'native' ? make : null;
+}
+
+function nodeWithHeldKeys(all: readonly Signed[]): Column {
+  const held = all.map(({ raw, signature }) => ({ key: imported(raw), signature }));
+  return column(held, ({ key, signature }) => verify(null, MESSAGE, { key, context: CONTEXT }, signature));
+}
+
+function nodeWithNewKeys(all: readonly Signed[]): Column {
+  return column(all, ({ raw, signature }) =>
+    verify(null, MESSAGE, { key: imported(raw), context: CONTEXT }, signature),
+  );
 }
 
 function imported(raw: Uint8Array): KeyObject {
@@ -50,10 +60,9 @@ function row(
   name: string,
   keys: number,
   maxKeys: number,
-  byNode: (signed: Signed) => boolean,
+  byNode: (all: readonly Signed[]) => Column,
   targets: NonNullable<RowSpec['targets']>,
 ): RowSpec {
-  const all = signatures(keys);
   return {
     name,
     params: { keys },
@@ -62,18 +71,19 @@ function row(
     columns: {
       ...perKernel((kernels) => {
         const verifier = kernels.createVerifier({ maxKeys });
-        return column(all, ({ raw, signature }) => verifier.verify(raw, MESSAGE, CONTEXT, signature))();
+        return column(signatures(keys), ({ raw, signature }) => verifier.verify(raw, MESSAGE, CONTEXT, signature));
       }),
     },
-    libraries: { 'node:crypto': column(all, byNode), noble: column(all, byNoble) },
+    libraries: {
+      'node:crypto': ifNative(() => byNode(signatures(keys))),
+      noble: () => column(signatures(keys), byNoble),
+    },
     targets,
   };
 }
 
 /** Verifies all signatures in one call, and one by one with the same core. */
 function batchRow(keys: number): RowSpec {
-  const all = signatures(keys);
-  const checks = all.map(({ raw, signature }) => ({ publicKey: raw, message: MESSAGE, context: CONTEXT, signature }));
   return {
     name: 'ml-dsa-65 verify batch, held keys',
     params: { keys },
@@ -82,15 +92,21 @@ function batchRow(keys: number): RowSpec {
     columns: {
       ...perKernel((kernels) => {
         const verifier = kernels.createVerifier({ maxKeys: keys });
+        const checks = signatures(keys).map(({ raw, signature }) => ({
+          publicKey: raw,
+          message: MESSAGE,
+          context: CONTEXT,
+          signature,
+        }));
         return { run: () => checksum(verifier.verifyEach(checks).map(Number)) };
       }),
       'one by one': () => {
         const verifier = KERNELS.simd.createVerifier({ maxKeys: keys });
-        return column(all, ({ raw, signature }) => verifier.verify(raw, MESSAGE, CONTEXT, signature))();
+        return column(signatures(keys), ({ raw, signature }) => verifier.verify(raw, MESSAGE, CONTEXT, signature));
       },
     },
     libraries: {
-      'node:crypto': column(all, ({ key, signature }) => verify(null, MESSAGE, { key, context: CONTEXT }, signature)),
+      'node:crypto': ifNative(() => nodeWithHeldKeys(signatures(keys))),
     },
   };
 }
@@ -122,10 +138,10 @@ function signRow(signatures: number): RowSpec {
       return column(() => signer.sign(messageHash, randomFillSync(new Uint8Array(32))));
     }),
     libraries: {
-      'node:crypto': () => {
+      'node:crypto': ifNative(() => {
         const key = createPrivateKey({ key: Buffer.from(seed), format: 'raw-seed', asymmetricKeyType: 'ml-dsa-65' });
         return column(() => sign(null, MESSAGE, key));
-      },
+      }),
       noble: () => column(() => ml_dsa65.sign(MESSAGE, secretKey)),
     },
     targets: { 'node:crypto': 5, noble: 50 },
@@ -133,14 +149,11 @@ function signRow(signatures: number): RowSpec {
 }
 
 export function mldsaRows(): RowSpec[] {
-  const options = { context: CONTEXT };
-  const known = ({ key, signature }: Signed) => verify(null, MESSAGE, { key, ...options }, signature);
-  const fresh = ({ raw, signature }: Signed) => verify(null, MESSAGE, { key: imported(raw), ...options }, signature);
   const heldTargets = { 'node:crypto': 12, noble: 90 };
   return [
-    row('ml-dsa-65 verify, held keys', 4, 4, known, heldTargets),
-    row('ml-dsa-65 verify, held keys', 100, 100, known, heldTargets),
-    row('ml-dsa-65 verify, new keys', 4, 1, fresh, { 'node:crypto': 2.2 }),
+    row('ml-dsa-65 verify, held keys', 4, 4, nodeWithHeldKeys, heldTargets),
+    row('ml-dsa-65 verify, held keys', 100, 100, nodeWithHeldKeys, heldTargets),
+    row('ml-dsa-65 verify, new keys', 4, 1, nodeWithNewKeys, { 'node:crypto': 2.2 }),
     batchRow(4),
     batchRow(100),
     signRow(16),
