@@ -4,6 +4,7 @@
  * the same for all columns.
  */
 import { PqError } from '../errors.ts';
+import { timerOf } from './timer.ts';
 
 /** One way to do the work of a row. */
 export interface Column {
@@ -80,7 +81,7 @@ interface NamedColumn {
 }
 
 /** Creates the columns that can be measured on this machine. */
-function columnsOf(spec: RowSpec): NamedColumn[] {
+export function columnsOf(spec: RowSpec): NamedColumn[] {
   const all = Object.entries({ ...spec.columns, ...spec.libraries });
   return all.flatMap(([name, make]) => (make === null ? [] : [{ name, column: make() }]));
 }
@@ -90,7 +91,10 @@ function columnsOf(spec: RowSpec): NamedColumn[] {
  * times would then mean nothing.
  */
 export function agree(spec: RowSpec, columns: readonly NamedColumn[] = columnsOf(spec)): string {
-  const sums = columns.map(({ column }) => runOnce(column).result);
+  const sums = columns.map(({ column }) => {
+    column.prepare?.();
+    return column.run();
+  });
   const other = sums.findIndex((sum) => sum !== sums[0]);
   if (other < 0) return String(sums[0]);
   const [first, second] = [columns[0]!.name, columns[other]!.name];
@@ -130,14 +134,15 @@ export function medians(columns: readonly (readonly [string, readonly number[]])
 
 /** Samples all columns in turn. Returns the nanoseconds per run of each. */
 function sample(columns: readonly Column[], effort: Effort): number[][] {
-  const repeats = columns.map((column) => warmUp(column, effort.sampleMs));
+  const timers = columns.map(timerOf);
+  const repeats = timers.map((time) => warmUp(time, effort.sampleMs));
   const times = columns.map((): number[] => []);
   const spentMs = columns.map(() => 0);
   for (let i = 0; i < effort.samples; i++) {
-    for (const [at, column] of columns.entries()) {
+    for (const [at, time] of timers.entries()) {
       if (times[at]!.length >= 5 && spentMs[at]! > effort.columnMs) continue;
       const start = performance.now();
-      const runs = Array.from({ length: repeats[at]! }, () => runOnce(column).nanoseconds);
+      const runs = Array.from({ length: repeats[at]! }, time);
       times[at]!.push(middleMean(runs));
       spentMs[at]! += performance.now() - start;
     }
@@ -165,29 +170,22 @@ export function calmHalf(times: readonly (readonly number[])[]): readonly (reado
   });
 }
 
-function runOnce(column: Column): { nanoseconds: number; result: number | string } {
-  column.prepare?.();
-  const start = process.hrtime.bigint();
-  const result = column.run();
-  return { nanoseconds: Number(process.hrtime.bigint() - start), result };
-}
-
 /** Runs until the compilers have optimised the code. Returns the number of runs per sample. */
-function warmUp(column: Column, sampleMs: number): number {
+function warmUp(time: () => number, sampleMs: number): number {
   let fastest = Number.POSITIVE_INFINITY;
   const end = performance.now() + 10 * sampleMs;
-  for (let run = 0; run < 3 || performance.now() < end; run++) fastest = Math.min(fastest, runOnce(column).nanoseconds);
+  for (let run = 0; run < 3 || performance.now() < end; run++) fastest = Math.min(fastest, time());
   return Math.max(1, Math.ceil((sampleMs * 1e6) / fastest));
 }
 
 /** Mean of the middle half, because runs differ in their work, and other load on the machine interrupts some of them. */
-function middleMean(runs: readonly number[]): number {
+export function middleMean(runs: readonly number[]): number {
   const sorted = [...runs].sort((a, b) => a - b);
   const middle = sorted.slice(Math.floor(sorted.length / 4), Math.ceil((3 * sorted.length) / 4));
   return middle.reduce((sum, run) => sum + run, 0) / middle.length;
 }
 
-function percentile(times: readonly number[], part: number): number {
+export function percentile(times: readonly number[], part: number): number {
   const sorted = [...times].sort((a, b) => a - b);
   return sorted[Math.min(sorted.length - 1, Math.floor(part * sorted.length))]!;
 }
