@@ -1,4 +1,4 @@
-"""Makes fraud.onnx and its card from generated orders. The model is an example: it knows nothing about real fraud.
+"""Makes fraud.onnx, its card and its sample from generated orders. The model is an example: it knows nothing about real fraud.
 
     pip install pandas scikit-learn skl2onnx
     python train-fraud.py
@@ -35,3 +35,10 @@ model = make_pipeline(columns, LogisticRegression()).fit(orders, label)
 folder = Path(__file__).parent
 (folder / "fraud.onnx").write_bytes(to_onnx(model, orders[:1], name="fraud", target_opset=17).SerializeToString())
 (folder / "fraud.onnx.json").write_text(json.dumps({"kind": "order", "input": list(orders.columns)}) + "\n")
+
+# A validator compares its scores with these of scikit-learn whenever it loads the model.
+sample = orders[:100]
+fraud = list(model.classes_).index("fraud")
+sample.assign(python_p=model.predict_proba(sample)[:, fraud]).to_csv(
+    folder / "fraud.onnx.sample.csv", index=False, float_format="%.6g"
+)

@@ -1,4 +1,4 @@
-"""Makes the models and labelled.csv of docs/tutorial.md. The payments are generated, so the models know nothing about real fraud.
+"""Makes the models, their samples and labelled.csv of docs/tutorial.md. The payments are generated, so the models know nothing about real fraud.
 
     pip install lightgbm pandas
     python train.py
@@ -41,3 +41,11 @@ for bank in ["alice", "bob", "carol", "dave"]:
 labelled = payments(2000)
 labelled["python_p"] = models["alice"].predict(labelled[FIELDS]).round(6)
 labelled.to_csv(folder / "labelled.csv", index=False, float_format="%.6g")
+
+# A validator compares its scores with those of a model's sample. The last rows show the scores for an absent field.
+sample = labelled[FIELDS][:40].astype(float)
+for row, field in enumerate(FIELDS, len(sample) - len(FIELDS)):
+    sample.loc[row, field] = np.nan
+for bank, model in models.items():
+    scored = sample.assign(python_p=model.predict(sample).round(6))
+    scored.to_csv(folder / f"{bank}.txt.sample.csv", index=False, float_format="%.6g")
