@@ -89,9 +89,7 @@ function findExamples(command: Command): void {
 /** Has only the command `name`, if that is one and needs no others. */
 export async function buildProgram(name?: string): Promise<Command> {
   const program = new PqCommand('pq')
-    .description(
-      'Let the AI models of several parties judge records, and get one agreed answer with a proof. Begin with docs/tutorial.md.',
-    )
+    .description('AI agents judge proposals, and agree on one answer. Begin with docs/tutorial.md.')
     .version(packageVersion(), '-V, --version')
     .showSuggestionAfterError()
     .showHelpAfterError('(add --help for what can be given)')

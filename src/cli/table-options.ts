@@ -13,7 +13,7 @@ export interface TableFlags {
   readonly zone?: string;
 }
 
-export const TABLE_HELP = 'CSV, JSON, xlsx or Parquet (docs/files.md); - for standard input';
+export const TABLE_HELP = 'CSV, JSON, xlsx or Parquet (docs/records.md); - for standard input';
 
 /** `--schema`, and the options of {@link addTypeOptions}. */
 export function addTableOptions(command: Command): Command {

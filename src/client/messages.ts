@@ -359,9 +359,9 @@ export interface NodeStatus {
   readonly quorum: number;
   /** The stake that must approve a proposal: the quorum, or more where genesis asks for it. */
   readonly requiredVotes: number;
-  /** The consensus rules in force. Absent up to release 0.2.0, which knows only rules 2. */
+  /** The consensus rules in force. Absent up to release 0.2.0, which knows only consensus rules 2. */
   readonly consensus?: 2 | 3;
-  /** The members that cannot take rules 3 now, because they are not connected or run an earlier release. Absent up to release 0.2.0. */
+  /** The members that cannot take consensus rules 3 now, because they are not connected or run an earlier release. Absent up to release 0.2.0. */
   readonly withoutRules3?: readonly number[];
   readonly epoch: number;
   readonly round: number;

@@ -72,7 +72,7 @@ export interface DagOptions {
   readonly quorum: number;
   /** Maximum number of blocks. Memory grows as needed up to this bound. */
   readonly maxBlocks: number;
-  /** The commit rule. Rules 3 also commit a block that all authors link, and skip a slot one round later. Default: 2. */
+  /** The commit rule. Consensus rules 3 also commit a block that all authors link, and skip a slot one round later. Default: 2. */
   readonly rules?: 2 | 3;
 }
 

@@ -245,7 +245,11 @@ export const SETTINGS = {
     read: read.onOrOff,
   },
   learnLabel: { what: 'column with the labels to learn from; default: by its name', example: 'state', read: read.text },
-  learnReject: { what: 'labels of records to reject (docs/files.md)', example: '[late]', read: read.listOf(read.text) },
+  learnReject: {
+    what: 'labels of records to reject (docs/reference/tables.md)',
+    example: '[late]',
+    read: read.listOf(read.text),
+  },
   learnApprove: { what: 'labels of records to approve', example: '[paid]', read: read.listOf(read.text) },
   learnDecimal: {
     what: 'decimal mark of the table to learn from: point or comma',

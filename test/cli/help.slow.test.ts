@@ -25,6 +25,12 @@ test('the help of every command fits a screen, and names every option that is no
   }
 });
 
+test('the help of pq explains the commands for nodes, models and the benchmark', async () => {
+  const help = helpOf(await buildProgram());
+  for (const name of ['node', 'client', 'learn', 'model', 'bench'])
+    expect(help).toMatch(new RegExp(`^ {2}${name} +\\w`, 'm'));
+});
+
 test('the example of every command is a valid command line, and its usual options exist', async () => {
   const leaves = commandsBelow(await buildProgram()).filter(({ commands }) => commands.length === 0);
   for (const leaf of leaves) {

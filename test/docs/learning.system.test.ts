@@ -6,7 +6,7 @@ import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { PATIENCE } from '../cli/running.ts';
 import { inBackground, openReader, readGuide } from './reader.ts';
 
-const GUIDES = ['learning.md', 'forests.md', 'labels.md'];
+const GUIDES = ['learning.md', 'forests.md'];
 const NAMES = ['alice', 'bob'];
 
 const settingsOf = (guide) => parse(/```yaml\n([\s\S]*?)```/.exec(readGuide(guide))[1]);
@@ -14,15 +14,13 @@ const settingsOf = (guide) => parse(/```yaml\n([\s\S]*?)```/.exec(readGuide(guid
 test('one network runs through the commands and settings of the learning guides', PATIENCE, async () => {
   const ports = await freePorts(2 * NAMES.length);
   const { folder, find, run, repeat, skipped } = await openReader(GUIDES, (command) => command);
-  await run(
-    'cp examples/tutorial/{today,chargebacks}.csv . && cut -d, -f1-5 examples/tutorial/labelled.csv > labels.csv',
-  );
-  await run('head -4 labels.csv | cut -d, -f1-4 > new.csv');
+  await run('cp examples/tutorial/{today,chargebacks}.csv .');
+  await run(find('cut -d'));
 
   expect(await run(find('--forests'))).toMatch(/own trees.*\nforests.*\nshared model/);
   // All 400 rounds would take a minute of processor time.
-  await run(`${find('--kind loan').command} --rounds 10 --members 2`);
-  expect(await run(find('pq model score'))).toContain('3 records');
+  await run(`${find('--kind card').command} --rounds 10 --members 2`);
+  expect(await run(find('pq model score'))).toContain('5 records');
 
   const settings = { ...settingsOf('learning.md'), ...settingsOf('forests.md') };
   for (const [i, name] of NAMES.entries()) {
@@ -32,13 +30,15 @@ test('one network runs through the commands and settings of the learning guides'
   await run(find('--shared-model'));
   for (const name of NAMES) await run(inBackground(`pq start --home ${name} --genesis genesis.json`, name));
 
-  const shown = 'bob: ready\n…\nforest of alice for loan: … old, …\n…\n';
+  const shown = 'bob: ready\n…\nforest of alice for card: … old, …\n…\n';
   await repeat({ command: `${find('pq status').command} --home bob`, shown });
-  await expect.poll(() => existsSync(join(folder, 'alice/data/forests/loan.json'))).toBe(true);
+  await expect.poll(() => existsSync(join(folder, 'alice/data/forests/card.json'))).toBe(true);
   await run('pq propose today.csv --key ref --home alice --out decisions.csv');
   await repeat(find('pq report'));
   await run(`${find('pq model reload').command} --home alice`);
-  expect(await run(`${find('pq hallucinations').command} --home alice`)).toContain('learned: ');
+  const headOf = (text) =>
+    /^learned: learned in \d+ rounds?; round \d+ is in force\n(.*)/m.exec(text)[1].split(/ {2,}/);
+  expect(headOf(await run(find('pq hallucinations')))).toEqual(headOf(readGuide('learning.md')));
   expect(readFileSync(join(folder, 'alice.log'), 'utf8')).toContain('"code":"LEARN');
 
   // Each of these starts a further network. test/cli/commands/learn.system.test.ts runs their options.

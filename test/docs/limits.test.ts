@@ -72,6 +72,6 @@ test('each row of docs/reference/limits.md has the numbers of the source', () =>
 test('docs/reference/limits.md has the largest committees of the source', () => {
   const underRules3 = constant('protocol/constants', 'MAX_LEADERS_PER_ROUND');
   expect(page).toContain(
-    `allow ${underRules3}, and rules 2 allow ${constant('protocol/constants', 'MAX_VALIDATORS')},`,
+    `allow ${underRules3}, and consensus rules 2 allow ${constant('protocol/constants', 'MAX_VALIDATORS')},`,
   );
 });

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNetwork } from '../../src/testing.ts';
@@ -17,7 +17,8 @@ test('every program of docs/library.md runs and prints what it says', { timeout:
   const network = await startTestNetwork({ validators: 2, api: true });
   onTestFinished(() => network.stop());
   const folder = temporaryDirectory();
-  writeFileSync(join(folder, 'genesis.json'), JSON.stringify(network.genesis));
+  mkdirSync(join(folder, '.pq/testnet'), { recursive: true });
+  writeFileSync(join(folder, '.pq/testnet/genesis.json'), JSON.stringify(network.genesis));
   const programs = programsOf('library.md');
   expect(programs.length).toBeGreaterThan(0);
   for (const [i, code] of programs.entries()) {

@@ -2,9 +2,11 @@ import type { Command } from 'commander';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
+import { Terminal } from '../ui/terminal.ts';
 
 interface BenchOptions {
-  readonly filter: string;
+  readonly all?: boolean;
+  readonly filter?: string;
   readonly quick?: boolean;
   readonly json?: JsonOption;
   readonly markdown?: string;
@@ -14,14 +16,29 @@ export function addBenchCommand(program: Command): void {
   const bench = program.command('bench').description('run benchmarks on this machine');
   bench
     .command('wasm')
-    .description('compare the WebAssembly core with TypeScript, and with the libraries that are installed')
-    .option('--filter <text>', 'only rows that have this in their name or parameters', '')
+    .description(
+      'compare WebAssembly with TypeScript and the installed libraries; without options, one row for each kernel within a minute',
+    )
+    .option('--all', 'all rows, which takes several minutes; every other option implies it')
+    .option('--filter <text>', 'only rows that have this in their name or parameters')
     .option('--quick', 'a short run: shows that every row works, its figures say little')
     .option(...JSON_OPTION)
-    .option('--markdown <file>', 'write them as a page of Markdown')
+    .option('--markdown <file>', 'write the figures as a page of Markdown')
     .action(async (options: BenchOptions) => {
-      process.exitCode = await runBench(options);
+      process.exitCode = await (Object.keys(options).length === 0 ? runOverview() : runBench(options));
     });
+}
+
+/** Throws `BENCH_CHECKSUM` if two implementations disagree. */
+async function runOverview(): Promise<ExitCode> {
+  const { measureOverview } = await import('../../bench/overview.ts');
+  const { report } = await import('../../bench/report.ts');
+  const { printOverview } = await import('../ui/benchmark-overview.ts');
+  await printOverview(new Terminal(process.stdout, process.env), measureOverview(), {
+    machine: report([]).machine,
+    runtime: { node: process.version },
+  });
+  return EXIT.OK;
 }
 
 /** Throws `BENCH_FILTER` if the filter matches no row, and `BENCH_CHECKSUM` if two implementations disagree. */
@@ -34,7 +51,7 @@ async function runBench(options: BenchOptions): Promise<ExitCode> {
   const { wasmHash } = await import('../../kernels/load.ts');
   const terminal = terminalBeside(options.json);
   const selection = {
-    filter: options.filter,
+    filter: options.filter ?? '',
     quick: options.quick === true,
     onRow: (label: string) => process.stderr.isTTY && terminal.status(label, performance.now()),
   };

@@ -38,7 +38,7 @@ export function addClientCommand(program: Command): void {
     .description('submit records as signed transfers and follow each to its certified decision')
     .option(
       '--file <file>',
-      'table with the column origin, and any of label, from, to, amount (docs/files.md); - is standard input',
+      'table with the column origin, and any of label, from, to, amount (docs/records.md); - is standard input',
     )
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 0)
     .option('--proof <file>', 'write the proof of the decision, for pq verify, to this file; needs a single record')

@@ -92,7 +92,7 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
         if (rejectedBy?.length)
           terminal.line(harmless(`Rejected by ${rejectedBy.join(', ')}. Votes after the decision were not counted.`));
         if (gate !== undefined)
-          terminal.line('A validator agrees to rules 3 only while it is connected with all members.');
+          terminal.line('A validator agrees to consensus rules 3 only while it is connected with all members.');
         terminal.line('A validator agrees only if its approvals.txt has this change. Each operator who agrees runs:');
         terminal.command(approveCommand(line));
       }

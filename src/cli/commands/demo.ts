@@ -107,7 +107,7 @@ export function addDemoCommand(program: Command): void {
     .option(...CONSENSUS_OPTION)
     .option('--count <n>', 'held-out records to replay', integer('count', 1, SHIPPED_COUNT), SHIPPED_COUNT)
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 50)
-    .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/files.md)')
+    .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/records.md)')
     .option('--learn-rounds <n>', 'rounds of learning; 0: none', integer('learn-rounds', 0, 10_000), LEARN_ROUNDS)
     .option('--verbose', 'also print more blocks, the quality and cost of each node, and a comparison of the signers')
     .option(...JSON_OPTION)

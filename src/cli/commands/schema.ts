@@ -12,7 +12,7 @@ import { addTypeOptions, TABLE_HELP } from '../table-options.ts';
 export function addSchemaCommand(program: Command): void {
   const command = program
     .command('schema')
-    .description('write a first JSON Schema for the records of a table (docs/files.md)')
+    .description('write a first JSON Schema for the records of a table (docs/records.md)')
     .argument('<file>', TABLE_HELP)
     .option('--label <column>', 'column with the labels, which is left out; default: one with a usual name')
     .option('--no-label', 'take no column for the label')

@@ -29,26 +29,23 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   'testnet pause': { example: '4' },
   'testnet resume': { example: '4' },
   node: {
-    isRare: true,
     summary: 'run one validator of a development network',
     example: '--node 1 --port 5001',
     usual: ['--validators', '--home'],
   },
   client: {
-    isRare: true,
     summary: 'send sample payments as signed transfers',
     example: '--endpoint localhost:5001',
     usual: ['--file', '--proof'],
   },
   learn: {
-    isRare: true,
     summary: 'let members learn one model from a table',
     example: 'labels.csv --kind loan --out learned.json',
     usual: ['--label', '--by', '--members', '--liars', '--forests'],
   },
   sim: { isRare: true, summary: 'simulate networks with faults and liars', example: '--seeds 1..10' },
-  bench: { isRare: true },
-  'bench wasm': { example: '--quick' },
+  bench: { summary: 'compare WebAssembly with TypeScript' },
+  'bench wasm': { example: '' },
 
   model: { summary: 'check, try and reload models' },
   'model check': { example: 'examples/fraud.onnx' },
@@ -60,6 +57,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   'model reload': { example: '--home alice' },
   schema: {
+    isRare: true,
     summary: 'write a first JSON Schema for a table',
     example: 'history.csv --without ref --out card.schema.json',
     usual: ['--label', '--windows', '--text'],
@@ -87,6 +85,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   'review approve': { example: 'ID --home alice --note "The customer has confirmed it."' },
   'review reject': { example: 'ID --home alice --note "The card is stolen."' },
   report: {
+    isRare: true,
     summary: 'tell a node the correct decisions',
     example: 'chargebacks.csv --key ref --home alice',
     usual: [...API, '--kind', '--label', '--all', '--publish'],
@@ -122,7 +121,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   clock: { isRare: true },
   'clock confirm': { example: '--home alice --now 2030-01-31T14:05Z' },
   config: { isRare: true, summary: 'print the settings of a home', example: '--home alice', usual: ['--json'] },
-  clients: { summary: 'manage the tokens of programs and people' },
+  clients: { isRare: true, summary: 'manage the tokens of programs and people' },
   'clients add': { example: 'shop --role propose,read --home alice' },
   'clients change': { example: 'shop --new-token --keep-old --home alice' },
   'clients assign': { example: 'shop --kind loan --file keys.txt --home alice' },

@@ -75,7 +75,7 @@ export async function switchAdviceOf(home: string): Promise<string | null> {
   const { consensus, withoutRules3, validator, validators } = await ask(home);
   const canSwitch = validator !== null && withoutRules3?.length === 0 && validators <= MAX_LEADERS_PER_ROUND;
   if (consensus !== 2 || !canSwitch) return null;
-  return `all members can take rules 3, which answer sooner. To switch, begin with: pq committee propose --home ${home} --consensus 3 --dry-run`;
+  return `all members can take consensus rules 3, which answer sooner. To switch, begin with: pq committee propose --home ${home} --consensus 3 --dry-run`;
 }
 
 function notSigningLines({ notSigning = [], members }: NodeStatus): string[] {

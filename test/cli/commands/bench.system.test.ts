@@ -22,9 +22,21 @@ describe('pq bench wasm', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
+  it('shows one screen without options, with a row for each kernel', async () => {
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, [MAIN, 'bench', 'wasm']);
+    const lines = stdout.trimEnd().split('\n');
+    expect(lines.length).toBeLessThanOrEqual(24);
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
+    const rows = lines.filter((line) => /\d [nµm]s +[\d.]+ [nµm]s +[\d.]+×/.test(line));
+    expect(rows.map((row) => row.split(/[ ,]/)[0]).join(' ')).toBe(
+      'conflict tally SHA3 SHA3 Merkle ML-DSA-65 commit robust neural',
+    );
+    expect(stderr).toBe('');
+  });
+
   it('measures the rows that were asked for, and writes them', async () => {
     const [json, page] = [join(folder, 'rows.json'), join(folder, 'rows.md')];
-    const said = await bench('--filter', 'sha3-256  bytes 32', '--json', json, '--markdown', page);
+    const said = await bench('--all', '--filter', 'sha3-256  bytes 32', '--json', json, '--markdown', page);
     expect(said).toMatch(/twin.*scalar.*simd[\s\S]*sha3-256 {2}bytes 32.*×/);
     const { machine, runtime, rows } = JSON.parse(readFileSync(json, 'utf8'));
     expect([machine.cores > 0, runtime.node]).toEqual([true, process.version]);
