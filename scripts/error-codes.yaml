@@ -347,7 +347,7 @@ topics:
       GENESIS_DUPLICATE: Two validators share a name or a key. | Give each its own entry from `pq init`.
       GENESIS_FIELD: A field of the genesis document is missing or wrong. | Copy the network's document again. For a new network, correct the field.
       GENESIS_JSON: The genesis document is not JSON, or is too large. | Copy it again.
-      GENESIS_LEADERS: The number of leaders or validators does not fit the consensus rules. | Give fewer leaders, or use rules 2 for more than 12 validators.
+      GENESIS_LEADERS: The number of leaders or validators does not fit the consensus rules. | Give fewer leaders, or use consensus rules 2 for more than 12 validators.
       GENESIS_MISSING: The home has no genesis document yet. | Give `--genesis FILE`, or the option `genesis`.
       GENESIS_STAKE: The sum of the stakes is too large. | Use smaller stakes.
       GENESIS_VERSION: The genesis document has another protocol version than this release. | Use the network's release.

@@ -49,7 +49,7 @@ export function entryOf({ signing, ed25519, gate }: Identity, details: Validator
 export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> &
   Partial<Omit<Genesis, 'version' | 'parameters'>> & {
     readonly parameters?: Partial<Parameters>;
-    /** The consensus rules. Rules 3 answer sooner, and allow at most 12 validators. Default: 2. */
+    /** Consensus rules 3 answer sooner, and allow at most 12 validators. Default: 2. */
     readonly consensus?: 2 | 3;
     /** Models of `SimpleModel.untrained`, which the members learn together. Default: none. */
     readonly sharedModels?: readonly UntrainedModel[];

@@ -46,7 +46,7 @@ export type TestJudge = (record: ProposalData, validator: number) => TestVerdict
 export interface TestNetworkOptions {
   /** 1 … 16. Default: 4, of which one may be down. */
   readonly validators?: number;
-  /** The consensus rules. Rules 3 are those of `pq genesis create`, and allow at most 12 validators. Default: 2. */
+  /** Consensus rules 3 are those of `pq genesis create`, and allow at most 12 validators. Default: 2. */
   readonly consensus?: 2 | 3;
   /** Stands for the models of every validator. Default: approves everything. */
   readonly judge?: TestJudge;
