@@ -145,7 +145,7 @@ describe('a node with named clients', () => {
     const expected = Object.fromEntries(closed.map((name) => [name, QZMQ.has(name) ? 'CLIENT_DENIED' : 'API_TOKEN']));
     const [stored] = JSON.parse(readFileSync(clientsFile(home), 'utf8')).clients;
     for (const token of [removed, undefined, stored.tokenHash]) expect(await refusals(node, token)).toEqual(expected);
-  }, 60_000);
+  });
 
   it('refuses a call that has no rule, whatever roles the caller has', async () => {
     for (const name of ['Unknown', 'constructor']) {

@@ -17,7 +17,7 @@ let id = '';
 beforeAll(async () => {
   network = await startTestNetwork({ consensus: 3, validators: 1, api: true, judge: () => 'approve' });
   ({ id } = await network.propose({ ...record, key: 'first' }));
-}, 120_000);
+});
 afterAll(() => network?.stop());
 
 test('the library lists decisions between any two times, and refuses an impossible expiry with its code', async () => {

@@ -34,7 +34,7 @@ beforeAll(async () => {
     ids.push((await network.propose(record)).id);
   for (const id of ids) first.push(await network.get(id));
   for (const index of [1, 2, 3]) await network.node(index).get(first[3].id, { timeout: 30_000 });
-}, 120_000);
+});
 afterAll(() => network?.stop());
 
 describe('finding decisions', () => {

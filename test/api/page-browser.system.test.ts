@@ -36,7 +36,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     const rules = { card: [{ when: 'amount > 100', verdict: 'review', reason: 'A <b>large</b> sum.' }] } as const;
     network = await startTestNetwork({ consensus: 3, api: true, judge, rules });
     browser = await chromium.launch({ executablePath: CHROMIUM!, args: ARGS });
-  }, 120_000);
+  });
   // An open page goes on drawing, and slows the later tests down.
   afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
   afterAll(async () => {

@@ -121,7 +121,7 @@ test('an undecided record is found in the queue with its reasons, answered at th
   await page.reload();
   await reads(page, '#route', 'Refused');
   expect(problems).toEqual([]);
-}, 180_000);
+});
 
 test('a finding needs the token of a reviewer: the cookie of the page gives none, and a reader sees no reasons', async ({
   skip,

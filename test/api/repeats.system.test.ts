@@ -15,7 +15,7 @@ const loan = (verdict: 'approve' | 'reject', key?: string) => ({
   data: judged(verdict),
 });
 
-test('a repeated call gets the first result at any node, also at one that was down', { timeout: 120_000 }, async () => {
+test('a repeated call gets the first result at any node, also at one that was down', async () => {
   const network = await recordsNetwork(4);
   const nodes = [];
   for (const index of [0, 1, 2, 3]) nodes.push(await network.start(index));
@@ -90,7 +90,7 @@ test('a repeated call gets the first result at any node, also at one that was do
   expect(onWarning.mock.calls).toEqual([[expect.stringContaining('may lack the newest')]]);
 });
 
-test('a decision keeps its record, votes and proof when its blocks are deleted', { timeout: 120_000 }, async () => {
+test('a decision keeps its record, votes and proof when its blocks are deleted', async () => {
   const network = await recordsNetwork(1);
   const history = { retain: 10, snapshotEvery: 10, segmentCommits: 200 };
   const { node, service: before } = await network.start(0, history);

@@ -18,7 +18,7 @@ beforeAll(async () => {
   const judge = ({ data }) => data.verdict ?? 'abstain';
   network = await startTestNetwork({ consensus: 3, api: true, judge, review: { loan: { within: '1h' } } });
   client = await connect(network.urls, { genesis: network.genesis });
-}, 120_000);
+});
 afterAll(() => network?.stop());
 
 const loan = (key) => ({ kind: 'loan', key, data: { amount: 5, note: '\u001b[2J' } });

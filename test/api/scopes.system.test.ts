@@ -251,7 +251,7 @@ beforeAll(async () => {
     const labels = client.records.slice(CASES, 200).map(({ id }) => ({ id, label: 'APPROVE' }));
     expect((await client.call('ReportMany', { labels })).results.every(({ change }) => change === 'NEW')).toBe(true);
   }
-}, 240_000);
+});
 
 afterAll(async () => {
   for (const close of closers) await close();
@@ -374,7 +374,7 @@ describe('two clients with the scope own', () => {
     await page.goto(`${net.node.api}/#/decisions/${south.records[0].id}`);
     await shows('This node knows of no decision on it');
     expect(problems).toEqual([]);
-  }, 120_000);
+  });
 });
 
 describe('a scope', () => {

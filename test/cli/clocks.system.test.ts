@@ -7,7 +7,6 @@ import { HttpNode } from '../../src/client/http/http-node.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
 import { SOON, startMembers } from './members.ts';
-import { PATIENCE } from './running.ts';
 
 const DAY_MS = 86_400_000;
 /** A score of -5 approves, and 0 abstains. */
@@ -15,7 +14,7 @@ const MODEL = { input: ['score'], weights: [1], bias: 0 };
 const WINDOWS = { kind: 'loan', windows: { n_1d: { by: 'customer', over: '1d', value: 'count' } } };
 const loan = (key, customer = 'ann', score = -5) => ({ kind: 'loan', key, data: { customer, score } });
 
-test('wrong clocks cost no window, no reasons and no case, and pq clock confirm is the way out', PATIENCE, async () => {
+test('wrong clocks cost no window, no reasons and no case, and pq clock confirm is the way out', async () => {
   const [common, own] = ['common', 'own'].map((name) => join(temporaryDirectory(), name));
   const setClock = (file, ms) => writeFileSync(file, String(ms));
   setClock(common, 0);

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
-describe('pq', PATIENCE, () => {
+describe('pq', () => {
   let folder: string;
   const running: Running[] = [];
   const pq = (...args: readonly string[]): Running => {

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
 const SIZE = ['--validators', '4'];
 
 // Dozens of processes, one after the other.
-describe('pq committee', { timeout: 2 * PATIENCE.timeout }, () => {
+describe('pq committee', { timeout: 480_000 }, () => {
   let folder: string;
   let ports: readonly number[];
   const running: Running[] = [];

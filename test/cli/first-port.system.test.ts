@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { freeRange } from './free-range.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
 const RECORDS = fileURLToPath(new URL('../../data/origins.csv', import.meta.url));
 const refusal = (code) => ({ code: 2, output: expect.stringContaining(code) });
@@ -33,10 +33,10 @@ function pqIn(folder: string) {
   };
 }
 
-test('a test network takes its APIs and validators from --first-port on, and never other ports', PATIENCE, async () => {
+test('a test network takes its APIs and validators from --first-port on, and never other ports', async () => {
   const pq = pqIn(temporaryDirectory());
   const first = await freeRange(4);
-  onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+  onTestFinished(async () => void (await pq('testnet', 'stop')));
   const started = await pq('testnet', 'start', '--validators', 2, '--first-port', first);
   expect(started).toEqual({ code: 0, output: expect.stringContaining(`on ports ${first + 2} ${first + 3};`) });
   for (const port of [first, first + 1]) expect((await fetch(`http://127.0.0.1:${port}/healthz`)).status).toBe(200);
@@ -48,10 +48,10 @@ test('a test network takes its APIs and validators from --first-port on, and nev
   expect(await pq('testnet', 'start')).toEqual(refusal(`USAGE_PORT: Port ${first + 1} `));
 });
 
-test('test networks that start at the same moment get different ports', PATIENCE, async () => {
+test('test networks that start at the same moment get different ports', async () => {
   const apis = [1, 2, 3].map(async () => {
     const pq = pqIn(temporaryDirectory());
-    onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+    onTestFinished(async () => void (await pq('testnet', 'stop')));
     const { code, output } = await pq('testnet', 'start', '--validators', 1);
     expect(code, output).toBe(0);
     return /http:\/\/localhost:(\d+)/.exec(output)[1];
@@ -59,7 +59,7 @@ test('test networks that start at the same moment get different ports', PATIENCE
   expect(new Set(await Promise.all(apis)).size).toBe(3);
 });
 
-test('a first port that cannot be used is refused, and --force then keeps the old network', PATIENCE, async () => {
+test('a first port that cannot be used is refused, and --force then keeps the old network', async () => {
   const folder = temporaryDirectory();
   const pq = pqIn(folder);
   const first = await freeRange(8);
@@ -72,10 +72,10 @@ test('a first port that cannot be used is refused, and --force then keeps the ol
   expect(existsSync(join(folder, '.pq', 'testnet', 'genesis.json'))).toBe(true);
 });
 
-test('of two test networks that start at once with the same ports, one fails', PATIENCE, async () => {
+test('of two test networks that start at once with the same ports, one fails', async () => {
   const both = [pqIn(temporaryDirectory()), pqIn(temporaryDirectory())];
   const first = await freeRange(2);
-  onTestFinished(async () => void (await Promise.all(both.map((pq) => pq('testnet', 'stop')))), PATIENCE.timeout);
+  onTestFinished(async () => void (await Promise.all(both.map((pq) => pq('testnet', 'stop')))));
   const results = await Promise.all(both.map((pq) => pq('testnet', 'start', '--validators', 1, '--first-port', first)));
   const failures = results.filter(({ code }) => code !== 0).map(({ output }) => output);
   // A command that is late finds the port in use before it starts its node.
@@ -83,18 +83,18 @@ test('of two test networks that start at once with the same ports, one fails', P
   expect(failures[0]).not.toContain('http://');
 });
 
-test('the members of pq learn listen from --first-port on', PATIENCE, async () => {
+test('the members of pq learn listen from --first-port on', async () => {
   const first = await freeRange(2);
   const options = ['--members', '2', '--rounds', '10000', '--first-port', String(first)];
   const learn = new Running(['learn', RECORDS, ...options], temporaryDirectory());
-  onTestFinished(() => learn.stop('SIGINT'), PATIENCE.timeout);
+  onTestFinished(() => learn.stop('SIGINT'));
   await learn.says(/^\W*round +\d/m);
   expect([await answers(first), await answers(first + 1)]).toEqual([true, true]);
 });
 
-test('a test network that has switched its consensus rules says so', PATIENCE, async () => {
+test('a test network that has switched its consensus rules says so', async () => {
   const pq = pqIn(temporaryDirectory());
-  onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+  onTestFinished(async () => void (await pq('testnet', 'stop')));
   expect((await pq('testnet', 'start', '--validators', 1, '--consensus', 2)).output).not.toContain('switched');
   expect((await pq('testnet', 'start', '--consensus', 3)).output).toContain('pq committee propose --consensus');
   expect((await pq('committee', 'propose', '--consensus', 3, '--dry-run')).output).toContain('go back to release');
@@ -126,4 +126,4 @@ test('a new test network has rules 3, takes a switch to them, and measures a mem
   await node.call('ReportMany', { labels: keys.map((key) => ({ kind: 'pay', key, label: 'REJECT' })) }, 30_000);
   const { votes } = await node.call('Status', { votes: true }, 30_000);
   expect(votes[0]).toMatchObject({ validator: 'node-1', bad: '5', caught: '5' });
-}, 180_000);
+});

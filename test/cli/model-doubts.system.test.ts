@@ -4,11 +4,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { runPq } from './members.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
 test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
   'the status, the doctor, a reload and a metric show a doubt of %s until the card settles it',
-  PATIENCE,
   async (setting) => {
     const problems = setting.startsWith('models') ? '0' : expect.any(String);
     const folder = temporaryDirectory();

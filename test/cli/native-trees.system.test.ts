@@ -3,12 +3,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { rowsOf, runPq } from './members.ts';
-import { PATIENCE } from './running.ts';
 
 const FOLDER = join(import.meta.dirname, '../agent/fixtures/trees/000-lightgbm-plain');
 const NAMES = ['Loan Amount', 'country', 'days', 'shop', 'grade'];
 
-test('a file of LightGBM decides a table in two commands, and a misspelt column is not sent', PATIENCE, async () => {
+test('a file of LightGBM decides a table in two commands, and a misspelt column is not sent', async () => {
   const folder = temporaryDirectory();
   const { rows } = JSON.parse(readFileSync(join(FOLDER, 'python.json'), 'utf8'));
   const lines = rows.map(({ data }) => [...NAMES.map((name) => data[name]), 0]);

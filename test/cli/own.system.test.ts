@@ -8,7 +8,7 @@ import { approvalLine, approvals } from '../../src/validator/approvals.ts';
 import { parseSettings, SETTINGS } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { mainFile } from './program.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
 const codeOf = (run: () => unknown): unknown => {
   try {
@@ -71,7 +71,7 @@ test('a validator approves the changes of the committee that its operator has wr
   expect(judge()).toBe(true);
 });
 
-test('init, genesis, start and status make a network that decides on a record, and learns', PATIENCE, async () => {
+test('init, genesis, start and status make a network that decides on a record, and learns', async () => {
   const folder = temporaryDirectory();
   const env = { ...process.env, PQ_PASSWORD: 'correct horse', NO_COLOR: '1' };
   const pq = async (...args: string[]) => {

@@ -13,7 +13,6 @@ import { readKeys, writeKeystore } from '../../src/store/keystore.ts';
 import { parseSettings, SETTING_NAMES } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { runPq } from './members.ts';
-import { PATIENCE } from './running.ts';
 
 const LOWEST_SCRYPT_N = 2 ** 14;
 const FILES = {
@@ -82,7 +81,7 @@ const wrongSettings = (port: number, api: number) => [
   { snapshotEvery: 0, retain: 100 },
 ];
 
-test('the doctor and the start agree on a wrong value of every setting', PATIENCE, async () => {
+test('the doctor and the start agree on a wrong value of every setting', async () => {
   const folder = temporaryDirectory();
   const home = join(folder, 'a');
   const [port, api] = await freePorts(2);

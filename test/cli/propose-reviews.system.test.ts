@@ -5,7 +5,6 @@ import { expect, test, vi } from 'vitest';
 import { releasedProgram } from '../support/released-program.ts';
 import { rowsOf, runPq, SOON, startMembers } from './members.ts';
 import { mainFile } from './program.ts';
-import { PATIENCE } from './running.ts';
 
 /** A score of -5 approves, 5 rejects, and 0 abstains. */
 const MODEL = { input: ['score'], weights: [1], bias: 0 };
@@ -33,7 +32,7 @@ async function ruledTable(options = {}, proposer = mainFile()) {
   return { ...members, client, good, yes, no, open };
 }
 
-test('the tables, pq decision, pq review and pq verify show how each case has ended', PATIENCE, async () => {
+test('the tables, pq decision, pq review and pq verify show how each case has ended', async () => {
   const { pq, table, folder, apiOf, endpointOf, good, yes, no, open } = await ruledTable();
   expect(yes).toMatchObject({ act: 'NOT_YET', review: 'OPEN', case: yes.id, unchecked: 'act review case' });
   const second = await pq(`${PROPOSE} --proofs proofs`);
@@ -100,7 +99,7 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
   expect((await pq(`review show ${open.id} --home alice --json`)).stdout).toContain('Forged\\n\\u001b[2J\\u202e');
 });
 
-test('a row that a review has rejected gets no reasons of the models', PATIENCE, async () => {
+test('a row that a review has rejected gets no reasons of the models', async () => {
   const { pq, table, no } = await ruledTable();
   expect(await pq(`${PROPOSE} --reasons`)).toMatchObject({ code: 0 });
   expect(table('out.csv')).toMatchObject([
@@ -113,7 +112,7 @@ test('a row that a review has rejected gets no reasons of the models', PATIENCE,
   expect((await pq(`explain ${no.id} --home alice`)).stdout).toContain('not the reasons of the ruling');
 });
 
-test('a finding does not replace a reported label', PATIENCE, async () => {
+test('a finding does not replace a reported label', async () => {
   const { pq, client, folder, open } = await ruledTable();
   expect(await pq(`report ${open.id} reject --home alice`)).toMatchObject({ code: 0 });
   await client.answerReview(open.id, 'APPROVE');
@@ -122,7 +121,7 @@ test('a finding does not replace a reported label', PATIENCE, async () => {
   expect(JSON.parse((await pq('report open.csv --all reject --json --home alice')).stdout)).toMatchObject({ same: 1 });
 });
 
-test('a reconsidered case names the earlier ruling, and its row follows the new approval', PATIENCE, async () => {
+test('a reconsidered case names the earlier ruling, and its row follows the new approval', async () => {
   const { pq, table, client, no } = await ruledTable();
   const record = { kind: 'loan', key: 'no', data: { ref: 'no', score: 0 } };
   const { id, review } = await client.propose(record, { reconsider: true });
@@ -135,7 +134,7 @@ test('a reconsidered case names the earlier ruling, and its row follows the new 
   expect(table('out.csv')[3]).toMatchObject({ decision: 'APPROVED', act: 'YES', verified: 'true', case: id });
 });
 
-test('a second run finds the rulings after the nodes have deleted the records', PATIENCE, async () => {
+test('a second run finds the rulings after the nodes have deleted the records', async () => {
   const members = await ruledTable({ genesis: ['--keep-records', '1d'], review: '{within: 30d}' });
   await members.stop('alice');
   vi.stubEnv('NODE_OPTIONS', `--import ${new URL('../compatibility/shifted-clock.ts', import.meta.url)}`);
@@ -152,7 +151,7 @@ test('a second run finds the rulings after the nodes have deleted the records', 
   expect(members.table('out.csv')).toMatchObject(ENDS);
 });
 
-test('a row without room in the queue waits, and a later run gets it a case', PATIENCE, async () => {
+test('a row without room in the queue waits, and a later run gets it a case', async () => {
   const { pq, table, folder, client } = await startMembers({ alice: MODEL }, { review: '{limit: 1}' });
   writeFileSync(join(folder, 'loans.csv'), 'ref,score\na,0\nb,0\n');
   await pq(PROPOSE);
@@ -167,14 +166,14 @@ test('a row without room in the queue waits, and a later run gets it a case', PA
   expect(table('out.csv').find(({ key }) => key === full.key)).toMatchObject({ act: 'NOT_YET', review: 'OPEN' });
 });
 
-test('a row whose key another record has taken during its review is a verified no', PATIENCE, async () => {
+test('a row whose key another record has taken during its review is a verified no', async () => {
   const { pq, table, client, open } = await ruledTable();
   const rival = await client.propose({ kind: 'loan', key: 'open', data: { score: -5 } });
   expect(await pq(PROPOSE)).toMatchObject({ code: 0 });
   expect(table('out.csv')[4]).toMatchObject({ id: open.id, act: 'NO', verified: 'true', winner: rival.id });
 });
 
-test('a run of release 0.1.0-c is continued at a node of that release', PATIENCE, async ({ skip }) => {
+test('a run of release 0.1.0-c is continued at a node of that release', async ({ skip }) => {
   const program = releasedProgram('4606d6c0', skip);
   const { pq, table, no } = await ruledTable({ program }, program);
   expect(await pq(PROPOSE)).toMatchObject({ code: 0 });
@@ -182,7 +181,7 @@ test('a run of release 0.1.0-c is continued at a node of that release', PATIENCE
   expect((await pq(`decision ${no.id} --home alice`)).stdout).toMatch(/act +NO, verified.*ruling +REJECT, verified/s);
 });
 
-test('a new home whose previous home is gone lists the earlier cases as unanswered', PATIENCE, async () => {
+test('a new home whose previous home is gone lists the earlier cases as unanswered', async () => {
   const abstaining = { ...MODEL, weights: [0] };
   const members = await startMembers({ alice: abstaining, bob: abstaining, carol: abstaining, dave: MODEL });
   const record = { kind: 'loan', key: 'k', data: { score: -5 } };

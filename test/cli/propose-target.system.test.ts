@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
-it('pq propose sends nothing to another node while the test network of its folder is stopped', PATIENCE, async () => {
+it('pq propose sends nothing to another node while the test network of its folder is stopped', async () => {
   const folder = temporaryDirectory();
   expect(await new Running(['testnet', 'init', '--validators', '1'], folder).code()).toBe(0);
   const run = new Running(['propose', 'missing.csv'], folder);

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
-test('a validator reloads its models under load, keeps them if a file is broken, and explains', PATIENCE, async () => {
+test('a validator reloads its models under load, keeps them if a file is broken, and explains', async () => {
   const folder = temporaryDirectory();
   const [port, api] = await freePorts(2);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');

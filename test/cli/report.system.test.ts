@@ -68,7 +68,7 @@ test('12 000 labels count once after an interruption, a restart, and in a home t
   await other.node.stop();
   copyLabels(first.home, other.home);
   expect(await (await started(other.home)).labelled()).toBe(12_000);
-}, 120_000);
+});
 
 test('a record counts once under all its ids, and another record under its key counts too', async () => {
   const { api, node, propose, labelled } = await started();

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import type { StoreReport } from '../../src/node/check/store-report.ts';
 import { mainFile } from './program.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -38,7 +38,7 @@ async function kept(...args: readonly string[]): Promise<StoreReport> {
   return check(home);
 }
 
-test('a node keeps what it is told to keep', PATIENCE, async () => {
+test('a node keeps what it is told to keep', async () => {
   const few = await kept('--retain', '4', '--snapshot-every', '3');
   expect(few.ok).toBe(true);
   expect(few.commits.first).toBeGreaterThan(1);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { PATIENCE, Running } from './running.ts';
+import { Running } from './running.ts';
 
 const RULES = `lists: {blocked: blocked.csv}
 rules:
@@ -25,64 +25,56 @@ function workspace() {
   return { folder, pq, write };
 }
 
-test(
-  'a validator reloads rules and lists together, and explains a vote by the rules that cast it',
-  PATIENCE,
-  async () => {
-    const { folder, pq, write } = workspace();
-    const [port, api] = await freePorts(2);
-    vi.stubEnv('PQ_PASSWORD', 'correct horse');
-    onTestFinished(() => void vi.unstubAllEnvs());
-    const propose = async (payee: number, amount = 1) => {
-      const body = JSON.stringify({ record: { kind: 'card', data: { payee, amount } }, wait: '30s' });
-      const headers = { 'content-type': 'application/json' };
-      return (await fetch(`http://127.0.0.1:${api}/pq.v1.Decisions/Propose`, { method: 'POST', headers, body })).json();
-    };
-    await pq(`init --home a --name a --address 127.0.0.1:${port}`);
-    await pq('genesis create --chain rules a/validator.json');
-    write('a/config.yaml', `api: ${api}\n${RULES.replace('in blocked', 'in blokced')}`);
-    expect((await pq('doctor --home a')).output).toMatch(/wrong +rules and lists: The rule card.1 .*blokced/);
-    const config = `api: ${api}\nreview: {card: {}}\n`;
-    write('a/config.yaml', config + RULES);
-    const node = new Running('start --home a --genesis genesis.json'.split(' '), folder);
-    onTestFinished(() => node.stop());
-    await node.says(/STARTED/);
-    await node.says(/REVIEWS_BEGUN/);
-    const [blocked, large] = [await propose(4711), await propose(1, 500)];
-    expect([blocked.decision, large.review.state, (await propose(8)).decision]).toEqual([
-      'REJECTED',
-      'OPEN',
-      'APPROVED',
-    ]);
-    write('one.csv', 'payee,amount\n4711,7\n');
-    await pq('propose one.csv --kind card --home a --reasons --out out.csv');
-    expect(readFileSync(join(folder, 'out.csv'), 'utf8')).toContain('The payee is blocked.');
+test('a validator reloads rules and lists together, and explains a vote by the rules that cast it', async () => {
+  const { folder, pq, write } = workspace();
+  const [port, api] = await freePorts(2);
+  vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const propose = async (payee: number, amount = 1) => {
+    const body = JSON.stringify({ record: { kind: 'card', data: { payee, amount } }, wait: '30s' });
+    const headers = { 'content-type': 'application/json' };
+    return (await fetch(`http://127.0.0.1:${api}/pq.v1.Decisions/Propose`, { method: 'POST', headers, body })).json();
+  };
+  await pq(`init --home a --name a --address 127.0.0.1:${port}`);
+  await pq('genesis create --chain rules a/validator.json');
+  write('a/config.yaml', `api: ${api}\n${RULES.replace('in blocked', 'in blokced')}`);
+  expect((await pq('doctor --home a')).output).toMatch(/wrong +rules and lists: The rule card.1 .*blokced/);
+  const config = `api: ${api}\nreview: {card: {}}\n`;
+  write('a/config.yaml', config + RULES);
+  const node = new Running('start --home a --genesis genesis.json'.split(' '), folder);
+  onTestFinished(() => node.stop());
+  await node.says(/STARTED/);
+  await node.says(/REVIEWS_BEGUN/);
+  const [blocked, large] = [await propose(4711), await propose(1, 500)];
+  expect([blocked.decision, large.review.state, (await propose(8)).decision]).toEqual(['REJECTED', 'OPEN', 'APPROVED']);
+  write('one.csv', 'payee,amount\n4711,7\n');
+  await pq('propose one.csv --kind card --home a --reasons --out out.csv');
+  expect(readFileSync(join(folder, 'out.csv'), 'utf8')).toContain('The payee is blocked.');
 
-    write('blocked.csv', 'payee\n8\n');
-    write('a/config.yaml', `${config}${RULES}models: [gone.json]\n`);
-    expect(await pq('model reload --home a')).toMatchObject({ code: 2 });
-    expect((await propose(8)).decision).toBe('APPROVED');
-    write('a/config.yaml', config + RULES.replace('amount', 'amuont'));
-    expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('amuont') });
-    write('a/config.yaml', config + RULES.replace('The payee is blocked.', 'New.').replace('> 200', '> 9000'));
-    expect((await pq('model reload --home a')).output).toContain('3 rules, the list blocked (1 entry)');
-    expect([(await propose(8)).decision, (await propose(4711)).decision]).toEqual(['REJECTED', 'APPROVED']);
-    expect((await pq(`explain ${blocked.id} --home a`)).output).toContain(
-      'rule card.1 (payee in blocked): REJECT: The payee is blocked.',
-    );
-    expect((await pq(`review show ${large.id} --home a`)).output).toContain('rule large (2 * amount > 200): REVIEW');
+  write('blocked.csv', 'payee\n8\n');
+  write('a/config.yaml', `${config}${RULES}models: [gone.json]\n`);
+  expect(await pq('model reload --home a')).toMatchObject({ code: 2 });
+  expect((await propose(8)).decision).toBe('APPROVED');
+  write('a/config.yaml', config + RULES.replace('amount', 'amuont'));
+  expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('amuont') });
+  write('a/config.yaml', config + RULES.replace('The payee is blocked.', 'New.').replace('> 200', '> 9000'));
+  expect((await pq('model reload --home a')).output).toContain('3 rules, the list blocked (1 entry)');
+  expect([(await propose(8)).decision, (await propose(4711)).decision]).toEqual(['REJECTED', 'APPROVED']);
+  expect((await pq(`explain ${blocked.id} --home a`)).output).toContain(
+    'rule card.1 (payee in blocked): REJECT: The payee is blocked.',
+  );
+  expect((await pq(`review show ${large.id} --home a`)).output).toContain('rule large (2 * amount > 200): REVIEW');
 
-    const reading = config + RULES.replace('2 * amount', 'n');
-    write('n.json', JSON.stringify({ kind: 'card', windows: { n: { by: 'payee', over: '1h', value: 'count' } } }));
-    write('a/config.yaml', `${reading}windows: [n.json]\n`);
-    expect(await pq('model reload --home a')).toMatchObject({ code: 0 });
-    write('a/config.yaml', reading);
-    expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('window n is gone') });
-    expect(await pq('model reload --force --home a')).toMatchObject({ code: 0 });
-  },
-);
+  const reading = config + RULES.replace('2 * amount', 'n');
+  write('n.json', JSON.stringify({ kind: 'card', windows: { n: { by: 'payee', over: '1h', value: 'count' } } }));
+  write('a/config.yaml', `${reading}windows: [n.json]\n`);
+  expect(await pq('model reload --home a')).toMatchObject({ code: 0 });
+  write('a/config.yaml', reading);
+  expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('window n is gone') });
+  expect(await pq('model reload --force --home a')).toMatchObject({ code: 0 });
+});
 
-test('a rehearsal counts how often each rule fires, rightly fires and fails', PATIENCE, async () => {
+test('a rehearsal counts how often each rule fires, rightly fires and fails', async () => {
   const { folder, pq, write } = workspace();
   write('rules.yaml', RULES);
   const { code, output } = await pq('rehearse cards.csv --rules rules.yaml --json out.json --out out.csv');
@@ -100,7 +92,7 @@ test('a rehearsal counts how often each rule fires, rightly fires and fails', PA
   expect(await pq('rehearse cards.csv --rules rules.yaml --pooled')).toMatchObject({ code: 2 });
 });
 
-test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE, async () => {
+test('pq testnet decides by rules over windows as the rehearsal does', async () => {
   const { folder, pq, write } = workspace();
   const windows = { paid_1h: { by: 'payee', over: '1h', value: 'count' } };
   write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
@@ -149,7 +141,7 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
     .toMatch(/POLICY_CHANGED: .*windows\.json.*pq testnet stop/s);
 });
 
-test('a rehearsal and a test network warn of negative amounts in a sum', PATIENCE, async () => {
+test('a rehearsal and a test network warn of negative amounts in a sum', async () => {
   const { pq, write } = workspace();
   const windows = { spent: { by: 'payee', over: '1h', value: 'sum(amount)' } };
   write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
@@ -164,7 +156,7 @@ test('a rehearsal and a test network warn of negative amounts in a sum', PATIENC
   }
 });
 
-test('a change of the file of --rules is shown until the reload', PATIENCE, async () => {
+test('a change of the file of --rules is shown until the reload', async () => {
   const { folder, pq, write } = workspace();
   const [port] = await freePorts(1);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');

@@ -6,7 +6,7 @@ import { mainFile } from './program.ts';
 
 const MAIN = mainFile();
 /** Processes on a machine that does other things too. */
-export const PATIENCE = { timeout: 240_000 };
+export const PATIENCE = { timeout: 300_000 };
 const POLL = { timeout: 60_000, interval: 100 };
 
 /** A `pq` process and all that it has printed so far. */

@@ -5,11 +5,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { connect } from '../../src/connect.ts';
 import { rowsOf, SOON, startMembers } from './members.ts';
-import { PATIENCE } from './running.ts';
 
 const MODEL = { input: ['amount'], weights: [1], bias: -100 };
 
-test('clients keep their own records after new keys, also when these are made from a backup', PATIENCE, async () => {
+test('clients keep their own records after new keys, also when these are made from a backup', async () => {
   const members = await startMembers({ a: MODEL, b: MODEL, c: MODEL, d: MODEL });
   const { pq, apiOf, folder } = members;
   const succeeds = async (words) => {

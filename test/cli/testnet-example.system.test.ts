@@ -6,7 +6,6 @@ import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
 import { freeRange } from './free-range.ts';
 import { runPq } from './members.ts';
-import { PATIENCE } from './running.ts';
 
 const LOAN = join(import.meta.dirname, '../../examples/loan.json');
 const WINDOWS = {
@@ -54,7 +53,7 @@ test.each([
   ['trees with categories', 'record', withTrees],
   ['only rules and windows', 'card', () => `--rules ${jsonFile(RULES)} --windows ${jsonFile(WINDOWS)}`],
   ['windows beside the shipped model', 'card', () => `--windows ${jsonFile(WINDOWS)}`],
-])('a test network with %s decides the record of its curl line', PATIENCE, async (_, kind, flags) => {
+])('a test network with %s decides the record of its curl line', async (_, kind, flags) => {
   const [line] = /curl .+/.exec(await start(flags()));
   expect(JSON.parse(execSync(line, { encoding: 'utf8' })), line).toMatchObject({
     kind,
@@ -63,13 +62,13 @@ test.each([
   });
 });
 
-test('a test network suggests no record that its schema would refuse', PATIENCE, async () => {
+test('a test network suggests no record that its schema would refuse', async () => {
   const said = await start(withSchema({ type: 'string', pattern: '^S-[0-9]+$' }));
   expect(said).not.toContain('curl');
   expect(said).toContain('pq propose FILE --kind loan');
 });
 
-test('a second start succeeds while the nodes run, even if a file of their policy is gone', PATIENCE, async () => {
+test('a second start succeeds while the nodes run, even if a file of their policy is gone', async () => {
   const folder = temporaryDirectory();
   const windows = jsonFile(WINDOWS);
   await start(`--windows ${windows}`, folder);
@@ -77,7 +76,7 @@ test('a second start succeeds while the nodes run, even if a file of their polic
   expect(await runPq(folder, 'testnet start')).toMatchObject({ code: 0, stdout: expect.stringContaining(windows) });
 });
 
-test('a test network votes by the thresholds in its file of rules', PATIENCE, async () => {
+test('a test network votes by the thresholds in its file of rules', async () => {
   const settings = {
     confidenceThreshold: 0.8,
     thresholds: { loan: { approveBelow: 1e-9, rejectAbove: 1e-8 } },
@@ -89,7 +88,7 @@ test('a test network votes by the thresholds in its file of rules', PATIENCE, as
 test.each([
   ['', '$ pq testnet stop'],
   ['exec', '$ npx pq testnet stop'],
-])('with the npm command "%s", a test network suggests %s', PATIENCE, async (command, line) => {
+])('with the npm command "%s", a test network suggests %s', async (command, line) => {
   vi.stubEnv('npm_command', command || undefined);
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(await start(`--model ${LOAN}`)).toContain(line);

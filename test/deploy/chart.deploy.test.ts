@@ -54,9 +54,7 @@ function render(context: TestContext, values: object, ...more: string[]): Promis
   return run(installed(context, 'helm', 'kubernetes'), args, JSON.stringify(values));
 }
 
-test('Kubernetes accepts the chart at the level restricted, and uninstalling keeps the volumes', {
-  timeout: 300_000,
-}, async (context) => {
+test('Kubernetes accepts the chart at the level restricted, and uninstalling keeps the volumes', async (context) => {
   const cluster = await startCluster(context);
   const apply = (manifests: string) => cluster.kubectl('apply --dry-run=server --validate=strict -f -', manifests);
   for (const values of [LEAST, MOST, REMOTE_SIGNER, PLUGIN_SIGNER, { image: 'photon-quasar', trial: true }]) {
@@ -129,7 +127,7 @@ test('Kubernetes accepts the chart at the level restricted, and uninstalling kee
   await evict(names[1]);
 });
 
-test('Helm keeps the disruption budget as large as the network', { timeout: 300_000 }, async (context) => {
+test('Helm keeps the disruption budget as large as the network', async (context) => {
   const cluster = await startCluster(context);
   const release = (name, values = {}) =>
     cluster.helm('upgrade', '--install', name, 'deploy/chart', '--set-json', JSON.stringify({ ...LEAST, ...values }));

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeRange } from '../cli/free-range.ts';
 import { runPq } from '../cli/members.ts';
-import { PATIENCE } from '../cli/running.ts';
 import { freshClone, openShell, stepsOf, wholePatternOf } from '../docs/transcript.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { installed } from './programs.ts';
@@ -12,7 +11,7 @@ import { installed } from './programs.ts';
 const PAGE = readFileSync(new URL('../../docs/policy.md', import.meta.url), 'utf8');
 const FIRST_PORT = /\b8301\b/g;
 
-test('every command of docs/policy.md prints what the page shows', PATIENCE, async (context) => {
+test('every command of docs/policy.md prints what the page shows', async (context) => {
   const python = installed(context, 'python-lightgbm', 'lightgbm');
   const steps = stepsOf(PAGE.replace(FIRST_PORT, String(await freeRange(8))));
   expect(steps).toHaveLength(PAGE.match(/^\$ /gm).length);

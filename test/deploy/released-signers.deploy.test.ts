@@ -23,4 +23,4 @@ test('a member of release 0.1.0-c counts while it signs, and is named in an idle
     .toMatch(
       /^a: ready\n.*connected, 3 signing\nd does not sign: it makes no blocks while others do\n(?:\w is late: [^\n]*\n)?$/s,
     );
-}, 240_000);
+});

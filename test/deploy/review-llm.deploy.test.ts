@@ -7,9 +7,7 @@ import { temporaryDirectory } from '../node/temporary.ts';
 
 const SERVER = process.env.PQ_TEST_LLM_URL;
 
-test('a real language model reviews a record that the first vote left undecided', { timeout: 300_000 }, async ({
-  skip,
-}) => {
+test('a real language model reviews a record that the first vote left undecided', async ({ skip }) => {
   if (SERVER === undefined) skip('Start llama-server -m MODEL.gguf, and set PQ_TEST_LLM_URL=http://127.0.0.1:8080/v1.');
   const file = join(temporaryDirectory(), 'slow.json');
   const question = 'Does the sender of this message try to get money or secrets?';

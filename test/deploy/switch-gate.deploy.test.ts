@@ -73,4 +73,4 @@ test("every release before 0.3.0 votes against a liar's gate, and decides its sw
   // The same validators approve an ordinary upgrade.
   expect(await decide({ ...emptyUpgrade(committee), stakes: [{ author: 0, stake: 2 }] })).toBe('APPROVED QUORUM');
   expect(nodes.map(({ output }) => output).join()).not.toMatch(/DIVERGENT|MISMATCH/);
-}, 240_000);
+});

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { PATIENCE, Running } from '../cli/running.ts';
+import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { POLL, ROOT, run } from './processes.ts';
 import { installed } from './programs.ts';
@@ -35,7 +35,7 @@ test('sysusers.conf puts the signer into the group of the validator', async (con
   expect([validator[0], signer[0], signer[3]]).toEqual(['pq', 'pq-signer', validator[3]]);
 });
 
-test('the commands of the two units make a validator that is ready', PATIENCE, async () => {
+test('the commands of the two units make a validator that is ready', async () => {
   const folder = temporaryDirectory();
   for (const name of ['pq', 'pq-signer']) mkdirSync(join(folder, name));
   for (const name of ['password', 'secret']) writeFileSync(join(folder, name), `a long ${name}\n`);

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
-it('the formal models hold with the right rules, and show the harm of each wrong one', { timeout: 240_000 }, () => {
+it('the formal models hold with the right rules, and show the harm of each wrong one', () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, ['scripts/model.ts'], { encoding: 'utf8' });
   expect(stderr).toBe('');
   expect(stdout.trimEnd().split('\n')).toEqual([

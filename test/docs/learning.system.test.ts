@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { PATIENCE } from '../cli/running.ts';
 import { inBackground, openReader, readGuide } from './reader.ts';
 
 const GUIDES = ['learning.md', 'forests.md'];
@@ -11,7 +10,7 @@ const NAMES = ['alice', 'bob'];
 
 const settingsOf = (guide) => parse(/```yaml\n([\s\S]*?)```/.exec(readGuide(guide))[1]);
 
-test('one network runs through the commands and settings of the learning guides', PATIENCE, async () => {
+test('one network runs through the commands and settings of the learning guides', async () => {
   const ports = await freePorts(2 * NAMES.length);
   const { folder, find, run, repeat, skipped } = await openReader(GUIDES, (command) => command);
   await run('cp examples/tutorial/{today,chargebacks}.csv .');

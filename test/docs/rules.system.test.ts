@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
-import { PATIENCE } from '../cli/running.ts';
 import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
 
 const read = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8');
@@ -11,7 +10,7 @@ const isOfTutorial = (step) =>
   step.command.includes('--home') && stepsOf(read('tutorial.md')).some((each) => isDeepStrictEqual(each, step));
 const GUIDES = ['records.md', 'rules.md', 'windows.md', 'trees.md', 'models.md', 'voting.md'];
 
-test.for(GUIDES)('the example of %s prints what the page shows', PATIENCE, async (name) => {
+test.for(GUIDES)('the example of %s prints what the page shows', async (name) => {
   const page = read(name);
   const clone = freshClone();
   writeFileSync(join(clone, 'rules.yaml'), /```yaml\n([\s\S]*?)```/.exec(read('rules.md'))[1]);

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { SOON } from '../cli/members.ts';
-import { PATIENCE } from '../cli/running.ts';
 import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
 
 const read = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8');
@@ -40,12 +39,12 @@ async function follow(page, repeated) {
   return { clone, outputs };
 }
 
-test('every command of docs/masks.md prints what the page shows', PATIENCE, async () => {
+test('every command of docs/masks.md prints what the page shows', async () => {
   const { outputs } = await follow(read('masks.md'), /^pq status/);
   expect(outputs.find((output) => output.includes(',masked.card,own-'))).not.toContain('Lovelace');
 });
 
-test('every command of the tutorial prints what the page shows', PATIENCE, async () => {
+test('every command of the tutorial prints what the page shows', async () => {
   const { clone, outputs } = await follow(read('tutorial.md'), /^grep REVIEWS_BEGUN|--proofs/);
   // The page shows only Alice's settings, but says that all banks have the thresholds of the rehearsal.
   const rehearsed = [...outputs.join('').matchAll(/# member \d: (\w+)\.txt\n +(thresholds: .*)/g)];

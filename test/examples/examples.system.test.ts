@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Agent, type OwnNode, startNode } from '../../src/index.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { findChromium } from '../verify/chromium.ts';
-import { MAX_RUN_MS, run, runScript } from './run.ts';
+import { run, runScript } from './run.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CHROMIUM = findChromium();
@@ -74,7 +74,7 @@ test.each([
       ].join('\\n'),
     ),
   ],
-])('%s runs and prints what it says', { timeout: MAX_RUN_MS }, async (name, said) => {
+])('%s runs and prints what it says', async (name, said) => {
   expect((await runScript(name.split('/').at(-1)!, copyOf(name))).trim()).toMatch(said);
 });
 

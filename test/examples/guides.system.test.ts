@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { MAX_RUN_MS, runScript } from './run.ts';
+import { runScript } from './run.ts';
 
 /** The programs in a guide that say what they print. */
 const programsOf = (name: string): string[] => {
@@ -13,7 +13,7 @@ const programsOf = (name: string): string[] => {
     .filter((code) => /console\.log\(.*\); \/\/ /.test(code));
 };
 
-test('every program of docs/library.md runs and prints what it says', { timeout: MAX_RUN_MS }, async () => {
+test('every program of docs/library.md runs and prints what it says', async () => {
   const network = await startTestNetwork({ validators: 2, api: true });
   onTestFinished(() => network.stop());
   const folder = temporaryDirectory();

@@ -15,7 +15,6 @@ const hasPackages = spawnSync('python3', ['-c', 'import photon_quasar, onnxrunti
 
 test.skipIf(!hasPackages)(
   'a model trained in Python judges loans as it does there (skipped without the Python package and its extra onnx)',
-  { timeout: 240_000 },
   async () => {
     const folder = temporaryDirectory();
     cpSync(EXAMPLE, folder, { recursive: true });

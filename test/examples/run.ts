@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 const FROM_SOURCE = fileURLToPath(new URL('./from-source.ts', import.meta.url));
 /** Also for a compiler that was never used before. */
-export const MAX_RUN_MS = 300_000;
+const MAX_RUN_MS = 300_000;
 
 /** The standard output of a program. Rejects if it fails. */
 export async function run(program: string, args: readonly string[], cwd: string): Promise<string> {

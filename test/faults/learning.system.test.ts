@@ -89,4 +89,4 @@ test('three processes adopt one good model and refuse a bad one, while a fourth 
       inForce: hashes.get('loans 0'),
     });
   }
-}, 270_000);
+});

@@ -6,7 +6,6 @@ import { HttpNode } from '../../src/client/http/http-node.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { runPq, SOON, startMembers } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
-import { PATIENCE } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { csvOf, FAMILIES, loans, USUAL } from './loans.ts';
@@ -53,7 +52,7 @@ async function reportCasino(members, names) {
   await exchanged(members, names, ({ alice }) => alice !== before.alice);
 }
 
-test("after one member's report, all four stop a family that only it has met", PATIENCE, async () => {
+test("after one member's report, all four stop a family that only it has met", async () => {
   const members = await startMembers(MODELS, { configOf: configWith('{every: 1s}') });
   const { names, pq, apiOf } = members;
   await reportCasino(members, names);
@@ -93,7 +92,6 @@ test("after one member's report, all four stop a family that only it has met", P
 
 test.for(['4606d6c0', '6a719d6f'])(
   'three validators with forests and one of release %s reject a family that one member knows',
-  PATIENCE,
   async (commit, { skip }) => {
     const released = releasedProgram(commit, skip);
     const members = await startMembers(MODELS, {
@@ -109,7 +107,7 @@ test.for(['4606d6c0', '6a719d6f'])(
   },
 );
 
-test('forests decide a pooled kind beside a rule, from the records of a program', PATIENCE, async () => {
+test('forests decide a pooled kind beside a rule, from the records of a program', async () => {
   const network = await startTestNetwork({
     consensus: 3,
     ...{ api: true, log: () => {}, decide: { loan: 'pooled' }, forests: { loan: { alone: 'reject' } } },
@@ -132,7 +130,7 @@ test('forests decide a pooled kind beside a rule, from the records of a program'
   ]);
 });
 
-test('pq learn --forests compares the three ways, and refuses what forests cannot do', PATIENCE, async () => {
+test('pq learn --forests compares the three ways, and refuses what forests cannot do', async () => {
   const folder = temporaryDirectory();
   writeFileSync(join(folder, 'labels.csv'), csvOf([0, 1, 2].flatMap((family) => loans(family, 700, family, 40))));
   writeFileSync(join(folder, 'small.csv'), csvOf(loans(0, 200, 0, 60)));

@@ -67,4 +67,4 @@ test('a client whose node is killed while it waits gets its answer from another 
   expect(decided).toEqual([outcome.id, next.id]);
   await survivor.kill();
   await listening;
-}, 120_000);
+});

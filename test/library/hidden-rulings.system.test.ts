@@ -66,7 +66,7 @@ beforeAll(async () => {
     ends.push({ id, act });
   }
   ends = ends.map((end) => ({ ...end, kind: 'loan', verified: true }));
-}, 120_000);
+});
 afterAll(() => network?.stop());
 
 it.each([

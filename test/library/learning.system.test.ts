@@ -26,7 +26,7 @@ beforeAll(async () => {
     }
     expect(node.addTrainingData({ input: { kind: 'other', data: {} }, label: -1 })).toBe(false);
   }
-}, 60_000);
+});
 afterAll(() => network?.stop());
 
 test('four validators learn one model from their own labels, and prove it', async () => {
@@ -40,7 +40,7 @@ test('four validators learn one model from their own labels, and prove it', asyn
   const forged = Uint8Array.from(proof);
   forged[proof.length - 2]! ^= 1;
   await expect(verifier.verifyModel(forged)).rejects.toMatchObject({ code: 'PROOF_MODEL' });
-}, 90_000);
+});
 
 test('a newcomer without a node gets the model from any node, with nothing but the genesis document', async () => {
   const agent = new Agent();
@@ -67,7 +67,7 @@ test('every state has its parent, its contributors by name, and its effect on he
   expect(states[0]).toMatchObject({ model: 'origins', role: 'head' });
   expect(states[0]!.heldOut).toBeGreaterThan(0.8);
   expect(states.at(-1)).toMatchObject({ round: 0, role: 'in force' });
-}, 90_000);
+});
 
 test('people label a decided proposal: the node learns from it, and publishes it only when it is told to', async () => {
   const { id } = await network.propose({ kind: 'loan', data: { origin: 'free-coins.top' } });
@@ -91,7 +91,7 @@ test('people label a decided proposal: the node learns from it, and publishes it
     expect([await nodes[0]!.get(only!), others]).toMatchObject([{ kind: 'pq.labels', accepted: true }, []]);
   }
   expect(evidence()).toBe(1);
-}, 60_000);
+});
 
 test('training data that was added before the start is learned, and what no model reads is named', async () => {
   const agent = new Agent();

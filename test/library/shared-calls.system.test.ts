@@ -20,7 +20,7 @@ beforeAll(async () => {
   };
   const rules = { order: [{ when: 'amount > 1000', verdict: 'veto' }] } as const;
   network = await startTestNetwork({ consensus: 3, validators: 1, api: true, openMs: 10_000, agent, rules });
-}, 60_000);
+});
 afterAll(() => network.stop());
 
 type Relay = (method: string, send: () => Promise<Response>, host: string) => Promise<Response>;

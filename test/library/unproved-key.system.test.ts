@@ -39,7 +39,7 @@ beforeAll(async () => {
   rejection = await network.propose({ ...REJECTED, data: { isBad: true } });
   approval = (await call({ url: network.urls[0] }, 'Get', { id, wait: '30s', votes: true, proof: true })).json;
   await network.node(1).get(rejection.id, { timeout: 30_000 });
-}, 120_000);
+});
 afterAll(() => network?.stop());
 
 const LIES = [

@@ -12,7 +12,7 @@ import { describeUpgrade } from '../../src/node/drive/upgrades.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { approvalLine } from '../../src/validator/approvals.ts';
 import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
-import { PATIENCE, Running } from '../cli/running.ts';
+import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { makeUpgrade } from '../support/upgrades.ts';
 
@@ -77,7 +77,7 @@ async function prepare(way, hasDevelopmentKeys = way === 'pq node') {
 }
 
 describe.each(Object.keys(WAYS))('%s', (way) => {
-  test('puts the settings to use, and finishes a waiting call when it stops', PATIENCE, async () => {
+  test('puts the settings to use, and finishes a waiting call when it stops', async () => {
     const { home, genesis, settings, file } = await prepare(way);
     const stop = await WAYS[way](home, {
       ...settings,
@@ -144,7 +144,7 @@ describe.each(Object.keys(WAYS))('%s', (way) => {
     ['DEVNET_LOOPBACK', { clientListen: '0.0.0.0:6001' }],
     ['CONFIG_TIMEOUT_PHASE', { timeoutPhase: '5s' }],
     ['CONFIG_RETENTION', { retain: 10, snapshotEvery: 0 }],
-  ])('refuses with %s: %j', PATIENCE, async (code, wrong) => {
+  ])('refuses with %s: %j', async (code, wrong) => {
     const { home, settings } = await prepare(way, true);
     await expect(WAYS[way](home, { ...settings, ...wrong })).rejects.toMatchObject({
       code,

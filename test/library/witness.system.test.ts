@@ -42,7 +42,7 @@ beforeAll(async () => {
   await call(first, 'ProposeMany', { records: KEYS.map(loan), wait: '30s' });
   rows = (await call(first, 'List', { after: '0', votes: true, proof: true })).json.proposals;
   await network.node(1).get(rows.at(-1).id, { timeout: 30_000 });
-}, 120_000);
+});
 afterAll(() => network?.stop());
 
 it.each([

@@ -32,7 +32,7 @@ beforeAll(async () => {
   });
   own = await (await connected()).propose(payment('secret-1'));
   await network.nodes[1].get(own.id, SOON);
-}, 120_000);
+});
 afterAll(() => network?.stop());
 
 function connected(urls = network.urls) {

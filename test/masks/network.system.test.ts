@@ -57,7 +57,7 @@ async function start(released) {
 beforeEach(async ({ skip }) => {
   starting ??= start(releasedProgram('cb91f39a', skip));
   network = await starting;
-}, 240_000);
+});
 afterAll(() => network?.stop());
 
 test('the owner finds a record by either key, and only it gives the plain one', async () => {

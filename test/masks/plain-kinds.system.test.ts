@@ -66,4 +66,4 @@ test('only a kind whose plain records release 0.3.0 has approved stays plain', a
     schemas: { [OLD]: network.write('old.json', CARD_SCHEMA) },
   };
   await expect(network.restart(0, masked)).rejects.toMatchObject({ code: 'MASK_CHANGED' });
-}, 240_000);
+});

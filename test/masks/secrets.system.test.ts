@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SOON, startMembers } from '../cli/members.ts';
-import { PATIENCE } from '../cli/running.ts';
 import { CARD_MASK, CARD_SCHEMA, KIND, payment } from '../support/masked-network.ts';
 
 function configOf(name, folder) {
@@ -17,7 +16,7 @@ function configOf(name, folder) {
   ].join('\n');
 }
 
-test('the secrets of a mask survive new keys in place, and a backup that is restored', PATIENCE, async () => {
+test('the secrets of a mask survive new keys in place, and a backup that is restored', async () => {
   const members = await startMembers({ a: {} }, { configOf });
   const pq = async (line) => {
     const { code, stdout, stderr } = await members.pq(line);

@@ -5,7 +5,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
-import { PATIENCE } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { CARD_MASK, CARD_SCHEMA, KIND, payment, startMaskedNetwork } from '../support/masked-network.ts';
 
@@ -61,7 +60,7 @@ function folderWith(files) {
   return folder;
 }
 
-test('a validator imports plain and masked history, learns, and stores no hidden value', PATIENCE, async () => {
+test('a validator imports plain and masked history, learns, and stores no hidden value', async () => {
   const seen = { by: 'terminal', over: '1d', value: 'count' };
   const windowsOf = (windows) => ({ kind: KIND, time: 'time', late: 'any', windows });
   const network = await startMaskedNetwork({
@@ -129,20 +128,16 @@ test('a validator imports plain and masked history, learns, and stores no hidden
   expect(having(/input\W+amount\W+trees/)).not.toEqual([]);
 });
 
-test(
-  'a rehearsal needs no secrets, counts vetoes on plain values, and refuses a model of hidden ones',
-  PATIENCE,
-  async () => {
-    const folder = folderWith({ 'income.json': modelOf('income'), 'amount.json': modelOf('amount') });
-    const rehearse = (words) => runPq(folder, `rehearse rows.json ${words}`);
-    const { rules } = JSON.parse((await rehearse('--rules rules.yaml --json')).stdout);
-    expect(rules.map(({ fired }) => fired)).toEqual([70, 70, 630]);
-    expect((await rehearse('--rules masks.yaml --member income.json')).stderr).toContain('MASK_READ');
-    expect(await rehearse('--rules masks.yaml --member amount.json')).toMatchObject({ code: 0 });
-  },
-);
+test('a rehearsal needs no secrets, counts vetoes on plain values, and refuses a model of hidden ones', async () => {
+  const folder = folderWith({ 'income.json': modelOf('income'), 'amount.json': modelOf('amount') });
+  const rehearse = (words) => runPq(folder, `rehearse rows.json ${words}`);
+  const { rules } = JSON.parse((await rehearse('--rules rules.yaml --json')).stdout);
+  expect(rules.map(({ fired }) => fired)).toEqual([70, 70, 630]);
+  expect((await rehearse('--rules masks.yaml --member income.json')).stderr).toContain('MASK_READ');
+  expect(await rehearse('--rules masks.yaml --member amount.json')).toMatchObject({ code: 0 });
+});
 
-test('pq learn names hidden values only if it gets no mask, and warns then', PATIENCE, async () => {
+test('pq learn names hidden values only if it gets no mask, and warns then', async () => {
   const folder = folderWith({});
   const learn = (words) => runPq(folder, `learn rows.json --members 1 --rounds 2 --out learned.json ${words}`);
   const learned = () => readFileSync(join(folder, 'learned.json'), 'utf8');
@@ -152,7 +147,7 @@ test('pq learn names hidden values only if it gets no mask, and warns then', PAT
   expect(learned()).not.toMatch(/Mallory|T-4242|income/);
 });
 
-test('the validators of startTestNetwork have one shared secret, and an own one each', PATIENCE, async () => {
+test('the validators of startTestNetwork have one shared secret, and an own one each', async () => {
   const schemas = { [KIND]: join(folderWith({}), 'schema.json') };
   const network = await startTestNetwork({
     consensus: 3,
@@ -172,7 +167,7 @@ test('the validators of startTestNetwork have one shared secret, and an own one 
   expect(await maskedAt(network.urls[0])).toEqual(first);
 });
 
-test('pq testnet masks with secrets of its own, and suggests a plain record', PATIENCE, async () => {
+test('pq testnet masks with secrets of its own, and suggests a plain record', async () => {
   const folder = folderWith({});
   onTestFinished(() => runPq(folder, 'testnet stop'));
   const { stdout, stderr } = await runPq(folder, 'testnet start --validators 1 --rules rules.yaml');
@@ -184,7 +179,7 @@ test('pq testnet masks with secrets of its own, and suggests a plain record', PA
   expect(await decide(payment('k', { terminal: 'T-4242' }))).toBe('REJECTED');
 });
 
-test('commands quote no cell of a masked kind, and guess no other kind for its rows', PATIENCE, async () => {
+test('commands quote no cell of a masked kind, and guess no other kind for its rows', async () => {
   const windows = {
     kind: KIND,
     time: 'time',

@@ -56,7 +56,7 @@ test('the log names who gave a finding, a label, a client and an approval, and h
   expect(files.map((file) => readFileSync(file, 'utf8')).join()).not.toMatch(/secret|pq_/);
   const printed = await pq(home, 'audit');
   expect([printed.trimEnd().split('\n').length, printed.includes('\u001b')]).toEqual([5, false]);
-}, 120_000);
+});
 
 test('writers that share a home lose no entry while the files rotate', async () => {
   const home = temporaryDirectory();

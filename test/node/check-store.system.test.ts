@@ -154,7 +154,7 @@ describe('a whole store', () => {
     await work(again, 1, 'again');
     await again.stop();
     expect(await codesOf(home)).toEqual([]);
-  }, 300_000);
+  });
 
   test('has a finding if a segment with blocks is lost', async () => {
     const home = copyOf(whole);

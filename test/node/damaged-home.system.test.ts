@@ -19,7 +19,6 @@ import { filesOf } from '../compatibility/release.ts';
 import { addNoise, NOISES, type Noise } from '../support/noise.ts';
 import { seeded } from '../support/random.ts';
 
-vi.setConfig({ testTimeout: 300_000, hookTimeout: 120_000 });
 const POLL = { timeout: 30_000, interval: 20 };
 const SEED = Number(process.env.DAMAGE_SEED ?? 1);
 /** The home has run until shortly before this time. */

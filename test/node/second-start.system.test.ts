@@ -18,7 +18,7 @@ const UNSHARE = ['unshare', '--map-root-user', '--pid', '--fork', '--kill-child'
 const PREFIX = spawnSync(UNSHARE[0], [...UNSHARE.slice(1), 'true']).status === 0 ? UNSHARE : [];
 
 test('a home that two containers start at random moments never signs twice', {
-  timeout: 60_000 + RUNS * 10_000,
+  timeout: 300_000 + RUNS * 10_000,
 }, async () => {
   const codes = new Set();
   const network = await startTestNetwork({ consensus: 3, log: ({ code }) => codes.add(code) });

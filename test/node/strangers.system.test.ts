@@ -12,7 +12,6 @@ import { proposalOf } from './test-validator.ts';
 
 test.skipIf(process.platform === 'win32')(
   'a validator that may open 128 files decides and stores while strangers hold thousands of connections',
-  { timeout: 60_000 },
   async () => {
     const network = await makeNetwork(1);
     const committee = committeeOf(loadKernels(), network.genesis);

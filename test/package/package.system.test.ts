@@ -49,7 +49,7 @@ let packed: Packed;
 
 beforeAll(() => {
   packed = packPackage();
-}, 240_000);
+});
 afterAll(() => packed?.remove());
 
 const read = (path: string): string => readFileSync(join(packed.home, path), 'utf8');

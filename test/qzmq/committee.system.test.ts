@@ -60,7 +60,7 @@ describe('when the committee changes', () => {
     expect(b.transport.stats().rejectedBy['other-committee'] ?? 0).toBe(0);
   });
 
-  it('both sides prove anew who they are', { timeout: 30_000 }, async () => {
+  it('both sides prove anew who they are', async () => {
     const [a, b] = await pair();
     const before = a.transport.stats().handshakes;
     await Promise.all([a.transport.setCommittee(committee(1)), b.transport.setCommittee(committee(1))]);
@@ -69,7 +69,7 @@ describe('when the committee changes', () => {
     expect([a.transport.peers, b.transport.peers]).toEqual([[1], [0]]);
   });
 
-  it('while a handshake is under way, its claim is put right', { timeout: 30_000 }, async () => {
+  it('while a handshake is under way, its claim is put right', async () => {
     for (let i = 0; i < 5; i++) {
       const [a, b] = [await startNode(0, committee(0)), await startNode(1, committee(1))];
       b.transport.connect(0, a.transport.address);
@@ -87,7 +87,7 @@ describe('when the committee changes', () => {
 });
 
 describe('somebody new', () => {
-  it('is nobody before, and met as soon as the next committee is known', { timeout: 60_000 }, async () => {
+  it('is nobody before, and met as soon as the next committee is known', async () => {
     const old = MEMBERS.slice(0, 2);
     const [a, b] = [await startNode(0, committee(0, old)), await startNode(1, committee(0, old))];
     b.transport.connect(0, a.transport.address);

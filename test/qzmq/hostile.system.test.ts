@@ -77,7 +77,7 @@ async function expectServing(): Promise<void> {
   await client.close();
 }
 
-describe('the listener survives', { timeout: 30_000 }, () => {
+describe('the listener survives', () => {
   it('rubbish', async () => {
     await Promise.all(Array.from({ length: 20 }, () => attack(randomBytes(64 * 1024))));
     await attack(Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'));

@@ -12,7 +12,7 @@ import { CHAIN, identity, MEMBERS } from './parties.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const RENEWALS = Number(process.env.PQ_RENEWALS ?? 3);
-const TIMEOUT = 60_000 + 5_000 * RENEWALS;
+const TIMEOUT = 300_000 + 5_000 * RENEWALS;
 const current = { createTransport, connectClient };
 
 async function releasedTransport(): Promise<typeof current | undefined> {

@@ -149,7 +149,6 @@ test('IPv6 addresses of one network count as one host', () => {
 
 test.skipIf(process.platform === 'win32')(
   'thousands of idle connections leave descriptors for the store, and a place for a client',
-  { timeout: 60_000 },
   async () => {
     const script = fileURLToPath(new URL('./listener.ts', import.meta.url));
     const child = spawn('sh', ['-c', `ulimit -n 256; exec "${process.execPath}" "${script}"`], {

@@ -149,7 +149,7 @@ describe('two validators', () => {
 });
 
 describe('a committee', () => {
-  it('finds all members when each knows one', { timeout: 60_000 }, async () => {
+  it('finds all members when each knows one', async () => {
     const nodes = [await startNode(0), await startNode(1), await startNode(2), await startNode(3)];
     for (const [i, node] of nodes.entries()) {
       if (i > 0) node.transport.connectAddress((nodes[i - 1] as Node).transport.address);
@@ -226,7 +226,7 @@ describe('what is refused, with a code', () => {
     await expect(startNode(0, { members: wrong })).rejects.toMatchObject({ code: 'QZMQ_BAD_MEMBER' });
   });
 
-  it('a peer of another chain: counted here, reported there', { timeout: 30_000 }, async () => {
+  it('a peer of another chain: counted here, reported there', async () => {
     const a = await startNode(0);
     const stranger = await startNode(1, { chainId: new Uint8Array(32).fill(1) });
     stranger.transport.connect(0, a.transport.address);
@@ -236,7 +236,7 @@ describe('what is refused, with a code', () => {
     expect(a.up.size + stranger.up.size).toBe(0);
   });
 
-  it('a caller of protocol version 1: told here, and answered with our version', { timeout: 30_000 }, async () => {
+  it('a caller of protocol version 1: told here, and answered with our version', async () => {
     const a = await startNode(0);
     const { hellos } = await initiatorOf(1, [0]);
     const hello = Buffer.from(hellos[0]!);
@@ -256,7 +256,7 @@ describe('what is refused, with a code', () => {
     await wire.close();
   });
 
-  it('a signer that fails: told, survived, and tried again', { timeout: 30_000 }, async () => {
+  it('a signer that fails: told, survived, and tried again', async () => {
     const state = { broken: true };
     const flaky = (index: number) => {
       const { signing, ...rest } = identity(index);

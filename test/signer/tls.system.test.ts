@@ -10,7 +10,6 @@ import { callerName } from '../../src/signer/link-tls.ts';
 import { remoteSigner } from '../../src/signer/remote-signer.ts';
 import { serve } from '../../src/signer/server.ts';
 import { authority } from '../api/certificates.ts';
-import { PATIENCE } from '../cli/running.ts';
 import { run, start } from '../deploy/token.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { PLUGIN } from './serving.ts';
@@ -136,49 +135,42 @@ test('the log warns of a certificate daily, from three weeks before its end', ()
   stop();
 });
 
-test(
-  'the log, the metric and pq doctor name certificates that end soon, until they are renewed',
-  PATIENCE,
-  async (context) => {
-    const [issuer, folder] = [authority(context, 200), temporaryDirectory()];
-    const [atSigner, atAlice, atApi] = ['signer', 'alice', 'api'].map((name) => install(issuer, name, 5));
-    const { listen } = await signerWith(atSigner!, ['alice']);
-    const [port, api, metrics] = await freePorts(3);
-    vi.stubEnv('PQ_PASSWORD', 'correct horse');
-    onTestFinished(() => void vi.unstubAllEnvs());
-    await run(
-      folder,
-      `pq init --home alice --name alice --address 127.0.0.1:${port} --signer ${listen} --signer-tls ${atAlice}`,
-    );
-    await run(folder, 'pq genesis create alice/validator.json --chain loans');
-    writeFileSync(
-      join(folder, 'loan.json'),
-      JSON.stringify({ kind: 'loan', input: ['amount'], weights: [1], bias: 0 }),
-    );
-    const settings = `--home alice --models loan.json --listen 127.0.0.1:${port} --api ${api} --api-cert ${atApi}/tls.crt --api-key ${atApi}/tls.key`;
-    const alice = start(folder, `pq start ${settings} --genesis genesis.json --metrics-listen ${metrics}`);
-    await alice.says(/"code":"STARTED"/);
-    expect(alice.output.match(/"code":"TLS_EXPIRY"/g)!.length).toBeGreaterThanOrEqual(2);
+test('the log, the metric and pq doctor name certificates that end soon, until they are renewed', async (context) => {
+  const [issuer, folder] = [authority(context, 200), temporaryDirectory()];
+  const [atSigner, atAlice, atApi] = ['signer', 'alice', 'api'].map((name) => install(issuer, name, 5));
+  const { listen } = await signerWith(atSigner!, ['alice']);
+  const [port, api, metrics] = await freePorts(3);
+  vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await run(
+    folder,
+    `pq init --home alice --name alice --address 127.0.0.1:${port} --signer ${listen} --signer-tls ${atAlice}`,
+  );
+  await run(folder, 'pq genesis create alice/validator.json --chain loans');
+  writeFileSync(join(folder, 'loan.json'), JSON.stringify({ kind: 'loan', input: ['amount'], weights: [1], bias: 0 }));
+  const settings = `--home alice --models loan.json --listen 127.0.0.1:${port} --api ${api} --api-cert ${atApi}/tls.crt --api-key ${atApi}/tls.key`;
+  const alice = start(folder, `pq start ${settings} --genesis genesis.json --metrics-listen ${metrics}`);
+  await alice.says(/"code":"STARTED"/);
+  expect(alice.output.match(/"code":"TLS_EXPIRY"/g)!.length).toBeGreaterThanOrEqual(2);
 
-    const byMetric = async () => {
-      const text = await (await fetch(`http://127.0.0.1:${metrics}/metrics`)).text();
-      const series = [...text.matchAll(/^pq_tls_expiry_timestamp_seconds\{certificate="(.+)"\} (.+)$/gm)];
-      expect(series).toHaveLength(4);
-      return series
-        .filter(([, , seconds]) => Number(seconds) * 1000 < Date.now() + 21 * DAY_MS)
-        .map(([, use]) => use)
-        .sort();
-    };
-    const byDoctor = async () => {
-      const { code, output } = await run(folder, `pq doctor ${settings}`);
-      expect(code, output).toBe(0);
-      return [...output.matchAll(/^warn +certificate ([\w-]+)/gm)].map(([, use]) => use).sort();
-    };
-    const soon = ['api', 'signer', 'signer-link'];
-    expect([await byMetric(), await byDoctor()]).toEqual([soon, soon]);
-    for (const [name, place] of Object.entries({ signer: atSigner, alice: atAlice, api: atApi }))
-      install(issuer, name, 100, place);
-    await expect.poll(byMetric, { timeout: 60_000 }).toEqual([]);
-    expect(await byDoctor()).toEqual([]);
-  },
-);
+  const byMetric = async () => {
+    const text = await (await fetch(`http://127.0.0.1:${metrics}/metrics`)).text();
+    const series = [...text.matchAll(/^pq_tls_expiry_timestamp_seconds\{certificate="(.+)"\} (.+)$/gm)];
+    expect(series).toHaveLength(4);
+    return series
+      .filter(([, , seconds]) => Number(seconds) * 1000 < Date.now() + 21 * DAY_MS)
+      .map(([, use]) => use)
+      .sort();
+  };
+  const byDoctor = async () => {
+    const { code, output } = await run(folder, `pq doctor ${settings}`);
+    expect(code, output).toBe(0);
+    return [...output.matchAll(/^warn +certificate ([\w-]+)/gm)].map(([, use]) => use).sort();
+  };
+  const soon = ['api', 'signer', 'signer-link'];
+  expect([await byMetric(), await byDoctor()]).toEqual([soon, soon]);
+  for (const [name, place] of Object.entries({ signer: atSigner, alice: atAlice, api: atApi }))
+    install(issuer, name, 100, place);
+  await expect.poll(byMetric, { timeout: 60_000 }).toEqual([]);
+  expect(await byDoctor()).toEqual([]);
+});

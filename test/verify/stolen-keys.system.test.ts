@@ -28,7 +28,7 @@ import {
   sealDigest,
 } from '../../src/protocol/proofs/seal.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
-import { PATIENCE, Running } from '../cli/running.ts';
+import { Running } from '../cli/running.ts';
 import { seedOf } from '../node/test-validator.ts';
 import { makeUpgrade } from '../support/upgrades.ts';
 
@@ -137,7 +137,7 @@ beforeAll(async () => {
   forged.nextEpoch = await proofOf(copy, (await loan(copy)).id);
   writeFileSync(path('genesis.json'), JSON.stringify(genesis));
   for (const [name, bytes] of Object.entries({ epochs: chain, ...forged })) writeFileSync(path(`${name}.bin`), bytes);
-}, PATIENCE.timeout);
+});
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.stop()));
@@ -180,7 +180,7 @@ test('a connection with the checkpoint passes over the copy, and fetches the cov
   ]);
 });
 
-test('pq verify refuses both forgeries, and its advice leads to the true decision', PATIENCE, async () => {
+test('pq verify refuses both forgeries, and its advice leads to the true decision', async () => {
   expect(written).toMatchObject({ exit: 0, output: expect.stringContaining(`commits ${checkpoint.range}`) });
   const digest = /digest +((?:[0-9a-f]{4} ?){10})/.exec(written.output)[1];
   const trusted = ['--genesis', 'genesis.json', '--epochs', 'epochs.bin'];
@@ -198,22 +198,16 @@ test('pq verify refuses both forgeries, and its advice leads to the true decisio
   );
 });
 
-test(
-  'a validator with the checkpoint starts on the true history, and refuses the chain of epochs of the copy',
-  PATIENCE,
-  async () => {
-    await expect(newcomer('misled', copy, { epochs: path('chain.bin') })).rejects.toEqual(code('CONFIG_EPOCHS'));
-    await expect(newcomer('mistaken', copy, { checkpoint: path('missing') })).rejects.toEqual(
-      code('CONFIG_CHECKPOINT'),
-    );
-    await alice.stop();
-    alice = await start('alice-2', 1, 'reject', { checkpoint: path('checkpoint.json') });
-    await alice.ready();
-    expect(await loan(alice)).toMatchObject({ decision: 'REJECTED' });
-  },
-);
+test('a validator with the checkpoint starts on the true history, and refuses the chain of epochs of the copy', async () => {
+  await expect(newcomer('misled', copy, { epochs: path('chain.bin') })).rejects.toEqual(code('CONFIG_EPOCHS'));
+  await expect(newcomer('mistaken', copy, { checkpoint: path('missing') })).rejects.toEqual(code('CONFIG_CHECKPOINT'));
+  await alice.stop();
+  alice = await start('alice-2', 1, 'reject', { checkpoint: path('checkpoint.json') });
+  await alice.ready();
+  expect(await loan(alice)).toMatchObject({ decision: 'REJECTED' });
+});
 
-test('a validator tells no decision before it has reached its checkpoint', PATIENCE, async () => {
+test('a validator tells no decision before it has reached its checkpoint', async () => {
   // A thief can stop a false history before the commit that would give it away.
   writeFileSync(path('later.json'), JSON.stringify({ ...checkpoint, range: '1-1000000' }));
   await alice.stop();
@@ -233,19 +227,15 @@ test('a validator tells no decision before it has reached its checkpoint', PATIE
   }
 });
 
-test(
-  "a validator with the checkpoint stops when it replays the copy's commits, and does not start again",
-  PATIENCE,
-  async () => {
-    const node = await newcomer('replaying', copy);
-    expect(await node.exited).toBe(1);
-    expect(node.said('CONFIG_CHECKPOINT')).toBeDefined();
-    const again = start('replaying', 1, 'reject', { checkpoint: path('checkpoint.json') });
-    await expect(again).rejects.toEqual(code('CONFIG_CHECKPOINT'));
-  },
-);
+test("a validator with the checkpoint stops when it replays the copy's commits, and does not start again", async () => {
+  const node = await newcomer('replaying', copy);
+  expect(await node.exited).toBe(1);
+  expect(node.said('CONFIG_CHECKPOINT')).toBeDefined();
+  const again = start('replaying', 1, 'reject', { checkpoint: path('checkpoint.json') });
+  await expect(again).rejects.toEqual(code('CONFIG_CHECKPOINT'));
+});
 
-test("a validator with the checkpoint does not fetch the copy's snapshot", PATIENCE, async () => {
+test("a validator with the checkpoint does not fetch the copy's snapshot", async () => {
   await copy.stop();
   copy = await start('copy', 0, 'approve', { retain: 10, snapshotEvery: 20 });
   while (copy.said('PRUNED') === undefined) await loan(copy);

@@ -53,7 +53,7 @@ describe('pq bench wasm', () => {
     });
   });
 
-  it('measures whole networks: what the node takes, and twins for everything', { timeout: 300_000 }, async () => {
+  it('measures whole networks: what the node takes, and twins for everything', async () => {
     const json = join(folder, 'network.json');
     await bench('--filter', 'end-to-end  validators 4, proposals together', '--json', json);
     const { rows } = JSON.parse(readFileSync(json, 'utf8'));

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { seeded } from '../../support/random.ts';
-import { PATIENCE, Running } from '../running.ts';
+import { Running } from '../running.ts';
 
 /** Payments of which the large ones with certain words are fraud. */
 function payments(count: number): string {
@@ -16,7 +16,7 @@ function payments(count: number): string {
   return `memo,amount,class\n${rows.join('\n')}\n`;
 }
 
-describe('pq learn', PATIENCE, () => {
+describe('pq learn', () => {
   it('learns from a file in spite of a liar, and writes a model that judges records', async () => {
     const folder = temporaryDirectory();
     writeFileSync(join(folder, 'payments.csv'), payments(800));

@@ -98,7 +98,7 @@ test('a validator that keeps its whole history takes no snapshot, and waits for 
   expect(network.logs[0]!.some(({ code }) => code === 'PRUNED')).toBe(false);
   expect(again.service.proposals.certificate(2).length).toBeGreaterThan(0);
   expect(second.service.proposals.certificate(2)).toHaveLength(0);
-}, 180_000);
+});
 
 test.each([
   { retain: 0 },

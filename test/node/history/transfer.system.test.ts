@@ -83,7 +83,7 @@ test('a validator that was away for longer than anybody keeps history fetches a 
   expect(await checkStore({ home: homeOf(3), genesis })).toMatchObject({ ok: true, findings: [] });
   await (await start(3, [0])).ready();
   expect(await order(3)).toMatchObject({ accepted: true });
-}, 180_000);
+});
 
 test('a newcomer joins with a file of epochs and a checkpoint after the only key of genesis was replaced', async () => {
   const genesis = createGenesis({
@@ -131,4 +131,4 @@ test('a newcomer joins with a file of epochs and a checkpoint after the only key
   await verifier.follow(await later.client.epochs(0));
   const { proof } = await nodes[2].get(kept.id, { checkpoint: trusted.range });
   expect(await verifier.verifyProof(proof, kept.id)).toMatchObject({ checkpoint: { covers: true } });
-}, 180_000);
+});

@@ -5,7 +5,6 @@ import { addApproval } from '../../../src/cli/commands/committee-approve.ts';
 import { FindingLog } from '../../../src/member/review/finding-log.ts';
 import { readStoreOf } from '../../../src/member/stored/stored-values.ts';
 import { SOON, startMembers } from '../../cli/members.ts';
-import { PATIENCE } from '../../cli/running.ts';
 import { unlistedIn } from './unlisted.ts';
 
 const WINDOWS = { kind: 'loan', windows: { n: { by: 'customer', over: '1d', value: 'count' } } };
@@ -18,7 +17,7 @@ function configOf(_name, folder) {
   return `windows: [windows.json]\nrules: {loan: ${RULES}}`;
 }
 
-test('members change their keys in place, also if they are down during the decision', PATIENCE, async () => {
+test('members change their keys in place, also if they are down during the decision', async () => {
   const members = await startMembers({ a: {}, b: {}, c: {}, d: {} }, { configOf, genesis: ['--consensus', '3'] });
   const { folder, names, running } = members;
   const keyOf = (home) => JSON.parse(readFileSync(join(folder, home, 'validator.json'), 'utf8')).publicKey;

@@ -72,7 +72,7 @@ test('1000 labels go out in 13 records that no model judges and no list shows, a
     expect(visibility.seesId(fromHex(results[0].published[0]))).toBe(false);
     expect(newest({ kind: LABELS_KIND }, visibility)).toBeUndefined();
   }
-}, 60_000);
+});
 
 test('a correction wins, although a member proposes the former record again and the clock has gone back', async () => {
   const { net, decisions, published, report, counting } = await started();
@@ -155,7 +155,7 @@ test('a second run publishes a label whose record has expired, or was lost in a 
     expect(counting()).toBe(ms % 8 === 0);
     await report(true);
   }
-}, 60_000);
+});
 
 test('a label is kept until every member has announced the kind, and a member that is down since then stops nobody', async () => {
   const { net, ids, names, service, report, counting } = await started();

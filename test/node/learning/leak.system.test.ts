@@ -5,4 +5,4 @@ test("plain gradients reveal a member's records and labels, and with epsilon 8 t
   const plain = await leakOf(undefined, 0);
   expect(Math.min(plain.recordsAuc, plain.labelsRight)).toBeGreaterThan(0.95);
   expect((await leakOf({ epsilon: 8 }, 0)).recordsAuc).toBeLessThan(0.6);
-}, 120_000);
+});

@@ -34,4 +34,4 @@ test('chargebacks show the member that approves everything, and nobody else, als
   expect(await badOf()).toEqual(before);
   expect(await flagged()).toEqual(expected);
   expect(await badOf()).toEqual(before);
-}, 120_000);
+});
