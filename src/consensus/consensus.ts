@@ -246,7 +246,9 @@ class EpochConsensus implements Consensus {
       case 'message':
         return this.#peer(nowMs, input);
       case 'models':
-        return this.#options.modelId.set(input.modelId);
+        if (equalBytes(this.#options.modelId, input.modelId)) return;
+        this.#options.modelId.set(input.modelId);
+        return this.#engine.judgeAgain();
       case 'judged':
         return this.#mempool.judged(input.payload, input.confidences);
       case 'sealed':

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { pooledKindsOf } from '../app/decision-rules.ts';
-import { toHex } from '../bytes.ts';
+import { equalBytes, toHex } from '../bytes.ts';
 import type { SubmitResult } from '../client/messages.ts';
 import { type Consensus, createConsensus } from '../consensus/consensus.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
@@ -378,11 +378,14 @@ export class NodeCore<Features extends FeatureHooks, Parts extends CoreParts> {
     const openMs = (): number => this.consensus.committee.parameters.openMs;
     const models = (): string[] => agent.stats().models.map(({ name }) => name);
     agent.onProblem((message) => this.alarm({ code: 'MODEL_PROBLEM', message, data: { models: models() } }));
+    let lastId = agent.modelId();
     agent.onPolicy?.(() => {
       if (this.driver.stopped) return;
       for (const feature of this.features.all) feature.onPolicy?.();
       this.signerWatch.wake();
       const modelId = agent.modelId();
+      if (!equalBytes(modelId, lastId)) this.#judge.policyChanged();
+      lastId = modelId;
       this.post({ type: 'models', modelId });
       const details = { policy: toHex(modelId) };
       void this.parts.audit?.({ subject: 'reloads', action: 'made', via: 'node', by: '', details });

@@ -238,3 +238,16 @@ describe('forgetting', () => {
     expect(wave.consider(vertex)).toBe(false);
   });
 });
+
+test('a change of the policy withdraws the opinions that wait, but not one that an own block has carried early', () => {
+  const wave = new Wave();
+  const [early, waiting, forming] = [target(2, 0, 1, false), target(1, 1, 1, false), target(1, 2)];
+  formed(wave, early);
+  formed(wave, waiting);
+  wave.consider(forming);
+  expect(wave.takeVotes(2)).toMatchObject([{ target: early.block.ref }]);
+  expect(wave.withdraw()).toEqual([waiting.block]);
+  early.linked = waiting.linked = true;
+  wave.formed(waiting.block.ref.digest, opinion(OPINION.REJECT));
+  expect(wave.takeVotes().map(({ rejects }) => rejects.length)).toEqual([1, 0]);
+});

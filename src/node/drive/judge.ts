@@ -43,6 +43,8 @@ const TURN_WORK = 2048;
 const SIGNED_WORK = TURN_WORK / PIECE_PROPOSALS;
 /** Voting windows that the models get for a block that stays undecided. When rounds are slow, votes count for longer than one window. */
 const MAX_WINDOWS = 4;
+/** Changes of the policy after which a payload is judged again. After more of them, it gets no vote. */
+const MAX_POLICY_CHANGES = 3;
 /** The least processor time that a record takes beside its models, for its checks and its fields. Milliseconds. */
 const READING_MS = 0.05;
 
@@ -145,6 +147,8 @@ interface Waiting extends Piece {
   readonly sinceMs: number;
   readonly vote: WantedVote | undefined;
   readonly end: () => void;
+  readonly forming: FormingOpinions;
+  readonly policyNumber: number;
 }
 
 /**
@@ -168,6 +172,8 @@ const KEY_RULES: Readonly<Record<KeyProblem, number>> = { taken: 1, unknown: 0.5
 export class Judge {
   readonly #parts: JudgeParts;
   readonly #known = new OpinionCache();
+  /** Counts the changes of the policy. An opinion is valid only if this has not changed while it was formed. */
+  #policyNumber = 0;
   /**
    * Opinions that are being formed, by author. Other authors' blocks do not wait for them. Otherwise a liar could delay an honest proposal
    * by copying it into a slow payload.
@@ -193,7 +199,25 @@ export class Judge {
    * `author`: the author of the block that carries them, or {@link OWN}. `vote`: absent if no block carries them yet. Never rejects.
    */
   async judge(payload: Payload, author: number, vote?: WantedVote): Promise<Judgement | null> {
-    return this.#judgeAtOnce(payload) ?? this.#judgeEach(payload, author, vote);
+    for (let changes = 0; changes <= MAX_POLICY_CHANGES; changes++) {
+      const judged = this.#judgeAtOnce(payload) ?? (await this.#judgeEach(payload, author, vote));
+      if (judged !== 'outdated') return judged;
+    }
+    return this.#miss(vote, 'late');
+  }
+
+  /** Forgets all opinions, also those under way. A block names the policy of the moment when it is built, so that policy must form its votes. */
+  policyChanged(): void {
+    this.#policyNumber++;
+    this.#known.clear();
+    this.#forming.clear();
+  }
+
+  /** An abstention is a vote: it would end a record as SPLIT, and let a shared model be adopted. So lateness under load casts no vote. */
+  #miss(vote: WantedVote | undefined, cause: MissingCause): null {
+    vote?.onMissing(cause);
+    this.#late++;
+    return null;
   }
 
   /** The opinion on a payload of opaque proposals, if a rule says the same about all of them. Then nobody looks at each. */
@@ -205,8 +229,13 @@ export class Judge {
     return judgementOf({ verdicts: new Uint8Array(count).fill(rule.verdict), p: new Float64Array(count).fill(rule.p) });
   }
 
-  async #judgeEach(payload: Payload, author: number, vote: WantedVote | undefined): Promise<Judgement | null> {
+  async #judgeEach(
+    payload: Payload,
+    author: number,
+    vote: WantedVote | undefined,
+  ): Promise<Judgement | 'outdated' | null> {
     const { count, ids } = payload;
+    const policyNumber = this.#policyNumber;
     const forming = this.#forming.get(author) ?? new FormingOpinions();
     this.#forming.set(author, forming);
     const opinions: Opinions = { verdicts: new Uint8Array(count), p: new Float64Array(count) };
@@ -227,7 +256,19 @@ export class Judge {
       for (let from = 0; from < fresh.length; from += PIECE_PROPOSALS) {
         const { promise: ended, resolve: end } = Promise.withResolvers<void>();
         const positions = fresh.slice(from, from + PIECE_PROPOSALS);
-        const piece = { number: forming.nextNumber(), payload, positions, opinions, author, sinceMs, vote, ended, end };
+        const piece = {
+          number: forming.nextNumber(),
+          payload,
+          positions,
+          opinions,
+          author,
+          sinceMs,
+          vote,
+          ended,
+          end,
+          forming,
+          policyNumber,
+        };
         forming.add(piece);
         pieces.add(piece);
         this.#waiting.push(author, piece);
@@ -235,6 +276,7 @@ export class Judge {
       this.#begin();
     }
     await Promise.all(Array.from(pieces, ({ ended }) => ended));
+    if (policyNumber !== this.#policyNumber) return 'outdated';
     for (const { i, expected } of shared) {
       const { verdicts, p, cause } = expected.piece.opinions;
       if (cause !== undefined) opinions.cause = cause;
@@ -244,10 +286,7 @@ export class Judge {
       shared.length > 0 ? Number.POSITIVE_INFINITY : Math.ceil(opinions.workMs ?? Number.POSITIVE_INFINITY);
     if (!opinions.verdicts.includes(OPINION.NONE))
       return Number.isFinite(workMs) ? { ...judgementOf(opinions), workMs } : judgementOf(opinions);
-    vote?.onMissing(opinions.cause ?? 'late');
-    // An abstention is a vote: it would end a record as SPLIT, and let a shared model be adopted. So lateness under load casts no vote.
-    this.#late++;
-    return null;
+    return this.#miss(vote, opinions.cause ?? 'late');
   }
 
   /** Starts as many pieces as this turn of the event loop has room for. */
@@ -266,7 +305,7 @@ export class Judge {
           this.#parts.onFailure(error);
         })
         .finally(() => {
-          this.#forming.get(author)!.delete(piece);
+          piece.forming.delete(piece);
           piece.end();
         });
     }
@@ -281,6 +320,7 @@ export class Judge {
   async #form(piece: Waiting): Promise<void> {
     const { payload, positions, opinions, author, sinceMs, vote } = piece;
     const { clock, agent, application, reading, problemOf, ruleOn, windowMs, pooledKinds } = this.#parts;
+    if (piece.policyNumber !== this.#policyNumber) return;
     if (clock.now() >= sinceMs + windowMs() && vote?.isWanted() !== true) return;
     const proposals = positions.map((i) => payload.at(i));
     const keyProblems = proposals.map((proposal) => this.#parts.keyProblemOf?.(proposal));
@@ -310,6 +350,7 @@ export class Judge {
     );
     const [said, known] = await Promise.all([opining, problems]);
     endTimer?.();
+    if (piece.policyNumber !== this.#policyNumber) return;
     if (said === null) {
       if (agent.isIdle) opinions.cause = 'noModel';
       return;

@@ -23,6 +23,10 @@ export class OpinionCache {
     return -1;
   }
 
+  clear(): void {
+    this.#verdicts.fill(NONE);
+  }
+
   verdictAt(place: number): number {
     return this.#verdicts[place]!;
   }
