@@ -77,6 +77,11 @@ export class Jury {
     this.#shared.set(model.kind, new SharedOrOwn(model, () => this.ownFor(model.kind)));
   }
 
+  /** True if the shared model for exactly this kind votes now. */
+  isSharing(kind: string): boolean {
+    return this.#shared.get(kind)?.isShared === true;
+  }
+
   /** The agent's own models for data of this kind, pooled. */
   ownFor(kind: string): EnsembleModel | undefined {
     return this.#own.get(kind) ?? (KIND_NAME.test(kind) ? this.#own.get(ANY_KIND) : undefined);

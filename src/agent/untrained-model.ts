@@ -67,9 +67,18 @@ export class UntrainedModel implements Model {
 
   /** `moreGrids`: further lists of edges for each number. @internal */
   constructor(options: UntrainedOptions, name: string | undefined, moreGrids = 0) {
-    const { kind, input } = options ?? {};
+    const { kind, input, parameters: _, ranges: __, ...others } = options ?? {};
     const hasInput = input === 'text-ngrams/1' || (Array.isArray(input) && input.length > 0);
-    if (typeof kind !== 'string' || !KIND_NAME.test(kind) || !hasInput) throw wrongCall();
+    if (typeof kind !== 'string' || !hasInput) throw wrongCall();
+    if (!KIND_NAME.test(kind))
+      throw new PqError('MODEL_CARD', 'A kind has 1 to 32 characters of a-z 0-9 . _ - and begins with a letter.', {
+        kind,
+      });
+    const [other] = Object.keys(others).filter((option) => option !== 'layers' || moreGrids === 0);
+    if (other !== undefined)
+      throw new PqError('MODEL_CARD', `This model has no option "${other}", only kind, input, parameters and ranges.`, {
+        other,
+      });
     const { features, numbers } = featuresOf(options, GRIDS + moreGrids);
     this.kind = kind;
     this.name = name ?? kind.replaceAll(/[^a-z0-9]/g, '-').slice(0, 32);
@@ -187,6 +196,6 @@ function rateOf(features: FeatureSpec): number {
 
 function wrongCall(): PqError {
   const message =
-    "An untrained model needs a kind and its inputs: SimpleModel.untrained({ kind: 'block', input: ['total'] }).";
+    "An untrained model needs a kind and a list of inputs: SimpleModel.untrained({ kind: 'block', input: ['total'] }).";
   return new PqError('MODEL_CARD', message);
 }

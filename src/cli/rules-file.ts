@@ -1,8 +1,10 @@
 /** The option `--rules` of commands that have no home. */
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { RuleSettings } from '../validator/policy/rules.ts';
 import { parseSettings, picked, type Settings } from '../validator/settings.ts';
+import { UsageError } from './exit.ts';
 import { fromFile, fromYaml, withRulesFiles } from './operator/settings.ts';
 
 export const RULES_OPTION = [
@@ -51,9 +53,13 @@ export function readTestnetRules(given: string): RuleSettings & Pick<Settings, '
   return { ...readRulesFile(given), ...picked(settings, ...names) };
 }
 
-/** The flags of a test network's node, with the rules, lists and thresholds that the file has now. Without the file, they stay as they are. */
+/** The flags of a test network's node, with the rules, lists and thresholds that the file has now. Throws `CONFIG_FILE` if it is gone. */
 export function withTestnetRules<Flags extends object>(flags: Flags, file: string | undefined): Flags {
-  if (file === undefined || !existsSync(file)) return flags;
+  if (file === undefined) return flags;
+  if (!existsSync(file))
+    throw new UsageError('CONFIG_FILE', `${file} is gone: put it back, or start the network with other --rules.`, {
+      path: file,
+    });
   const { rules, lists, thresholds, confidenceThreshold } = readTestnetRules(file);
   const texts = Object.entries({ rules, lists, thresholds, confidenceThreshold }).map(([name, value]) => [
     name,

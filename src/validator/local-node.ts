@@ -41,9 +41,11 @@ import type {
 } from '../client/review.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
+import { SourceReader } from '../member/learning/source-reader.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';
+import { cannotJudgeText, type Unread } from '../records/fields.ts';
 import type { NodeService } from '../service/service.ts';
 import type { OwnNode, ReportOptions, TrainingData } from './own-node.ts';
 import type { Validator } from './start.ts';
@@ -167,17 +169,18 @@ export class LocalNode implements OwnNode {
     const item = { kind, data, reject: shouldReject(record) };
     const isForForests = this.#service.forests?.teach(item) === true;
     const isUsed = this.#service.learning.teach(item) > 0 || isForForests;
-    if (!isUsed) this.#noteUnused(kind);
+    if (!isUsed) this.#noteUnused(item);
     return isUsed;
   }
 
   /** Warns once. The warning waits for the end of the program's loop, so that it can count the records. */
-  #noteUnused(kind: string): void {
+  #noteUnused({ kind, data }: JsonRecord): void {
     this.#unusedCount += 1;
     if (this.#unusedCount > 1) return;
-    const isLearned = this.#service.learning.models.some(({ spec }) => spec.kind === kind);
+    const model = this.#service.learning.models.find(({ spec }) => spec.kind === kind);
+    const unread = model && new SourceReader(model.spec.features).reader.missing({ kind, data, text: '' });
     queueMicrotask(() => {
-      const message = unusedMessage(this.#unusedCount, kind, isLearned);
+      const message = unusedMessage(this.#unusedCount, kind, unread);
       this.#log({ level: 'warn', code: 'TRAINING_UNUSED', message, data: { kind } });
     });
   }
@@ -226,9 +229,9 @@ function stopped(): PqError {
   return new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
 }
 
-function unusedMessage(count: number, kind: string, isLearned: boolean): string {
-  const advice = isLearned
-    ? `A record of kind ${kind} needs every input of its model, with the right type.`
+function unusedMessage(count: number, kind: string, unread: readonly Unread[] | undefined): string {
+  const advice = unread
+    ? `For the first one, the model of ${kind} ${cannotJudgeText(unread)}.`
     : `To learn the kind ${kind}, give the network SimpleModel.untrained({ kind, input }) in sharedModels.`;
   return `${count} of the agent's training data are left out: no shared model or forest of this network reads them. ${advice} Further ones get no warning.`;
 }

@@ -21,7 +21,9 @@ const LOOK_EVERY_MS = 1_000;
 /** Looks until a member without an address is reported. It may dial this node first. */
 const LOOKS_UNTIL_WARNING = 10;
 
-type Options = Pick<NodeOptions, 'home' | 'genesis' | 'identity' | 'advertise' | 'peers'> & { readonly log: Log };
+type Options = Pick<NodeOptions, 'home' | 'genesis' | 'identity' | 'advertise' | 'peers' | 'expectsAllMembers'> & {
+  readonly log: Log;
+};
 
 /** Follows the chain of epochs that the home has. A wrong one does not stop the start, because the node may know enough without it. */
 export async function followKnownEpochs(node: RunningNode, home: string, log: Log): Promise<void> {
@@ -59,7 +61,11 @@ export function dialMembers(node: RunningNode, transport: Transport, options: Op
   keepAddresses(node, addresses, options);
 }
 
-function keepAddresses(node: RunningNode, known: readonly KnownAddress[], { home, identity, log }: Options): void {
+function keepAddresses(
+  node: RunningNode,
+  known: readonly KnownAddress[],
+  { home, identity, expectsAllMembers = true, log }: Options,
+): void {
   const ownKey = toHex(identity.signing.publicKey);
   const looksWithout = new Map<string, number>();
   let addresses = known;
@@ -70,7 +76,7 @@ function keepAddresses(node: RunningNode, known: readonly KnownAddress[], { home
       .map((each) => ({ ...each, endpoint: each.endpoint ?? addressOf(addresses, each.name) }));
     addresses = members.flatMap(({ name, endpoint }) => (endpoint === undefined ? [] : { name, endpoint }));
     for (const { name, publicKey, endpoint } of members) {
-      if (endpoint !== undefined || publicKey === ownKey) continue;
+      if (endpoint !== undefined || publicKey === ownKey || !expectsAllMembers) continue;
       looksWithout.set(name, (looksWithout.get(name) ?? 0) + 1);
       if (looksWithout.get(name) !== LOOKS_UNTIL_WARNING) continue;
       const message = `This validator knows no address of ${name}. If ${name} runs and stays missing, add its address to the setting peers.`;

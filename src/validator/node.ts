@@ -69,6 +69,8 @@ export interface NodeOptions {
   readonly clientListen?: { readonly host: string; readonly port: number };
   /** Address that peers are told to dial, HOST:PORT. Default: the address of `listen`. */
   readonly advertise?: string;
+  /** False for a development network, whose members start one by one or never. Their unknown addresses get no warning. Default: true. */
+  readonly expectsAllMembers?: boolean;
   /** Addresses of validators, HOST:PORT. One is enough to find the others. Addresses in the genesis document need not be repeated. */
   readonly peers?: readonly string[];
   /**

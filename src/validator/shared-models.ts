@@ -1,5 +1,7 @@
 /** Connects the untrained models of a program with the shared models of its network. */
+
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Agent } from '../agent/agent.ts';
 import type { UntrainedModel } from '../agent/untrained-model.ts';
 import { parseSpecs, type SharedModelSpec } from '../app/learning/model-spec.ts';
 import { ADOPTION_ROUNDS } from '../app/learning/shared-model.ts';
@@ -8,7 +10,9 @@ import type { ProvenMemory } from '../client/http/hallucinations.ts';
 import { PqError } from '../errors.ts';
 import { isJsonObject } from '../json.ts';
 import { fieldsOf } from '../member/learning/source-reader.ts';
+import type { Log } from '../node/log.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
+import type { NodeService } from '../service/service.ts';
 
 const POLL_MS = 250;
 
@@ -46,4 +50,28 @@ export async function untilAdopted(
     memory = await node.syncSharedMemory({ model: first.model });
   }
   return memory;
+}
+
+/** Warns once for each of these kinds if the agent abstains on it, although the network has adopted a state. */
+export function watchUnconfirmed(
+  agent: Pick<Agent, 'isSharing'>,
+  kinds: readonly string[],
+  service: Pick<NodeService, 'events' | 'learning'>,
+  log: Log,
+): void {
+  const untold = new Set(kinds);
+  if (untold.size === 0) return;
+  service.events.subscribe(['opinion'], (event) => {
+    if (event.type !== 'opinion') return;
+    for (const { spec, inForce } of service.learning.models) {
+      const { kind } = spec;
+      const hasAbstained = event.proposals.some(
+        ({ verdict, summary }) => verdict === 'ABSTAIN' && summary.startsWith(`${kind} `),
+      );
+      if (!untold.has(kind) || !hasAbstained || inForce.state.round === 0 || agent.isSharing(kind)) continue;
+      untold.delete(kind);
+      const message = `This agent does not vote with the learned model of ${kind}, because its own labels do not confirm it. Give it at least 25 records of each label with addTrainingData, also after a restart.`;
+      log({ level: 'warn', code: 'MODEL_UNCONFIRMED', message, data: { kind } });
+    }
+  });
 }

@@ -15,7 +15,7 @@ import { LocalNode } from './local-node.ts';
 import type { OwnNode } from './own-node.ts';
 import { unlockWith } from './password-file.ts';
 import { hintFor, parseSettings, SETTINGS, type SettingName, type SettingOptions, type Settings } from './settings.ts';
-import { requireShared } from './shared-models.ts';
+import { requireShared, watchUnconfirmed } from './shared-models.ts';
 import type { SignerSetting } from './signer.ts';
 import { startValidator } from './start.ts';
 import { temporaryHome } from './temporary-home.ts';
@@ -100,7 +100,7 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
     throw new PqError('NODE_VERSION', message);
   }
   // Programs in JavaScript can leave it out.
-  if (options?.agent === undefined) {
+  if (typeof options?.agent?.claim !== 'function') {
     throw new PqError('AGENT_MISSING', 'A node needs an agent: startNode({ agent: new Agent() }).');
   }
   const { agent, log = stderrLog } = options;
@@ -127,6 +127,12 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
     void validator.exited.then(cleanUp);
     const node = new LocalNode(validator, genesis, log);
     agent.attach(node, validator.node.service.reasons.references());
+    watchUnconfirmed(
+      agent,
+      untrained.map(({ kind }) => kind),
+      validator.node.service,
+      log,
+    );
     return node;
   } catch (error) {
     await agent.close();

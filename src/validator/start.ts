@@ -104,6 +104,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...picked(settings, 'advertise', 'peers', 'forests'),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       problems: config.problems,
+      expectsAllMembers: !isDevelopment(config),
       ...config.trial,
       learning: {
         isTrial: isDevnetSeed(seed),

@@ -242,7 +242,12 @@ export class TestNetwork implements Decisions {
   }
 
   #agentOf(index: number, log: Log): Agent {
-    if (this.#options.agent !== undefined) return this.#options.agent(index);
+    if (typeof this.#options.agent === 'function') return this.#options.agent(index);
+    if (this.#options.agent !== undefined || 'agents' in this.#options)
+      throw new PqError(
+        'AGENT_MISSING',
+        'The option agent is a function: startTestNetwork({ agent: (i) => agents[i] }).',
+      );
     const agent = new Agent();
     const { sharedModels = [] } = this.#options;
     for (const model of sharedModels) agent.addModel(model);

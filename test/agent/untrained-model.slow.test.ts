@@ -61,6 +61,8 @@ test.for([
   [() => encodeRecord({ kind: 'block', total: 1 }), 'RECORD_VALUE', '"data": {'],
   [() => new Agent().addTrainingData({ input: { total: 1 }, feedback: 1 }), 'RECORD_KIND', 'input: { kind'],
   [() => SimpleModel.untrained('name'), 'MODEL_CARD', 'SimpleModel.untrained('],
+  [() => untrained({ kind: 'sensorReading', input: ['a'] }), 'MODEL_CARD', 'a-z 0-9'],
+  [() => untrained({ input: ['a'], range: {} }), 'MODEL_CARD', 'no option "range"'],
   [() => untrained({ input: ['ratio(a, b)'] }), 'MODEL_FEATURE', 'into the record'],
   [() => untrained({ input: ['default(a, 0)'] }), 'MODEL_FEATURE', 'into the record'],
   [() => untrained({ input: ['a'], ranges: { b: [0, 1] } }), 'MODEL_FEATURE', 'ranges gives'],

@@ -45,7 +45,8 @@ test('a node of its own learns the model of its agent, approves nothing that it 
   const home = join(temporaryDirectory(), 'home');
   const agent = agentWith(model);
   const lines = [];
-  const node = await startNode({ agent, home, log: (line) => line.level !== 'info' && lines.push(line) });
+  const log = (line) => line.level !== 'info' && lines.push(line);
+  const node = await startNode({ agent, home, log });
   onTestFinished(() => node.stop());
   for (let i = 0; i < 200; i++) {
     const country = i % 3 === 0 ? 'XX' : 'DE';
@@ -68,7 +69,9 @@ test('a node of its own learns the model of its agent, approves nothing that it 
 
   const other = agentWith(SimpleModel.untrained({ kind: 'block', input: ['count'] }));
   await expect(startNode({ agent: other, home })).rejects.toMatchObject({ code: 'MODEL_UNSHARED' });
-  const again = await startNode({ agent: agentWith(model), home });
+  const again = await startNode({ agent: agentWith(model), home, log });
   onTestFinished(() => again.stop());
   expect(again.sharedMemory().get('block').inForce.round).toBeGreaterThanOrEqual(100);
+  expect(await again.propose(blockOf(500, { country: 'DE' }))).toMatchObject({ decision: 'EXPIRED' });
+  expect(lines.map(({ code }) => code)).toEqual(['TRAINING_UNUSED', 'MODEL_UNCONFIRMED']);
 });

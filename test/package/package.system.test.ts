@@ -232,6 +232,8 @@ describe('the README, in an empty project', () => {
     writeFileSync(join(folder, 'orders.csv'), 'amount,country,shop\n60,DE,bakery\n');
     expect(run('model reload --home .pq/testnet/node-1')).toContain('now has the policy');
     expect(run('propose orders.csv --kind order')).toContain('1 row: 1 REFUSED');
+    rmSync(join(folder, 'rules.yaml'));
+    expect(run('model reload --home .pq/testnet/node-1')).toMatch(/MODEL_KEPT.*is gone/s);
   });
 
   it.each(['README.md', 'examples/start/README.md'])(

@@ -62,7 +62,7 @@ export function addModelCommand(program: Command): void {
     .description(
       'let a running validator read its models, thresholds, rules, lists, schemas and windows again; SIGHUP does the same',
     )
-    .requiredOption('--home <folder>', 'home that pq init made')
+    .requiredOption('--home <folder>', 'home of the validator')
     .option('--force', 'take the policy even if a card or most of a list is gone, or it fits no recent record')
     .action(async ({ home, force }: { readonly home: string; readonly force?: boolean }) =>
       (await import('../operator/reload.ts')).askToReload(home, force),

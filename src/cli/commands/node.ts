@@ -248,8 +248,7 @@ function logTo(terminal: Terminal, quiet: boolean): Log {
       reportRefusal(data as LearnData);
       if (!quiet) terminal.line(learnLine(terminal, message));
     }
-    // People start these nodes one by one, and usually leave out the last one.
-    if ((level === 'info' && code !== 'QUORUM') || code === 'PEER_ADDRESS_UNKNOWN') return;
+    if (level === 'info' && code !== 'QUORUM') return;
     const style = { info: 'green', warn: 'yellow', error: 'red' } as const;
     errors.line(errors.paint(style[level], harmless(`${level} ${code}: ${message}`)));
   };

@@ -344,7 +344,10 @@ async function rereadRules(terminal: Terminal): Promise<void> {
   const { rulesFile, ruled } = readLayout();
   if (rulesFile === undefined) return;
   const warn = (text: string): void => terminal.line(terminal.paint('yellow', harmless(`${rulesFile} ${text}`)));
-  if (!existsSync(rulesFile)) return warn('is gone, so the nodes keep its last rules. Give --rules to change them.');
+  if (!existsSync(rulesFile))
+    return warn(
+      'is gone, so the nodes keep its last rules from pq testnet start, without any later reload. Give --rules to change them.',
+    );
   if (!hasLiveNode()) return chooseRules(terminal, rulesFile);
   if (JSON.stringify(readTestnetRules(rulesFile)) === JSON.stringify(ruled)) return;
   warn('has changed: run pq model reload --home for each running node. Masks and schemas need pq testnet stop first.');

@@ -3,15 +3,19 @@
  * record as labels, so the samples teach nothing to a validator of `pq start` or `startNode`.
  */
 
+import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Module } from '../../agent/modules.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
+import { recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import type { Client } from '../../client/client.ts';
 import type { LearnedState } from '../../client/learning.ts';
-import { encodeRecord } from '../../client.ts';
+import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
 import { isPqError } from '../../errors.ts';
+import { loadKernels } from '../../kernels/load.ts';
 import type { NodeLearning } from '../../member/learning/node-learning.ts';
 import { advanceText, ROUNDS_PER_LINE } from '../../member/learning/progress-log.ts';
+import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { SAMPLE_LABELS_KIND } from '../../records/proposals.ts';
 import { isDevnet, ORIGINS } from '../../validator/devnet.ts';
@@ -66,7 +70,10 @@ export async function teachSamples(terminal: Terminal, client: Client, genesis: 
 async function publishLabels(client: Client, genesis: Genesis): Promise<boolean> {
   const origins = SAMPLES.map(({ origin }) => origin);
   const data = { approve: origins.slice(0, HARMLESS_SAMPLES), reject: origins.slice(HARMLESS_SAMPLES) };
-  const [labels] = client.submit([encodeRecord({ kind: SAMPLE_LABELS_KIND, data }, undefined, genesis)]);
+  const record = { kind: SAMPLE_LABELS_KIND, data };
+  const expiryMs = Date.now() + DEFAULT_EXPIRY_MS;
+  const proposal = recordProposal(loadKernels(), record, randomBytes(SALT_BYTES), expiryMs, genesis.application.decide);
+  const [labels] = client.submit([encodeProposal(proposal)]);
   return (await labels!.certified).decision.decision === 'APPROVED';
 }
 

@@ -26,7 +26,10 @@ export function addressFile(home: string): string {
 export function runningAddress(home: string, otherwise = ''): string {
   const file = addressFile(home);
   if (existsSync(file)) return readFileSync(file, 'utf8').trim();
-  const message = `No validator runs in ${home}: start it with pq start --home ${home}${otherwise}.`;
+  // Only the home of a development network has a genesis document without a keystore.
+  const isDevelopment = existsSync(homePaths(home).genesis) && !existsSync(homePaths(home).keystore);
+  const start = isDevelopment ? 'pq node or pq testnet start of this release' : `pq start --home ${home}`;
+  const message = `No validator runs in ${home}: start it with ${start}${otherwise}.`;
   throw new UsageError('NODE_NOT_RUNNING', message, { home });
 }
 

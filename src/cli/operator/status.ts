@@ -27,7 +27,7 @@ export function addStatusCommand(program: Command): void {
   program
     .command('status')
     .description('show the state of the running validator of a home; exit code 1 if nothing can be decided')
-    .requiredOption('--home <folder>', 'home that pq init made')
+    .requiredOption('--home <folder>', 'home of the validator')
     .option('--watch', 'ask again every two seconds')
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {

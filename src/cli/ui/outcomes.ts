@@ -105,6 +105,7 @@ export function printExpiries(
   );
   for (const [reason, same] of Map.groupBy(reasons, (each) => each))
     terminal.line(`${same.length} expired because ${EXPIRY_REASONS[reason] ?? `of the reason ${harmless(reason)}`}.`);
+  if (reasons.includes('SPLIT')) terminal.line('A validator also abstains if none of its models reads payments.');
   if (reasons.length > 0 && peers.length + 1 < validators)
     terminal.line(
       `Only ${peers.length + 1} of the ${validators} validators run. The vote of another one could decide such a proposal.`,

@@ -18,7 +18,7 @@ import { ADOPTION_ROUNDS, type NamedState, type SharedModel } from '../../app/le
 import { equalBytes, toHex } from '../../bytes.ts';
 import type { SubmitResult } from '../../client/messages.ts';
 import type { SigningContext } from '../../crypto/mldsa.ts';
-import { PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Clock } from '../../node/clock.ts';
 import { AlarmClock } from '../../node/drive/alarm-clock.ts';
@@ -397,7 +397,9 @@ export class Learner {
   }
 
   #submit(proposal: Uint8Array): void {
-    this.#parts.submit([proposal]).catch(this.#parts.onFailed);
+    this.#parts.submit([proposal]).catch((error: unknown) => {
+      if (!isPqError(error, 'NODE_STOPPED')) this.#parts.onFailed(error);
+    });
   }
 }
 
