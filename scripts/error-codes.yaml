@@ -191,6 +191,16 @@ topics:
       PROOF_POSITION: The Merkle path begins outside its tree. | Get it again.
       PROOF_ROOT: The commit or sealed segment does not contain this decision. | Get it again.
       PROOF_SEAL_CHAIN: The seal belongs to another network. | Check the genesis document.
+      VOTES_ORIGIN: The signed votes are of another chain or epoch. | Do not use the answer.
+      VOTES_PATH: The signed votes are about another proposal. | Do not use the answer.
+      VOTES_AUTHOR: An author of signed votes is no member, or is repeated. | Do not use the answer.
+      VOTES_TARGET: The signed votes have no vote on a block with this proposal. | Do not use the answer.
+      VOTES_SIGNATURE: The votes are not those that their author has signed. | Do not use the answer.
+      BLOCKS_DELETED: The answer has no signed votes, because the node no longer has the blocks. | Ask a member that keeps them for longer.
+      TOO_MANY_BLOCKS: The answer has no signed votes, because too many blocks lie between the proposal and its decision. | Audit another record.
+      POLICY_ID: The text is no id of a policy. | Give 8 to 64 hex digits.
+      POLICY_UNKNOWN: The home has no such policy. | Name the home of the member that has voted.
+      POLICY_DAMAGED: A stored policy does not have its id. | Take its file from a backup.
       PROOF_SEAL_RANGE: The seal does not cover this decision or its epoch. | Get it again.
       PROOF_SEAL_SIGNATURE: A signature of the seal is wrong. | Get it again.
       PROOF_SEAL_SIGNER: A signer of the seal is unknown, repeated or out of order. | Get it again.
@@ -211,6 +221,7 @@ topics:
       MODEL_HASH: The file is not the one that its card describes, or changed after it was loaded. | Copy the model and its card together, and reload.
       MODEL_INPUT: The card's input, its parameters or the tokenizer do not fit the model. | Correct them as the message says. List features in the order of training.
       MODEL_INVALID: A model was made with `new`, or a call got something that is no model. | Make it with `open`, `train` or `untrained`, and write `await` before the first two.
+      MODEL_UNCONFIRMED: The agent's own labels do not confirm the learned model, so it does not vote with it. | Give it at least 25 records of each label, also after a restart.
       MODEL_UNSHARED: The agent has an untrained model that its network does not learn. | Give the model in `sharedModels` when you make the network.
       MODEL_KINDS: The models judge different kinds where one is needed, or a reload would leave a kind without a model. | Check `kind` in the models, or choose with `--kind`.
       MODEL_LABELS: There are too few usable records of one label. | Check the column of labels, and give more records.

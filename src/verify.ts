@@ -7,6 +7,7 @@ import { AnswerVerifier } from './client/http/answer-verifier.ts';
 import { type OpenOptions, openKernels } from './kernels/open.ts';
 
 export type { AnswerVerifier, ExpectedAnswer, VerifiedAnswer } from './client/http/answer-verifier.ts';
+export type { SignedScore, SignedVote } from './client/http/answer-votes.ts';
 export { isPqError, PqError } from './errors.ts';
 export type { CoreSource, OpenOptions, WasmSource } from './kernels/open.ts';
 export type { Checkpoint } from './protocol/proofs/checkpoint.ts';

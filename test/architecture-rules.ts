@@ -104,6 +104,7 @@ const MAY_WAIT: readonly string[] = [
   'protocol/proofs/evidence.ts',
   'protocol/proofs/proof.ts',
   'protocol/proofs/seal.ts',
+  'protocol/proofs/signed-votes.ts',
   'protocol/proofs/verifier.ts',
 ];
 

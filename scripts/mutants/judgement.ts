@@ -201,4 +201,18 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
     to: 'context.dataOf(proposal, 0)',
     tests: ['app/learning'],
   },
+  {
+    name: 'an opinion of an earlier policy is cast',
+    file: 'node/core.ts',
+    from: 'if (!equalBytes(modelId, lastId)) this.#judge.policyChanged();',
+    to: '',
+    tests: ['verify/signed-votes.system'],
+  },
+  {
+    name: 'a member counts twice among signed votes',
+    file: 'protocol/proofs/signed-votes.ts',
+    from: 'author <= (checked.at(-1)?.author ?? -1)',
+    to: 'false',
+    tests: ['protocol/signed-votes'],
+  },
 ];

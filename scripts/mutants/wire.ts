@@ -84,7 +84,7 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
   // Votes
   {
     name: 'logits of another length count',
-    file: 'consensus/focus/votes.ts',
+    file: 'protocol/blocks/header.ts',
     from: '[rejects, abstains, logits].every(',
     to: '[rejects, abstains].every(',
     tests: ['consensus/focus/focus'],

@@ -19,10 +19,22 @@ const keys = new WeakMap<Model, { readonly sha256: string; readonly key: string 
 
 /** Identifies a model together with its card and the fields that its sample requires: 32 hex digits. */
 export function modelKeyOf(model: Model): string {
-  const { sha256, kind, thresholds, source, sample } = model;
+  const { sha256 } = model;
   const known = keys.get(model);
   if (known?.sha256 === sha256) return known.key;
-  const key = hashOfJson('sha256', [sha256, kind, thresholds, source?.card, ...(sample?.required ?? [])]).slice(0, 32);
+  const key = keyOfParts(keyPartsOf(model, model.source?.card));
   keys.set(model, { sha256, key });
   return key;
+}
+
+/** The value behind a model's key. */
+export function keyPartsOf(
+  { sha256, kind, thresholds, sample }: Pick<Model, 'sha256' | 'kind' | 'thresholds' | 'sample'>,
+  card: Card | undefined,
+): unknown[] {
+  return [sha256, kind, thresholds, card, ...(sample?.required ?? [])];
+}
+
+export function keyOfParts(parts: readonly unknown[]): string {
+  return hashOfJson('sha256', parts).slice(0, 32);
 }

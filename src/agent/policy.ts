@@ -13,7 +13,7 @@ import type { PolicyModule } from './modules.ts';
 import { EnsembleModel } from './pooling/ensemble-model.ts';
 import type { Thresholds, ThresholdsByKind } from './thresholds.ts';
 
-const NO_ID = '00'.repeat(32);
+export const NO_ID = '00'.repeat(32);
 
 export interface PolicyModel {
   /** See {@link modelKeyOf}. */
@@ -67,24 +67,7 @@ export function policyOf(
       thresholds: model.thresholds,
     })),
   );
-  const covered = [
-    'pq/policy/1',
-    models.map(({ key, kind }) => `${key} ${kind}`).sort(),
-    modules.toSorted(byName),
-    thresholds,
-    confidenceThreshold,
-    ...windows.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
-    ...(rules.length === 0 ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
-    ...forests.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
-    ...(declared.size === 0 ? [] : [{ schemas }]),
-  ];
-  const id =
-    models.length + modules.length + rules.length + windows.length + forests.length + declared.size === 0
-      ? NO_ID
-      : hashOfJson('sha3-256', covered);
-  return {
-    id,
-    filesId: filesIdOf(own),
+  const parts = {
     models,
     modules,
     thresholds,
@@ -94,6 +77,34 @@ export function policyOf(
     ...(forests.length > 0 && { forests }),
     ...(declared.size > 0 && { schemas }),
   };
+  const isEmpty = models.length + modules.length + rules.length + windows.length + forests.length + declared.size === 0;
+  return { id: isEmpty ? NO_ID : hashOfJson('sha3-256', manifestOf(parts)), filesId: filesIdOf(own), ...parts };
+}
+
+/** The value whose sorted JSON has the policy's id as its SHA3-256. */
+export function manifestOf(policy: Omit<Policy, 'id' | 'filesId'>): unknown[] {
+  const {
+    models,
+    modules,
+    thresholds,
+    confidenceThreshold,
+    windows = [],
+    rules,
+    lists = [],
+    forests = [],
+    schemas,
+  } = policy;
+  return [
+    'pq/policy/1',
+    models.map(({ key, kind }) => `${key} ${kind}`).sort(),
+    modules.toSorted(byName),
+    thresholds,
+    confidenceThreshold,
+    ...windows.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
+    ...(rules === undefined ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
+    ...forests.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
+    ...(schemas === undefined ? [] : [{ schemas }]),
+  ];
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {

@@ -147,14 +147,16 @@ export class DecisionsService {
   }
 
   async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
-    const { id, kind, key, votes, proof, sealed, wait } = request;
+    const { id, kind, key, votes, proof, sealed, signedVotes, wait } = request;
     const isByKey = kind !== '' || key !== '';
     if (isByKey) requireRole(caller, 'Get by key');
     if (isByKey && id !== '') throw new PqError('PROPOSAL_ID', 'Give either "id", or "kind" and "key".');
     if (votes) requireRole(caller, 'Get with votes');
+    if (signedVotes) requireRole(caller, 'Get with signed votes');
     const options = {
       votes,
       sealed,
+      signedVotes,
       proof: proof || sealed,
       checkpoint: request.checkpoint || undefined,
       visibility: this.#visibilityOf(caller),

@@ -54,6 +54,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
   'Verify decisions:': {
     verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
     proof: async () => (await import('./commands/checkpoint.ts')).addProofCommand,
+    policy: async () => (await import('./operator/policy.ts')).addPolicyCommand,
     checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
   },
   'Other commands:': {

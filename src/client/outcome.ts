@@ -104,6 +104,10 @@ export interface Outcome {
   /** For `Verifier.verifyProof` and `pq verify`. Absent until the decision is certified. */
   readonly proof?: Uint8Array;
   readonly evidence?: Evidence;
+  /** With the option `signedVotes`: the members' signatures over their verdicts and policies. `verifyAnswer` reads them. */
+  readonly signedVotes?: Uint8Array;
+  /** In place of `signedVotes`, why there are none: the node has deleted the blocks, nobody has voted, or the search was too long. */
+  readonly signedVotesProblem?: 'BLOCKS_DELETED' | 'NO_VOTES' | 'TOO_MANY_BLOCKS';
 }
 
 /** A final decision that a commit holds. */

@@ -34,12 +34,16 @@ import { maskedRecordOf } from './masking.ts';
 import type { OutcomeDetails, Outcomes } from './outcomes.ts';
 import type { PendingRecords } from './pending.ts';
 import { keyTakenOutsideScope, type Repeat, repeatOf, type Salting, saltingFor, saltOf } from './repeats.ts';
+import { type SignedVotesParts, signedVotesOf } from './signed-votes.ts';
 import type { SubmitQueue } from './submit-queue.ts';
 import type { WaitingCalls } from './waiting-calls.ts';
 
 const NO_DECISIONS = ([] as ArchivedDecision[]).values();
 
-export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | 'agent' | 'randomSalt' | 'plainKinds'> {
+export interface RecordServiceParts
+  extends Salting,
+    Pick<SignedVotesParts, 'store'>,
+    Pick<NodeParts, 'clock' | 'agent' | 'randomSalt' | 'plainKinds'> {
   readonly rules: DecisionRules;
   readonly windows: Pick<Windows, 'setOf'>;
   readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'checkpoints'>;
@@ -94,6 +98,12 @@ export interface WaitOptions {
   readonly timeout?: number | undefined;
   /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined;
+}
+
+interface GetDetails extends WaitOptions, OutcomeDetails {
+  readonly checkpoint?: string | undefined;
+  /** They tell of other records too, so the caller must be allowed to read all. */
+  readonly signedVotes?: boolean | undefined;
 }
 
 /** A record with the same salt and expiry has the same id. */
@@ -220,11 +230,13 @@ export class RecordService {
    * `PROPOSAL_ID`, `NODE_BUSY` when too many calls wait, and `PROPOSAL_UNKNOWN` when nothing is known of it: that does not mean refused.
    * `checkpoint`: the range of a checkpoint, to which the proofs then lead.
    */
-  async get(
-    which: string | RecordName,
-    { checkpoint, ...options }: WaitOptions & OutcomeDetails & { readonly checkpoint?: string | undefined } = {},
-  ): Promise<Outcome> {
+  async get(which: string | RecordName, { checkpoint, signedVotes, ...options }: GetDetails = {}): Promise<Outcome> {
     const { freshness, waiting, outcomes } = this.#parts;
+    if (signedVotes === true) {
+      const outcome = await this.get(which, { ...options, checkpoint, proof: true });
+      const decision = outcome.proof && this.#parts.archivist.reader.byId(parseId(outcome.id));
+      return decision ? { ...outcome, ...(await signedVotesOf(this.#parts, decision)) } : outcome;
+    }
     if (checkpoint !== undefined) {
       spansOf(checkpoint);
       return outcomes.covered(await this.get(which, { ...options, proof: true, sealed: true }), checkpoint);

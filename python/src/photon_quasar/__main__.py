@@ -35,6 +35,8 @@ print("VERIFIED" if answer.verified else "INCOMPLETE", answer.act, answer.id)
 print(json.dumps(answer.record or {"kind": answer.kind, "key": answer.key}))
 if answer.plain:
     print(json.dumps(answer.plain))
+for vote in answer.signed_votes or []:
+    print(json.dumps(vote.validator), vote.verdict, vote.policy)
 unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", *([] if answer.kind else ["kind"])]
 if unchecked := [name for name in unproved if name in raw]:
     print("Not checked, except as far as they give act:", ", ".join(unchecked), file=sys.stderr)

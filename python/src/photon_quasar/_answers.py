@@ -13,6 +13,7 @@ from ._errors import reading
 from ._masks import is_plain_of, needs_mask
 from ._proofs import Chain, Decision, require, sha3
 from ._records import Json, canonical, plain_record
+from ._votes import SignedVote, agree, signed_votes
 
 DECISIONS = {1: "APPROVED", 2: "REJECTED", 3: "CONFLICT", 4: "EXPIRED"}
 REASONS = ["QUORUM", "MALFORMED", "CLAIMED", "TIMEOUT", "SPLIT", "EPOCH", "POOLED"]
@@ -29,6 +30,7 @@ class Answer:
 
     `verified` says that proofs show `act`. `raw` is the node's whole answer, also with fields that no proof covers.
     For a masked kind, `key` and `record` are masked. Their owner also gets `plain_key` and the record `plain`.
+    `signed_votes` are those of an answer with `signedVotes`. `verified` is false if they lack needed approvals.
     """
 
     id: str
@@ -43,6 +45,7 @@ class Answer:
     raw: Json = field(repr=False)
     plain_key: str | None = field(default=None, repr=False)
     plain: Json | None = field(default=None, repr=False)
+    signed_votes: list[SignedVote] | None = field(default=None, repr=False)
 
 
 def shown_in(raw: Json) -> Json:
@@ -169,7 +172,12 @@ class Verifier:
             shown["cursor"] = cursor_of(ruling)
         if record is None and "key" not in answer:
             shown["kind"] = None
-        return Answer(shown["id"], act, act == proved, raw=answer, **shown_in(shown))
+        votes, is_whole = None, True
+        if answer.get("signedVotes") not in (None, "", []):
+            votes, is_whole = signed_votes(self._chain, decision, b64decode(answer["signedVotes"], validate=True))
+            match(agree(answer.get("votes") or [], votes), "votes")
+        verified = act == proved and is_whole
+        return Answer(shown["id"], act, verified, raw=answer, signed_votes=votes, **shown_in(shown))
 
     def _act(self, answer: Json, decision: Decision, sender: bytes | None) -> tuple[str | None, Decision | None]:
         """The act that the proofs show, and the ruling that gave a YES."""

@@ -4,6 +4,7 @@ import hashlib
 import struct
 import threading
 from collections import namedtuple
+from collections.abc import Sequence
 from functools import lru_cache
 from itertools import pairwise
 from typing import Any
@@ -26,9 +27,9 @@ LEAF = struct.Struct("<32sBBHI")
 COMMIT = struct.Struct("<Q32s38xQ32x32s64xI32s32s32s")
 
 Commit = namedtuple("Commit", "number previous time_ms decisions_root epoch committee next_committee chain")
-Committee = namedtuple("Committee", "first_commit stakes keys")
+Committee = namedtuple("Committee", "first_commit stakes keys names required")
 # Only an archive proof shows the sender, which is the hash of the record's key.
-Decision = namedtuple("Decision", "id decision reason confidence receipt commit position time_ms sender")
+Decision = namedtuple("Decision", "id decision reason confidence receipt commit position time_ms sender epoch")
 
 
 def sha3(*parts: bytes) -> bytes:
@@ -72,9 +73,13 @@ def parent(left: bytes, right: bytes) -> bytes:
 
 
 def merkle_root(leaf: bytes, position: int, count: int, path: bytes) -> bytes:
+    return root_above(sha3(b"\0", leaf), position, count, path)
+
+
+def root_above(node: bytes, position: int, count: int, path: bytes) -> bytes:
+    """`node` is the hash of a leaf."""
     require(position < count, "PROOF_POSITION", "The path begins outside its tree")
     siblings = fixed_items(path, 32)
-    node = sha3(b"\0", leaf)
     width = count
     while width > 1:
         if position % 2:
@@ -87,6 +92,14 @@ def merkle_root(leaf: bytes, position: int, count: int, path: bytes) -> bytes:
     return sha3(b"\2", struct.pack("<I", count), node)
 
 
+def quorum_of(stakes: Sequence[int]) -> int:
+    return sum(stakes) - (sum(stakes) - 1) // 3
+
+
+def required_of(stakes: Sequence[int], per_mille: int) -> int:
+    return max(quorum_of(stakes), (sum(stakes) * per_mille + 999) // 1000)
+
+
 class Chain:
     """The committees of one network, and the decisions that they have signed."""
 
@@ -96,7 +109,9 @@ class Chain:
         self.id = sha3(rfc8785.dumps(genesis))
         stakes = [each["stake"] for each in genesis["validators"]]
         keys = [bytes.fromhex(each["publicKey"]) for each in genesis["validators"]]
-        self.committees = [Committee(1, stakes, keys)]
+        names = [each["name"] for each in genesis["validators"]]
+        required = required_of(stakes, genesis["parameters"]["requiredVotesPerMille"])
+        self.committees = [Committee(1, stakes, keys, names, required)]
         self._lock = threading.Lock()
         self._certified = lru_cache(REMEMBERED_CERTIFICATES)(self._check_certificate)
 
@@ -106,9 +121,11 @@ class Chain:
             commit, *later = self._commits(certificate)
             require(not later and commit.next_committee != commit.committee, "CLOSING_NOT_LAST", "No epoch ends here")
             require(sha3(members) == commit.next_committee, "CLOSING_COMMITTEE", "The commit names other members")
-            validators = [container(each, "* Q 1952s 64s") for each in variable_items(container(members, "* 20s")[0])]
-            _, stakes, keys, _ = zip(*validators, strict=True)
-            committee = Committee(commit.number + 1, stakes, keys)
+            encoded, _, per_mille, _ = container(members, "* H H 16s")
+            validators = [container(each, "* Q 1952s 64s") for each in variable_items(encoded)]
+            names, stakes, keys, _ = zip(*validators, strict=True)
+            required = required_of(stakes, per_mille)
+            committee = Committee(commit.number + 1, stakes, keys, [name.decode() for name in names], required)
             with self._lock:
                 if commit.epoch + 1 == len(self.committees):
                     self.committees.append(committee)
@@ -125,7 +142,7 @@ class Chain:
         commit = self._commits(certificate)[0]
         root = merkle_root(leaf, position, count, path)
         require(root == commit.decisions_root, "PROOF_ROOT", "The commit does not have this decision")
-        return Decision._make((*LEAF.unpack(leaf), commit.number, position, commit.time_ms, None))
+        return Decision._make((*LEAF.unpack(leaf), commit.number, position, commit.time_ms, None, commit.epoch))
 
     def _archived(self, proof: bytes) -> Decision:
         seal, entry, *paths = container(proof, "* * I I * I I *")
@@ -139,7 +156,8 @@ class Chain:
         self._check_range(epoch, first, last)
         page = merkle_root(entry, *paths[:3])
         require(merkle_root(page, *paths[3:]) == root, "PROOF_ROOT", "The segment does not have this decision")
-        return Decision._make((*LEAF.unpack(leaf), commit, position, time_ms, key_hash if any(key_hash) else b""))
+        sender = key_hash if any(key_hash) else b""
+        return Decision._make((*LEAF.unpack(leaf), commit, position, time_ms, sender, epoch))
 
     def _commits(self, certificate: bytes) -> list[Commit]:
         commits = self._certified(certificate)
@@ -170,10 +188,10 @@ class Chain:
     def _check_quorum(self, epoch: int, signed: list[tuple[int, bytes, bytes]], context: bytes, prefix: str) -> None:
         if epoch >= len(self.committees):
             raise PqError("CERTIFICATE_EPOCH", f"Epoch {epoch} is unknown: give the file of pq committee chain.")
-        _, stakes, keys = self.committees[epoch]
+        _, stakes, keys, *_ = self.committees[epoch]
         authors = [author for author, _, _ in signed]
         require(authors == sorted(set(authors)), f"{prefix}_SIGNER", "The signers are repeated or out of order")
-        quorum = sum(stakes) - (sum(stakes) - 1) // 3
+        quorum = quorum_of(stakes)
         require(sum(stakes[each] for each in authors) >= quorum, f"{prefix}_STAKE", "The signers are no quorum")
         try:
             for author, signature, digest in signed:

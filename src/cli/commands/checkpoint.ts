@@ -18,6 +18,12 @@ interface ApiOptions extends TargetOptions {
   readonly out: string;
 }
 
+const NO_SIGNED_VOTES: Readonly<Record<string, string>> = {
+  BLOCKS_DELETED: 'this node no longer has the blocks. Another member may keep them for longer.',
+  NO_VOTES: 'no member has voted on the proposal.',
+  TOO_MANY_BLOCKS: 'too many blocks lie between the proposal and its decision.',
+};
+
 export function addCheckpointCommand(program: Command): void {
   withApi(program.command('checkpoint'))
     .description('write a small file that fixes all sealed decisions, so that stolen old keys cannot rewrite them')
@@ -35,6 +41,10 @@ export function addProofCommand(program: Command): void {
     .argument('<id>', 'id of the proposal, 64 hex digits', proposalId)
     .option('--checkpoint <file>', 'the checkpoint that the proof must lead to')
     .option('--votes', 'add the record and the votes; a client needs the role read')
+    .option(
+      '--signed-votes',
+      'as --votes, and add the signatures over each verdict and policy; a client must read all records',
+    )
     .action(writeProof);
 }
 
@@ -79,11 +89,11 @@ async function writeCheckpoint(
 
 async function writeProof(
   bytes: Uint8Array,
-  options: ApiOptions & { readonly checkpoint?: string; readonly votes?: boolean },
+  options: ApiOptions & { readonly checkpoint?: string; readonly votes?: boolean; readonly signedVotes?: boolean },
 ): Promise<void> {
-  const { out, votes } = options;
+  const { out, signedVotes, votes = signedVotes } = options;
   const checkpoint = options.checkpoint === undefined ? undefined : await readCheckpoint(options.checkpoint);
-  const request = { id: toHex(bytes), sealed: true, votes, checkpoint: checkpoint?.document.range };
+  const request = { id: toHex(bytes), sealed: true, votes, signedVotes, checkpoint: checkpoint?.document.range };
   const answer = await (await nodeOf(options)).call<JsonProposal>('Get', request, MAX_WAIT_MS);
   if (answer.proof === undefined) {
     throw new PqError('PROOF_NONE', 'There is no proof: the decision is not final yet, or no commit holds it.');
@@ -98,4 +108,7 @@ async function writeProof(
   }
   replaceJsonFile(out, answer);
   new Terminal(process.stdout, process.env).line(`${out}: a decision of commit ${commit}. Check it with pq verify.`);
+  if (answer.signedVotesProblem === undefined) return;
+  const why = NO_SIGNED_VOTES[answer.signedVotesProblem] ?? 'the node gives none.';
+  new Terminal(process.stderr, process.env).line(`It has no signed votes, because ${why}`);
 }

@@ -6,6 +6,7 @@ import { receiptName } from '../../app/application.ts';
 import { recordText } from '../../app/record-format.ts';
 import { DECISION_FIELDS, fieldsOf } from '../../client/http/answer-fields.ts';
 import { AnswerVerifier, type VerifiedAnswer } from '../../client/http/answer-verifier.ts';
+import type { SignedScore } from '../../client/http/answer-votes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -30,7 +31,7 @@ import { harmless, Terminal } from '../ui/terminal.ts';
 
 /** Errors that a chain of epochs, or a newer chain, may solve. */
 const OTHER_EPOCH = new Set(['CERTIFICATE_EPOCH', 'EVIDENCE_EPOCH']);
-const MAX_CERTIFICATE_BYTES = 4 * 1024 * 1024;
+const MAX_CERTIFICATE_BYTES = 16 * 1024 * 1024;
 
 /** The bytes of a certificate or proof, and the other fields of the file if it is JSON. */
 interface Content {
@@ -160,6 +161,7 @@ function incomplete(shown: VerifiedAnswer, { fields, bytes }: Content): Incomple
   const unproved = ['kind', 'key', 'plainKey', 'act'].filter(
     (field) => shown.unchecked.includes(field) || (field === 'act' && shown.act === undefined),
   );
+  if (shown.lacksApprovals) unproved.push('signedVotes');
   if ('act' in fields && unproved.includes('key')) {
     const reason = 'No proof shows the key of this answer: do not use it. Get it again, and keep its field "evidence".';
     return { verified: false, code: 'PROOF_INCOMPLETE', reason };
@@ -169,6 +171,7 @@ function incomplete(shown: VerifiedAnswer, { fields, bytes }: Content): Incomple
       'The record shows kind and key: get it with pq proof ID --votes, or with "votes": true in Get. If it is deleted, ask by kind and key.',
     unproved.includes('plainKey') &&
       'The field "plain" shows the plain key: call Get with "votes": true at the member that has masked the record.',
+    shown.lacksApprovals && 'The signed approvals have too little stake for this decision: get them from another node.',
     unproved.includes('act') &&
       (shown.act === undefined
         ? 'Only a ruling or a winner proves whether to act on an undecided record: call Get with "proof": true after its review.'
@@ -363,4 +366,13 @@ function printDecision(terminal: Terminal, answer: VerifiedAnswer): void {
     terminal.line(`  winner      ${winner} has the key${copyOf === undefined ? '' : ', and the same record'}`);
   const votes = archived?.votes.map(({ validator, verdict }) => `${validator} ${verdict}`);
   if (votes !== undefined) terminal.line(`  votes       ${harmless(votes.join(', ')) || 'none'}`);
+  for (const [i, { validator, verdict, policy }] of (answer.signedVotes ?? []).entries()) {
+    terminal.line(`  signed by   ${harmless(validator)}: ${verdict}, ${scoreText(answer.signedScores![i]!)}`);
+    terminal.line(`    policy    ${policy}`);
+  }
+}
+
+function scoreText({ p, confidence, records }: SignedScore): string {
+  if (p !== undefined) return `p about ${p.toPrecision(3)}`;
+  return `confidence ${confidence}${records === 1 ? '' : `, the mean for ${records} records`}`;
 }

@@ -118,6 +118,8 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     example: '--home alice',
     usual: ['--json'],
   },
+  policy: { isRare: true },
+  'policy show': { example: '3f9a51c07be2d684 --home alice', usual: ['--out', '--json'] },
   clock: { isRare: true },
   'clock confirm': { example: '--home alice --now 2030-01-31T14:05Z' },
   config: { isRare: true, summary: 'print the settings of a home', example: '--home alice', usual: ['--json'] },

@@ -19,6 +19,7 @@ export const DECISION_FIELDS = [
   'record',
   'plain',
   'plainKey',
+  'signedVotes',
 ];
 /** The fields by which a decision is found. A proof covers some of them. */
 const INDEX_FIELDS = ['kind', 'key', 'decideTime', 'decidedMs', 'cursor', 'proposer'];
@@ -29,7 +30,7 @@ export const RULING_FIELDS = ['state', 'answer', 'ruling', 'ruleTime', 'ruledMs'
 const EVIDENCE_FIELDS = ['winner', 'copyOf', 'head', 'winnerProof', 'winnerHead', 'winnerSalt', 'rejection'];
 const CHECKED_NAMES = new Map(
   [DECISION_FIELDS, SUBMISSION_FIELDS, INDEX_FIELDS, VOTE_FIELDS, RULING_FIELDS, EVIDENCE_FIELDS]
-    .concat([['review', 'commit', 'proof', 'votes']])
+    .concat([['review', 'commit', 'proof', 'votes', 'signedVotes', 'model']])
     .flat()
     .map((name) => [folded(name), name]),
 );

@@ -26,6 +26,14 @@ import {
   VOTE_FIELDS,
   withoutEmpty,
 } from './answer-fields.ts';
+import {
+  coversDecision,
+  type ShownVotes,
+  type SignedScore,
+  type SignedVote,
+  shownVotesOf,
+  uncheckedBeside,
+} from './answer-votes.ts';
 
 /** A submitted record. The same salt and expiry in every repetition make it the same proposal at every node. */
 export interface Submission {
@@ -64,6 +72,12 @@ export interface VerifiedAnswer extends VerifiedDecision {
     readonly commit: number;
     readonly timeMs: number;
   };
+  /** If the answer has `signedVotes`: each shown member's verdict and policy, in the order of the committee. */
+  readonly signedVotes?: readonly SignedVote[];
+  /** With `signedVotes`, in the same order. */
+  readonly signedScores?: readonly SignedScore[];
+  /** True if `signedVotes` lack approvals that the decision needed. `verified` is false then. */
+  readonly lacksApprovals?: true;
   /** The fields of the answer that no proof covers, such as `winner`, and `votes` without an archive proof. They are only the word of the node. */
   readonly unchecked: readonly string[];
 }
@@ -121,7 +135,7 @@ export class AnswerVerifier extends Verifier {
    * Test `verified` of the result: it is false if the answer's kind, key or `act` is only the word of the node.
    *
    * Throws `PROOF_NONE` without a proof, `PROOF_ID` for an answer about another proposal, `PROOF_MISMATCH` for a field that differs from
-   * the proof, and the codes of {@link Verifier.verifyProof}.
+   * the proof, `VOTES_…` for wrong `signedVotes`, and the codes of {@link Verifier.verifyProof}.
    */
   async verifyAnswer(answer: object, expected: ExpectedAnswer = {}): Promise<VerifiedAnswer> {
     const said = fieldsOf(answer);
@@ -159,7 +173,9 @@ export class AnswerVerifier extends Verifier {
       if (!(field in said) || said[field] === value || (field === 'commit' && said[field] === String(value))) continue;
       throw mismatch(field, value);
     }
+    const signed = await this.#signedVotesOf(shown, said.signedVotes);
     const checked = [
+      ...(signed === undefined ? [] : ['signedVotes']),
       ...['proof', 'evidence', ...Object.keys(proved)],
       ...(record === undefined ? [] : SUBMISSION_FIELDS),
       ...(plain === undefined ? [] : ['plain', 'plainKey']),
@@ -167,9 +183,14 @@ export class AnswerVerifier extends Verifier {
     ];
     const verified =
       act !== undefined &&
+      signed?.lacksApprovals !== true &&
       ['act', 'kind', 'key', 'plainKey'].every((field) => !(field in said) || checked.includes(field));
     const unchecked = Object.keys(said).flatMap((field) => {
-      if (field === 'votes' && shown.archived !== undefined) return uncheckedOfVotes(said.votes, shown.archived.votes);
+      if (field === 'votes' && (shown.archived ?? signed) !== undefined) {
+        const byArchive = shown.archived && uncheckedOfVotes(said.votes, shown.archived.votes);
+        const bySigned = signed && uncheckedBeside(said.votes, signed.signedVotes);
+        return bySigned === undefined || bySigned.includes('votes') ? (byArchive ?? ['votes']) : bySigned;
+      }
       if (field === 'review' && ruling !== undefined) {
         const covered = ruling.isNamed ? RULING_FIELDS : ['state', 'answer', 'verified'];
         return Object.keys(review).flatMap((name) => (covered.includes(name) ? [] : `review.${name}`));
@@ -178,11 +199,25 @@ export class AnswerVerifier extends Verifier {
     });
     const { index: commit, timestampMs: timeMs } = ruling?.shown.commit ?? shown.commit;
     return {
-      ...{ ...shown, ...rival, verified, accepted: outcome.accepted, unchecked },
+      ...{ ...shown, ...rival, ...signed, verified, accepted: outcome.accepted, unchecked },
       ...(act && { act }),
       ...(record && { record }),
       ...(plain && { plain }),
       ...(ruling && { ruling: { id: ruling.shown.decision.id, answer: ruling.answer, commit, timeMs } }),
+    };
+  }
+
+  async #signedVotesOf(
+    shown: VerifiedDecision,
+    said: unknown,
+  ): Promise<(ShownVotes & Pick<VerifiedAnswer, 'lacksApprovals'>) | undefined> {
+    if (said === undefined) return undefined;
+    const bytes = bytesOf(said);
+    if (bytes === undefined) throw mismatch('signedVotes', undefined);
+    const { votes, committee } = await this.checkVotes(bytes, shown);
+    return {
+      ...shownVotesOf(votes, committee),
+      ...(!coversDecision(votes, committee, shown) && { lacksApprovals: true }),
     };
   }
 

@@ -131,11 +131,22 @@ export class Connection implements Decisions, Reviewing {
 
   get(which: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
     if (typeof which === 'object' && which !== null)
-      return this.#getByKey(which, options.sealed || options.checkpoint ? { ...options, proof: true } : options);
+      return this.#getByKey(
+        which,
+        options.sealed || options.checkpoint || options.signedVotes ? { ...options, proof: true } : options,
+      );
     const id = String(which).toLowerCase();
     const { timeout = 0, votes = false, proof = false, sealed, checkpoint, signal } = options;
     return this.#ask(timeout, signal, async (node, waitMs) => {
-      const request = { id, wait: durationOf(waitMs), votes, proof, ...(sealed && { sealed }), checkpoint };
+      const request = {
+        id,
+        wait: durationOf(waitMs),
+        votes,
+        proof,
+        ...(sealed && { sealed }),
+        checkpoint,
+        ...(options.signedVotes && { signedVotes: true }),
+      };
       const answer = await node.call<JsonProposal>('Get', request, waitMs, signal);
       requireAbout(id, answer);
       const checked = await this.#checker?.check(node, answer, id, { signal, hasAskedVotes: votes });
@@ -154,6 +165,7 @@ export class Connection implements Decisions, Reviewing {
         wait: durationOf(waitMs),
         ...this.#detailsFor(options),
         ...(options.sealed && { sealed: true }),
+        ...(options.signedVotes && { signedVotes: true }),
         checkpoint: options.checkpoint,
       };
       const outcome = await this.#checked(node, await node.call<JsonProposal>('Get', request, waitMs, signal), options);

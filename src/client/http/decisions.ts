@@ -43,6 +43,8 @@ export interface GetOptions {
   readonly proof?: boolean;
   /** As `proof`, but prefers an archive proof, which covers the votes too. There is one once the decision's segment is sealed. */
   readonly sealed?: boolean;
+  /** Adds the proof, and the votes as the members have signed them. The client needs the role `read` for all records. */
+  readonly signedVotes?: boolean;
   /** The `range` of a checkpoint. Adds the proof that a verifier with this checkpoint needs. */
   readonly checkpoint?: string;
   readonly signal?: AbortSignal;

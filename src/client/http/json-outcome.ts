@@ -31,6 +31,8 @@ export interface JsonProposal {
   readonly client?: string;
   readonly review?: JsonReview;
   readonly evidence?: JsonEvidence;
+  readonly signedVotes?: string;
+  readonly signedVotesProblem?: NonNullable<Outcome['signedVotesProblem']>;
 }
 
 interface JsonReview extends Pick<Review, 'state' | 'answer' | 'ruling' | 'case' | 'cause' | 'earlier'> {
@@ -79,6 +81,8 @@ export function outcomeOf(proposal: JsonProposal): Outcome {
     ...(proposal.evidence && { evidence: evidenceOf(proposal.evidence) }),
     ...(votes && { votes: votes.map(voteOf) }),
     ...(proof && { proof: fromBase64(proof) }),
+    ...(proposal.signedVotes && { signedVotes: fromBase64(proposal.signedVotes) }),
+    ...(proposal.signedVotesProblem && { signedVotesProblem: proposal.signedVotesProblem }),
     ...(record && { record }),
     ...(proposal.plainKey && { plainKey: proposal.plainKey }),
     ...(proposal.plain && { plain: { record: proposal.plain.record, salt: fromBase64(proposal.plain.salt ?? '') } }),

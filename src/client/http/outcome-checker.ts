@@ -80,6 +80,8 @@ export class OutcomeChecker {
       ...(answer.plain && shown.plain && { plain: { record: shown.plain, salt: told.plain!.salt } }),
       ...(shown.plain?.key && { plainKey: shown.plain.key }),
       ...(votes && { votes }),
+      ...(told.signedVotes && { signedVotes: told.signedVotes }),
+      ...(told.signedVotesProblem && { signedVotesProblem: told.signedVotesProblem }),
       ...((shown.winner ?? winner) && { winner: (shown.winner ?? winner)! }),
       ...((shown.copyOf ?? copyOf) && { copyOf: (shown.copyOf ?? copyOf)! }),
       ...(review && { review: checkedReview(review, shown) }),

@@ -58,9 +58,3 @@ export function recast(slot: number, author: number, ballot: number): TallyVote 
     abstains: opinion === OPINION.ABSTAIN ? FIRST_BIT : NO_BITS,
   };
 }
-
-/** True if the lists of a vote fit its target. Otherwise the vote is ignored, but the block that carries it stays valid. */
-export function fits(vote: Vote, proposals: number): boolean {
-  const { rejects, abstains, logits } = vote;
-  return [rejects, abstains, logits].every(({ length }) => length === 0 || length === proposals);
-}

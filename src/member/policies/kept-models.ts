@@ -38,7 +38,7 @@ export class KeptModels {
   async keep(model: Model): Promise<void> {
     const { source } = model;
     const key = modelKeyOf(model);
-    if (source === undefined || (await this.#wholeCopy(key)) !== undefined) return;
+    if (source === undefined || (await wholeCopyIn(this.#folder, key)) !== undefined) return;
     const files = await filesOf(source, model.sha256);
     const [folder, unfinished] = [join(this.#folder, key), join(this.#folder, 'unfinished')];
     await rm(unfinished, { recursive: true, force: true });
@@ -66,19 +66,10 @@ export class KeptModels {
   }
 
   async #openCopy(key: string, name: string): Promise<Model | undefined> {
-    const { files, card, sample, operators = [] } = (await this.#wholeCopy(key)) ?? {};
+    const { files, card, sample, operators = [] } = (await wholeCopyIn(this.#folder, key)) ?? {};
     if (files === undefined) return undefined;
     const options = { name, pool: this.#pools.main, allowOperators: operators, sample, ...(card && { card }) };
     return openModelFile(join(this.#folder, key, 'files', files[0]!.name), options);
-  }
-
-  async #wholeCopy(key: string): Promise<Manifest | undefined> {
-    const read = (...names: string[]): Promise<Buffer> =>
-      readFile(join(this.#folder, key, ...names)).catch(() => Buffer.alloc(0));
-    const manifest = contentOf<Manifest>(await read('model.json'));
-    for (const file of manifest?.files ?? [])
-      if (hash('sha256', await read('files', file.name)) !== file.sha256) return undefined;
-    return manifest;
   }
 
   get hasTooManyOpen(): boolean {
@@ -103,6 +94,16 @@ export class KeptModels {
       }
     }
   }
+}
+
+/** The manifest of a model's copy; undefined if the copy is missing or damaged. */
+export async function wholeCopyIn(folder: string, key: string): Promise<Manifest | undefined> {
+  const read = (...names: string[]): Promise<Buffer> =>
+    readFile(join(folder, key, ...names)).catch(() => Buffer.alloc(0));
+  const manifest = contentOf<Manifest>(await read('model.json'));
+  for (const file of manifest?.files ?? [])
+    if (hash('sha256', await read('files', file.name)) !== file.sha256) return undefined;
+  return manifest;
 }
 
 async function filesOf(

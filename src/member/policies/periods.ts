@@ -25,10 +25,15 @@ interface Entry {
 
 /** The policy that the node of this folder has used last. */
 export function lastPolicyIn(folder: string): Policy | undefined {
+  return withPeriods(folder, (periods) => periods.at(Number.POSITIVE_INFINITY)?.policy);
+}
+
+/** Undefined if the folder is missing. */
+export function withPeriods<Result>(folder: string, read: (periods: Periods) => Result): Result | undefined {
   if (!existsSync(folder)) return undefined;
   const disk = new ArchiveDirectory(folder);
   try {
-    return new Periods(disk).at(Number.POSITIVE_INFINITY)?.policy;
+    return read(new Periods(disk));
   } finally {
     disk.close();
   }
@@ -62,6 +67,14 @@ export class Periods {
     const name = `${String(fromMs).padStart(15, '0')}-${id}-${filesId}.policy`;
     writeJson(this.#disk, name, policy);
     this.#entries.push({ name, fromMs, id, filesId });
+  }
+
+  /** The periods of the policies whose ids begin with this text, oldest first. A damaged file is left out. */
+  all(beginning: string): Period[] {
+    return this.#entries.flatMap(({ id, name, fromMs }, i) => {
+      const policy = id.startsWith(beginning.slice(0, id.length)) ? readJson<Policy>(this.#disk, name) : undefined;
+      return policy?.id.startsWith(beginning) ? { policy, fromMs, untilMs: this.#entries[i + 1]?.fromMs } : [];
+    });
   }
 
   /** The period at a time, or else the first one. */

@@ -37,6 +37,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['Checkpoint', OUTCOME],
 
   ['Get with votes', READ],
+  ['Get with signed votes', READ],
   ['Get by key', READ],
   ['List', READ],
   ['ListLapsed', READ],
@@ -76,6 +77,8 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
 
 /** The calls whose answers come from the records of all clients together. A client with a scope or with kinds may not make them. */
 const ABOUT_ALL_RECORDS: ReadonlySet<string> = new Set([
+  // A header has the scores of other records too.
+  'Get with signed votes',
   'ShowWindows',
   'ImportWindows',
   'SharedModel',

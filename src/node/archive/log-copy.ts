@@ -3,12 +3,12 @@
  * older release. The votes are searched in the blocks, so those from before the oldest block are missing.
  */
 import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
-import { fits } from '../../consensus/focus/votes.ts';
 import { isFresh } from '../../consensus/prism/prism.ts';
 import { BALLOT_CONFIDENCE_BITS, type Kernels, OPINION } from '../../kernels/kernels.ts';
 import { bitAt, decodeOldBlock, digestKey } from '../../protocol/blocks/block.ts';
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { DecisionList } from '../../protocol/blocks/decisions.ts';
+import { fits } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { POOLED_RECORD_KIND } from '../../protocol/constants.ts';
 import type { Block, IdentifiedProposal, Vote } from '../../protocol/types.ts';

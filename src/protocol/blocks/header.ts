@@ -208,3 +208,9 @@ export function encodeFields(fields: HeaderFields): Uint8Array {
   writeFields(writer, fields);
   return writer.finish();
 }
+
+/** True if the lists of a vote fit its target. Otherwise the vote is ignored, but the block that carries it stays valid. */
+export function fits(vote: Vote, proposals: number): boolean {
+  const { rejects, abstains, logits } = vote;
+  return [rejects, abstains, logits].every(({ length }) => length === 0 || length === proposals);
+}

@@ -2,7 +2,8 @@
  * Checks the proofs of a network with its genesis document. This needs no node, no connection and no Node.js, so it runs in a browser too.
  * This file may import `src/protocol` and `src/kernels`. A test checks that nothing under it needs Node.js.
  */
-import { equalBytes, toHex } from '../../bytes.ts';
+
+import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { commitDigest, type ExecutedDecision } from '../blocks/commit.ts';
@@ -26,6 +27,7 @@ import {
   type SealHead,
   verifySeal,
 } from './seal.ts';
+import { type CheckedVote, decodeSignedVotes, verifySignedVotes } from './signed-votes.ts';
 
 /** The decisions of a commit share its certificate, so a verifier remembers the checks of so many. */
 const REMEMBERED_CERTIFICATES = 16;
@@ -184,6 +186,16 @@ export class Verifier {
     const { epoch, round, author } = await verifyEvidence(this.#kernels, committee, evidence, this.#check);
     const { name, stake } = committee.validators[author]!;
     return { epoch, round, signer: { index: author, name, stake } };
+  }
+
+  /** Checks encoded signed votes on a decision that this verifier has proved. Throws `VOTES_…` and `SSZ_…`. @internal */
+  protected async checkVotes(
+    bytes: Uint8Array,
+    { epoch, decision }: VerifiedDecision,
+  ): Promise<{ readonly votes: readonly CheckedVote[]; readonly committee: Committee }> {
+    const committee = this.#committees[epoch]!;
+    const asked = { id: fromHex(decision.id), verifySignature: this.#check };
+    return { committee, votes: await verifySignedVotes(this.#kernels, committee, decodeSignedVotes(bytes), asked) };
   }
 
   get #newest(): Committee {

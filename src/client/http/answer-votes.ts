@@ -1,0 +1,88 @@
+/** Holds the votes of an answer against its signed votes. It runs in a browser too. */
+import { toHex } from '../../bytes.ts';
+import { PqError } from '../../errors.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
+import type { BallotVerdict } from '../../protocol/proofs/archive-entry.ts';
+import type { CheckedVote } from '../../protocol/proofs/signed-votes.ts';
+import type { VerifiedDecision } from '../../protocol/proofs/verifier.ts';
+import { fieldsOf } from './answer-fields.ts';
+
+/** A vote as its member has signed it. It shows what the member declared, and not what it ran. */
+export interface SignedVote {
+  readonly validator: string;
+  readonly verdict: BallotVerdict;
+  /** The id of the member's policy: 64 hex digits. `pq policy show` prints the text behind it. */
+  readonly policy: string;
+}
+
+/** The numbers that a member has signed with its vote. */
+export interface SignedScore {
+  readonly validator: string;
+  /** The member's mean confidence in its verdicts on all `records` of the block, 0 … 1. */
+  readonly confidence: number;
+  readonly records: number;
+  /** P(should be rejected) of this record, rounded to 1/16 in log-odds. Most votes have it only if the scores in their block differ. */
+  readonly p?: number;
+}
+
+export interface ShownVotes {
+  readonly signedVotes: readonly SignedVote[];
+  readonly signedScores: readonly SignedScore[];
+}
+
+const ZERO_LOGIT = 128;
+const STEPS_PER_LOGIT = 16;
+/** An answer's `votes` name a policy by so many hex digits. */
+const SHORT_POLICY = 16;
+
+export function shownVotesOf(votes: readonly CheckedVote[], { validators }: Committee): ShownVotes {
+  return {
+    signedVotes: votes.map(({ author, verdict, policy }) => ({
+      validator: validators[author]!.name,
+      verdict,
+      policy: toHex(policy),
+    })),
+    signedScores: votes.map(({ author, confidence, proposals, logit }) => ({
+      validator: validators[author]!.name,
+      confidence: confidence / CONFIDENCE_MAX,
+      records: proposals,
+      ...(logit !== undefined && { p: 1 / (1 + Math.exp((ZERO_LOGIT - logit) / STEPS_PER_LOGIT)) }),
+    })),
+  };
+}
+
+/** False if a quorum has approved the proposal, and the signed approvals have too little stake for that. */
+export function coversDecision(
+  votes: readonly CheckedVote[],
+  committee: Committee,
+  { decision }: VerifiedDecision,
+): boolean {
+  if (decision.decision !== 'APPROVED' || decision.reason !== 'QUORUM') return true;
+  const approving = votes.filter(({ verdict }) => verdict === 'APPROVE');
+  return approving.reduce((sum, { author }) => sum + committee.validators[author]!.stake, 0) >= committee.requiredVotes;
+}
+
+/**
+ * The fields of an answer's `votes` that the signed votes do not cover. Throws `PROOF_MISMATCH` if a verdict or a policy is not the signed
+ * one, or if a member is named twice.
+ */
+export function uncheckedBeside(said: unknown, signed: readonly SignedVote[]): string[] {
+  if (!Array.isArray(said)) return ['votes'];
+  const unchecked = new Set<string>();
+  const seen = new Set<unknown>();
+  for (const { validator, verdict, model, ...others } of said.map((vote) => fieldsOf(vote as object))) {
+    const own = signed.find((vote) => vote.validator === validator);
+    const isOther =
+      own !== undefined &&
+      (verdict !== own.verdict || (model !== undefined && model !== own.policy.slice(0, SHORT_POLICY)));
+    if (isOther || seen.has(validator)) {
+      const message = 'The votes of the answer are not those that the members have signed: do not use this answer.';
+      throw new PqError('PROOF_MISMATCH', message, { field: 'votes' });
+    }
+    seen.add(validator);
+    if (own === undefined) unchecked.add('votes');
+    for (const field of Object.keys(others)) unchecked.add(`votes.${field}`);
+  }
+  return unchecked.has('votes') ? ['votes'] : [...unchecked];
+}

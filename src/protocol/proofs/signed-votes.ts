@@ -1,0 +1,229 @@
+/**
+ * Signed votes show how members have voted on one proposal, and which policy each has named. They are cut from block headers that the members
+ * have signed anyway. docs/protocol.md defines their bytes in section 6.
+ */
+import { equalBytes } from '../../bytes.ts';
+import { PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { bitAt, HEADER_CONTEXT, HEADER_DIGEST_PREFIX, HEADER_PREIMAGE_BYTES, headerPreimage } from '../blocks/block.ts';
+import { DIGEST_BYTES, encodeVotes, FIELDS_BYTES, fits, readFields, readVotes } from '../blocks/header.ts';
+import type { Committee } from '../committee/committee.ts';
+import { MAX_VALIDATORS, SIGNATURE_BYTES } from '../constants.ts';
+import { OFFSET_BYTES, SszReader, SszWriter } from '../ssz.ts';
+import type { Block, HeaderFields, Vote } from '../types.ts';
+import type { BallotVerdict } from './archive-entry.ts';
+import type { VerifySignature } from './certificate.ts';
+
+/** A block that has the proposal. `header`: the bytes from which its digest is made. */
+interface Carrier {
+  readonly header: Uint8Array;
+  readonly position: number;
+  readonly siblings: readonly Uint8Array[];
+}
+
+/** A block with a vote on a carrier. `votes`: the encoding of all its votes. */
+interface Voter {
+  readonly header: Uint8Array;
+  readonly votes: Uint8Array;
+  /** The position of the shown vote among them. */
+  readonly index: number;
+  readonly signature: Uint8Array;
+}
+
+export interface SignedVotes {
+  readonly carriers: readonly Carrier[];
+  /** Ascending by author. */
+  readonly voters: readonly Voter[];
+}
+
+/** One member's vote on the proposal. */
+export interface CheckedVote {
+  readonly author: number;
+  readonly policy: Uint8Array;
+  readonly verdict: BallotVerdict;
+  /** The mean over all `proposals` of the carrier, 0 … 10000. */
+  readonly confidence: number;
+  readonly proposals: number;
+  /** The byte of this proposal; undefined if the vote has no logits. */
+  readonly logit: number | undefined;
+}
+
+const FIXED_BYTES = 2 * OFFSET_BYTES;
+const CARRIER_FIXED_BYTES = HEADER_PREIMAGE_BYTES + 4 + OFFSET_BYTES;
+const VOTER_FIXED_BYTES = HEADER_PREIMAGE_BYTES + OFFSET_BYTES + 2 + SIGNATURE_BYTES;
+/** In a header, the hash of the parents comes first. */
+const VOTES_HASH_AT = FIELDS_BYTES + DIGEST_BYTES;
+const MAX_SIBLINGS = 32;
+const NODE_PREFIX = Uint8Array.of(1);
+const ROOT_PREFIX = Uint8Array.of(2);
+
+export function carrierOf(kernels: Kernels, block: Block, position: number): Carrier {
+  const siblings: Uint8Array[] = [];
+  let level: Uint8Array[] = block.payload.all().map(({ id }) => id);
+  for (let at = position; level.length > 1; at >>= 1) {
+    const sibling = level[at ^ 1];
+    if (sibling !== undefined) siblings.push(sibling);
+    level = parentsOf(kernels, level);
+  }
+  return { header: headerPreimage(kernels, block), position, siblings };
+}
+
+/** A last node without a partner moves up unchanged. */
+function parentsOf(kernels: Kernels, level: readonly Uint8Array[]): Uint8Array[] {
+  return Array.from({ length: (level.length + 1) >> 1 }, (_, i) => {
+    const right = level[2 * i + 1];
+    return right === undefined ? level[2 * i]! : kernels.sha3_256(NODE_PREFIX, level[2 * i]!, right);
+  });
+}
+
+export function voterOf(kernels: Kernels, block: Block, index: number): Voter {
+  return {
+    header: headerPreimage(kernels, block),
+    votes: encodeVotes(block.header.votes),
+    index,
+    signature: block.signature,
+  };
+}
+
+export function verdictAt({ rejects, abstains }: Vote, position: number): BallotVerdict {
+  if (bitAt(rejects, position)) return 'REJECT';
+  return bitAt(abstains, position) ? 'ABSTAIN' : 'APPROVE';
+}
+
+/**
+ * Checks that these are votes on proposal `id`, by members of this committee. Throws `VOTES_ORIGIN`, `VOTES_PATH`, `VOTES_AUTHOR`,
+ * `VOTES_TARGET`, `VOTES_SIGNATURE`, and `SSZ_…`.
+ */
+export async function verifySignedVotes(
+  kernels: Kernels,
+  committee: Committee,
+  { carriers, voters }: SignedVotes,
+  { id, verifySignature }: { readonly id: Uint8Array; readonly verifySignature: VerifySignature },
+): Promise<CheckedVote[]> {
+  const targets = carriers.map((carrier) => {
+    const { proposals, payloadRoot } = fieldsIn(committee, carrier.header);
+    const root = rootOf(kernels, id, carrier, proposals);
+    if (root === undefined || !equalBytes(root, payloadRoot)) refuse('VOTES_PATH', 'are about another proposal');
+    return { digest: kernels.sha3_256(HEADER_DIGEST_PREFIX, carrier.header), position: carrier.position, proposals };
+  });
+  const unused = new Set(targets);
+  const checked: CheckedVote[] = [];
+  for (const { header, votes, index, signature } of voters) {
+    const { author, modelId } = fieldsIn(committee, header);
+    if (author >= committee.size || author <= (checked.at(-1)?.author ?? -1))
+      refuse('VOTES_AUTHOR', 'have an author who is no member, is repeated, or is out of order');
+    const digest = kernels.sha3_256(HEADER_DIGEST_PREFIX, header);
+    const isListed = equalBytes(kernels.sha3_256(votes), header.subarray(VOTES_HASH_AT, VOTES_HASH_AT + DIGEST_BYTES));
+    const { publicKey } = committee.validators[author]!;
+    if (!isListed || (await verifySignature(publicKey, digest, HEADER_CONTEXT, signature)) !== true)
+      refuse('VOTES_SIGNATURE', 'are not those that their author has signed');
+    const vote = readVotes(new SszReader(votes), 0, votes.length)[index];
+    const target = vote && targets.find((each) => equalBytes(each.digest, vote.target.digest));
+    if (vote === undefined || target === undefined || !fits(vote, target.proposals))
+      refuse('VOTES_TARGET', 'have a vote that is not on this proposal');
+    unused.delete(target);
+    const { position, proposals } = target;
+    const verdict = verdictAt(vote, position);
+    checked.push({
+      author,
+      policy: modelId,
+      verdict,
+      confidence: vote.confidence,
+      proposals,
+      logit: vote.logits[position],
+    });
+  }
+  // No signature covers a carrier that nobody has voted on.
+  if (checked.length === 0 || unused.size > 0) refuse('VOTES_TARGET', 'have no vote on a block that they show');
+  return checked;
+}
+
+function fieldsIn(committee: Committee, header: Uint8Array): HeaderFields {
+  const fields = readFields(new SszReader(header));
+  const isOurs = equalBytes(fields.chainId, committee.chainId) && fields.epoch === committee.epoch;
+  if (!isOurs) refuse('VOTES_ORIGIN', 'are of another chain or epoch than the decision');
+  return fields;
+}
+
+/** The root of a payload. An id is the hash of its leaf already. Undefined unless the path fits its position. */
+function rootOf(
+  kernels: Kernels,
+  id: Uint8Array,
+  { position, siblings }: Carrier,
+  count: number,
+): Uint8Array | undefined {
+  if (position >= count) return undefined;
+  let top = id;
+  let used = 0;
+  for (let at = position, width = count; width > 1; at >>>= 1, width = Math.ceil(width / 2)) {
+    const isRight = at % 2 === 1;
+    if (!isRight && at + 1 === width) continue;
+    const sibling = siblings[used++];
+    if (sibling === undefined) return undefined;
+    top = isRight ? kernels.sha3_256(NODE_PREFIX, sibling, top) : kernels.sha3_256(NODE_PREFIX, top, sibling);
+  }
+  return used === siblings.length
+    ? kernels.sha3_256(ROOT_PREFIX, new SszWriter(4).u32(count).finish(), top)
+    : undefined;
+}
+
+function refuse(code: string, what: string): never {
+  throw new PqError(code, `The signed votes ${what}: do not use this answer.`);
+}
+
+export function encodeSignedVotes({ carriers, voters }: SignedVotes): Uint8Array {
+  const encodedCarriers = carriers.map(({ header, position, siblings }) => {
+    const path = new SszWriter(siblings.length * DIGEST_BYTES);
+    for (const sibling of siblings) path.vector(sibling, DIGEST_BYTES);
+    const writer = new SszWriter(CARRIER_FIXED_BYTES).vector(header, HEADER_PREIMAGE_BYTES);
+    return writer.u32(position).variable(path.finish()).finish();
+  });
+  const encodedVoters = voters.map(({ header, votes, index, signature }) => {
+    const writer = new SszWriter(VOTER_FIXED_BYTES).vector(header, HEADER_PREIMAGE_BYTES);
+    return writer.variable(votes).u16(index).vector(signature, SIGNATURE_BYTES).finish();
+  });
+  return new SszWriter(FIXED_BYTES).variable(listOf(encodedCarriers)).variable(listOf(encodedVoters)).finish();
+}
+
+function listOf(elements: readonly Uint8Array[]): Uint8Array {
+  const writer = new SszWriter(elements.length * OFFSET_BYTES);
+  for (const element of elements) writer.variable(element);
+  return writer.finish();
+}
+
+/** Checks only the encoding. All parts are views of `bytes`. Throws the codes of {@link SszReader}. */
+export function decodeSignedVotes(bytes: Uint8Array): SignedVotes {
+  const reader = new SszReader(bytes);
+  reader.enter(0, reader.length, FIXED_BYTES);
+  const carriersAt = reader.offset();
+  const votersAt = reader.offset();
+  return {
+    carriers: readList(reader, reader.enterElements(carriersAt, votersAt, MAX_VALIDATORS), readCarrier),
+    voters: readList(reader, reader.enterElements(votersAt, reader.length, MAX_VALIDATORS), readVoter),
+  };
+}
+
+function readList<Element>(
+  reader: SszReader,
+  bounds: readonly number[],
+  read: (reader: SszReader, start: number, end: number) => Element,
+): Element[] {
+  return bounds.slice(1).map((end, i) => read(reader, bounds[i]!, end));
+}
+
+function readCarrier(reader: SszReader, start: number, end: number): Carrier {
+  reader.enter(start, end, CARRIER_FIXED_BYTES);
+  const header = reader.vector(HEADER_PREIMAGE_BYTES);
+  const position = reader.u32();
+  const length = reader.enterList(reader.offset(), end, DIGEST_BYTES, MAX_SIBLINGS);
+  return { header, position, siblings: Array.from({ length }, () => reader.vector(DIGEST_BYTES)) };
+}
+
+function readVoter(reader: SszReader, start: number, end: number): Voter {
+  reader.enter(start, end, VOTER_FIXED_BYTES);
+  const header = reader.vector(HEADER_PREIMAGE_BYTES);
+  const votesAt = reader.offset();
+  const index = reader.u16();
+  const signature = reader.vector(SIGNATURE_BYTES);
+  return { header, votes: reader.raw(votesAt, end), index, signature };
+}

@@ -1,0 +1,60 @@
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { connect } from '../../src/index.ts';
+import { SOON, startMembers } from '../cli/members.ts';
+import { mainFile } from '../cli/program.ts';
+import { openShell, stepsOf, wholePatternOf } from './transcript.ts';
+
+const page = readFileSync(new URL('../../docs/verify.md', import.meta.url), 'utf8');
+const LOAN = { input: ['amount'], weights: [0], bias: -5 };
+
+test('an auditor follows verify.md after the model was replaced, and in a later epoch', async () => {
+  const configOf = (name, folder) => {
+    for (const file of ['fraud.onnx', 'fraud.onnx.json'])
+      cpSync(new URL(`../../examples/${file}`, import.meta.url), join(folder, name, file));
+    return 'models: [home:fraud.onnx, home:../alice.json]\nrules: {order: [{when: amount > 1e6, verdict: reject}]}';
+  };
+  const members = await startMembers({ alice: LOAN }, { configOf });
+  const { folder, pq } = members;
+  const order = { kind: 'order', data: { amount: 50, country: 'DE' } };
+  const client = await members.client('alice');
+  const { id } = await client.propose(order);
+  writeFileSync(join(folder, 'alice/fraud.onnx.json'), '{"kind": "order", "input": ["amount", "land"]}');
+  expect(await pq('model reload --home alice --force')).toMatchObject({ code: 0 });
+
+  const enter = openShell(folder);
+  await enter(`pq() { '${process.execPath}' '${mainFile()}' "$@"; }; ID=${id}`);
+  const outputs = [];
+  for (const { command, shown } of stepsOf(
+    page.slice(page.indexOf('## Audit a member'), page.indexOf('## In a program')),
+  )) {
+    const result = await enter(command);
+    expect(result, command).toEqual({ code: 0, output: expect.stringMatching(wholePatternOf(shown)) });
+    outputs.push(result.output);
+    const [, policy] = /policy +([0-9a-f]{64})/.exec(result.output) ?? [];
+    if (policy !== undefined) await enter(`POLICY=${policy}`);
+  }
+  const [, signed] = /policy +([0-9a-f]{64})/.exec(outputs[1]);
+  expect(outputs[3]).toContain(signed);
+  const shown = JSON.parse((await pq(`policy show ${signed.slice(0, 16)} --home alice --json`)).stdout);
+  expect(shown).toMatchObject({ id: signed, periods: [{ until: expect.any(String) }] });
+  expect(shown.models[0].keyText).toContain('"input":["amount","country"]');
+  const newest = JSON.parse((await pq('policy show --home alice --json')).stdout);
+  expect(newest.id).not.toBe(signed);
+  expect((await pq('policy show 00000000 --home alice')).stderr).toContain('POLICY_UNKNOWN');
+
+  for (const step of ['approve', 'propose'])
+    expect(await pq(`committee ${step} --home alice --stake alice=2`)).toMatchObject({ code: 0 });
+  await members.ready('alice');
+  const later = await client.propose({ kind: 'loan', data: { amount: 5 } });
+  await pq(`proof ${later.id} --signed-votes --home alice --out later.json`);
+  await pq('committee chain --home alice --out epochs.bin');
+  const report = JSON.parse((await pq('verify later.json --genesis genesis.json --epochs epochs.bin --json')).stdout);
+  expect(report).toMatchObject({ verified: true, epoch: 1, signedVotes: [{ validator: 'alice', policy: newest.id }] });
+
+  const { stdout } = await pq('clients add kiosk --role read --scope own --home alice');
+  const kiosk = await connect(members.apiOf('alice'), { token: /\S{32,}/.exec(stdout)[0] });
+  const refusal = () => kiosk.get(id, { signedVotes: true }).catch(({ code }) => code);
+  await expect.poll(refusal, SOON).toBe('CLIENT_DENIED');
+});
