@@ -33,8 +33,9 @@ export interface Policy {
   readonly filesId: string;
   readonly models: readonly PolicyModel[];
   readonly modules: readonly PolicyModule[];
-  /** Both are absent without rules. */
+  /** Absent if there are none. */
   readonly rules?: readonly PolicyRule[];
+  /** Absent without rules, unless a computed field or a window reads a list. */
   readonly lists?: readonly PolicyList[];
   readonly thresholds: ThresholdsByKind;
   readonly confidenceThreshold: number;
@@ -73,7 +74,8 @@ export function policyOf(
     thresholds,
     confidenceThreshold,
     ...(windows.length > 0 && { windows }),
-    ...(rules.length > 0 && { rules, lists }),
+    ...(rules.length > 0 && { rules }),
+    ...(rules.length + lists.length > 0 && { lists }),
     ...(forests.length > 0 && { forests }),
     ...(declared.size > 0 && { schemas }),
   };
@@ -89,7 +91,7 @@ export function manifestOf(policy: Omit<Policy, 'id' | 'filesId'>): unknown[] {
     thresholds,
     confidenceThreshold,
     windows = [],
-    rules,
+    rules = [],
     lists = [],
     forests = [],
     schemas,
@@ -101,7 +103,7 @@ export function manifestOf(policy: Omit<Policy, 'id' | 'filesId'>): unknown[] {
     thresholds,
     confidenceThreshold,
     ...windows.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
-    ...(rules === undefined ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
+    ...(rules.length + lists.length === 0 ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
     ...forests.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
     ...(schemas === undefined ? [] : [{ schemas }]),
   ];

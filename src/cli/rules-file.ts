@@ -44,6 +44,12 @@ export function readRulesFile(
   };
 }
 
+/** The setting `lists` of a file, which need not have rules. Throws `CONFIG_…` and the system's errors. */
+export function readLists(file: string): NonNullable<RuleSettings['lists']> {
+  const { lists } = fromFile(file);
+  return (lists !== undefined && parseSettings([{ name: 'lists', values: [lists], source: file }]).lists) || {};
+}
+
 /** As {@link readRulesFile}. The nodes of a test network also vote by the file's thresholds. */
 export function readTestnetRules(given: string): RuleSettings & Pick<Settings, 'thresholds' | 'confidenceThreshold'> {
   const file = existsSync(given) ? fromFile(given) : {};

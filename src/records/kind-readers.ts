@@ -11,6 +11,7 @@ import type { Rulebook } from './rules/rulebook.ts';
 import { type ReadCounts, type RecordEncoding, RecordScanner } from './scanner.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
 import { withoutUnread } from './unread-fields.ts';
+import { withoutComputed } from './windows/computed-fields.ts';
 import { sourcesOf, type WindowSet } from './windows/window-set.ts';
 
 /** The readers of so many kinds are kept. Clients choose the kinds. */
@@ -34,7 +35,7 @@ export interface PolicyReaders {
   readonly schemas: Schemas;
 }
 
-/** A model, a rule or a window with the fields that it reads. */
+/** A model, a rule, a computed field or a window with the fields that it reads. */
 export interface FieldUser {
   /** Such as `The rule card.2`. */
   readonly name: string;
@@ -43,8 +44,26 @@ export interface FieldUser {
   readonly isGeneral?: boolean;
 }
 
-export function fieldUsersOf({ models, forests = [], rulebook, windows }: PolicyReaders, kind: string): FieldUser[] {
-  const set = windows.find((each) => each.kind === kind);
+export function fieldUsersOf(policy: PolicyReaders, kind: string): FieldUser[] {
+  const set = policy.windows.find((each) => each.kind === kind);
+  return [
+    // These come first, so that a mistake in an expression is not blamed on a rule or window that reads it.
+    ...(set?.fields?.map(({ name, reads }) => ({ name: `The field ${name}`, fields: reads })) ?? []),
+    ...judgingUsersOf(policy, kind),
+    ...(set?.windows.map((window) => ({ name: `The window ${window.name}`, fields: sourcesOf(set, [window]) })) ?? []),
+  ];
+}
+
+/** The windows and the fields of a record that models and rules read, also through computed fields. */
+export function judgedFieldsOf(policy: PolicyReaders, kind: string): readonly Field[] {
+  const fields = judgingUsersOf(policy, kind).flatMap((user) => user.fields);
+  return withoutComputed(
+    fields,
+    policy.windows.find((set) => set.kind === kind),
+  );
+}
+
+function judgingUsersOf({ models, forests = [], rulebook }: PolicyReaders, kind: string): FieldUser[] {
   return [
     ...[...judgesOf(models, kind), ...judgesOf(forests, kind)].map((model) => ({
       name: `The model ${model.name}`,
@@ -54,7 +73,6 @@ export function fieldUsersOf({ models, forests = [], rulebook, windows }: Policy
     ...rulebook.rules
       .filter((rule) => rule.kind === kind)
       .map((rule) => ({ name: `The rule ${rule.name}`, fields: rulebook.fieldsOf(rule) })),
-    ...(set?.windows.map((window) => ({ name: `The window ${window.name}`, fields: sourcesOf(set, [window]) })) ?? []),
   ];
 }
 

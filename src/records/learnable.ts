@@ -3,6 +3,7 @@ import { isMaskedKind } from '../app/masked-format.ts';
 import { isJsonObject } from '../json.ts';
 import type { PolicyReaders } from './kind-readers.ts';
 import type { Data } from './values.ts';
+import { addedNamesOf } from './windows/window-set.ts';
 
 export type MaskedPolicy = Pick<PolicyReaders, 'schemas' | 'windows'>;
 
@@ -10,7 +11,7 @@ export type MaskedPolicy = Pick<PolicyReaders, 'schemas' | 'windows'>;
 export function openTestOf({ schemas, windows }: MaskedPolicy, kind: string): ((path: string) => boolean) | undefined {
   const mask = schemas.get(kind)?.mask;
   if (mask === undefined) return undefined;
-  const names = windows.find((set) => set.kind === kind)?.windows.map(({ name }) => name) ?? [];
+  const names = addedNamesOf(windows.find((set) => set.kind === kind));
   return (path) => mask.isOpen(path) || names.includes(path);
 }
 

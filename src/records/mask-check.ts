@@ -6,7 +6,7 @@ import type { PolicyReaders } from './kind-readers.ts';
 import type { Mask } from './mask.ts';
 import { judgesOf } from './proposals.ts';
 import { spelt } from './spellings.ts';
-import type { WindowSet } from './windows/window-set.ts';
+import { addedNamesOf, type WindowSet } from './windows/window-set.ts';
 
 export interface CheckedModel {
   readonly name: string;
@@ -29,7 +29,7 @@ export function requireOpenInputs(
   for (const [kind, { mask, plain }] of schemas) {
     if (mask === undefined) continue;
     const declared = plain!.fields;
-    const names = windows.find((set) => set.kind === kind)?.windows.map(({ name }) => name) ?? [];
+    const names = addedNamesOf(windows.find((set) => set.kind === kind));
     const isDeclared = ({ path, spelling }: Field): boolean => declaredAt(declared, path, spelling) !== undefined;
     for (const model of judgesOf(models, kind)) {
       const fields = model.reader?.fields.filter(({ path }) => path !== WHOLE_RECORD && !names.includes(path)) ?? [];
@@ -54,16 +54,22 @@ function declaredPathOf({ path, spelling }: Field, declared: DeclaredFields): st
   return declared.has(path) ? path : (declared.keys().find((name) => spelt(name, spelling) === path) ?? path);
 }
 
-/** Throws `MASK_READ` for a window that cannot be counted on masked records. */
-export function requireCountable({ kind, time, windows }: WindowSet, mask: Mask): void {
-  const formOf = (path: string): string =>
-    mask.isOpen(path) ? 'open' : `${mask.modes.get(path)} ${mask.nameOf(path)}`;
+/** Throws `MASK_READ` for a window or a computed field that needs more than a masked record has. */
+export function requireCountable(set: WindowSet, mask: Mask): void {
+  const { kind, time, windows, fields = [] } = set;
+  const isOpen = (path: string): boolean => mask.isOpen(path) || addedNamesOf(set).includes(path);
+  for (const { name, reads } of fields) {
+    const hidden = reads.find(({ path }) => !isOpen(path))?.path;
+    if (hidden !== undefined)
+      throw hiddenRead(`The field ${name}`, hidden, mask, 'Compute it from open fields and windows.');
+  }
+  const formOf = (path: string): string => (isOpen(path) ? 'open' : `${mask.modes.get(path)} ${mask.nameOf(path)}`);
   for (const { name, by, for: lookups = by, measure, field = [], where } of windows) {
     const user = `The window ${name}`;
     const filtered = where?.fields.map(({ path }) => path) ?? [];
-    const value = filtered.concat(time ?? [], measure === 'distinct' ? [] : field).find((path) => !mask.isOpen(path));
+    const value = filtered.concat(time ?? [], measure === 'distinct' ? [] : field).find((path) => !isOpen(path));
     if (value !== undefined) throw hiddenRead(user, value, mask, 'Times, numbers and "where" need open fields.');
-    const id = by.concat(lookups, field).find((path) => !mask.isOpen(path) && !mask.modes.has(path));
+    const id = by.concat(lookups, field).find((path) => !isOpen(path) && !mask.modes.has(path));
     if (id !== undefined) throw hiddenRead(user, id, mask, 'Name it under own or shared, or remove the window.');
     for (const [i, path] of by.entries()) {
       const partner = lookups[i]!;

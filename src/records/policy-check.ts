@@ -5,12 +5,13 @@ import { type DeclaredField, declaredAt, type JsonType, typesText } from './decl
 import type { Field } from './fields.ts';
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
 import { requireCountable, requireOpenInputs } from './mask-check.ts';
-import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { ANY_KIND, judgesOf, type ProposalData } from './proposals.ts';
 import { RULE_VERDICTS, type Rulebook, type RuleVerdict } from './rules/rulebook.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
 import { MAX_AHEAD_MS } from './time.ts';
 import type { ValueType } from './values.ts';
-import { countsLabels, lateMsOf, type Window, type WindowSet } from './windows/window-set.ts';
+import { computedNamed } from './windows/computed-fields.ts';
+import { addedNamesOf, countsLabels, lateMsOf, type Window, type WindowSet } from './windows/window-set.ts';
 
 /** For each way to read a field: its name, and the declared types of which the field needs one. */
 const READS: Readonly<Record<ValueType, readonly [string, readonly JsonType[]]>> = {
@@ -25,7 +26,7 @@ const READS: Readonly<Record<ValueType, readonly [string, readonly JsonType[]]>>
 const AMOUNT_NAME = /(?:amount|amt|value|price|total|balance|fee)$/i;
 
 /**
- * Returns warnings. `isJudged`: true for a kind that a module or a forest judges. Throws `SCHEMA_MISMATCH`, `MASK_READ`, and `WINDOWS_KIND` for windows
+ * Returns warnings. `isJudged`: true for a kind that a module or a forest judges. Throws `SCHEMA_MISMATCH`, `MASK_READ`, `WINDOWS_INVALID`, and `WINDOWS_KIND` for windows
  * that were plainly meant for another kind.
  */
 export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => boolean = () => false): string[] {
@@ -35,13 +36,14 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
   for (const set of windows.filter(({ kind }) => isOrphan(kind))) {
     for (const kind of judged.filter((each) => each !== ANY_KIND && !windows.some((other) => other.kind === each))) {
       for (const { name, fields } of fieldUsersOf(policy, kind)) {
-        const read = fields.find(({ path }) => set.windows.some((window) => window.name === path));
+        const read = fields.find(({ path }) => addedNamesOf(set).includes(path));
         if (read === undefined || schemas.get(kind)?.fields.has(read.path)) continue;
-        const message = `${name} reads ${read.path} of the kind ${kind}, but that window is for the kind ${set.kind}, which no model or rule is made for. Correct "kind" in the file of windows.`;
+        const message = `${name} reads ${read.path} of the kind ${kind}, but that ${computedNamed(set, read.path) ? 'computed field' : 'window'} is for the kind ${set.kind}, which no model or rule is made for. Correct "kind" in the file of windows.`;
         throw new PqError('WINDOWS_KIND', message, { kind: set.kind });
       }
     }
   }
+  for (const set of windows) requireComputedTypes(policy, set);
   const doubts = [
     ...windows.flatMap((set) => openLimitsOf(set, policy.rulebook)),
     ...[...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema.plain ?? schema)),
@@ -69,6 +71,18 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
   return [...doubts, ...unused];
 }
 
+/** A table does not show that digits are text. So a model may have been trained on such a field as a number. */
+function requireComputedTypes({ models }: PolicyReaders, set: WindowSet): void {
+  for (const { name, reader } of judgesOf(models, set.kind)) {
+    const field = reader?.fields.find(
+      ({ path, wants }) => wants === 'number' && computedNamed(set, path)?.gives === 'text',
+    );
+    if (field === undefined) continue;
+    const message = `The model ${name} reads ${field.path} as a number, but that field is computed as text. Put double(…) around its expression, or train on it as text.`;
+    throw new PqError('WINDOWS_INVALID', message, { kind: set.kind });
+  }
+}
+
 /** A sum of approved records lacks the judged one. So a limit on that sum alone passes a first payment of any size. */
 function openLimitsOf({ kind, windows }: WindowSet, { rules }: PolicyReaders['rulebook']): string[] {
   const sums = windows.filter((each) => each.measure === 'sum' && each.only === 'approved' && !each.for);
@@ -82,17 +96,19 @@ function openLimitsOf({ kind, windows }: WindowSet, { rules }: PolicyReaders['ru
 
 /** Returns a warning about the formats that are not checked. */
 function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): string[] {
-  const windows = policy.windows.find((set) => set.kind === kind)?.windows ?? [];
+  const set = policy.windows.find((each) => each.kind === kind);
+  const [windows, added] = [set?.windows ?? [], addedNamesOf(set)];
   const isAmount = (path: string): boolean =>
     AMOUNT_NAME.test(path) || windows.some(({ field, measure }) => field === path && measure !== 'distinct');
   for (const { name, where } of windows) {
-    if (where === undefined || declaredAt(schema.fields, where.text)?.types.includes('boolean') !== false) continue;
+    if (where === undefined || added.includes(where.text)) continue;
+    if (declaredAt(schema.fields, where.text)?.types.includes('boolean') !== false) continue;
     const message = `In the window ${name}, "where" is neither true nor false: compare ${where.text} with a value.`;
     throw new PqError('SCHEMA_MISMATCH', message, { kind, field: where.text });
   }
   // Forests take their fields from the records, and change while the validator runs.
   for (const { name, fields, isGeneral } of fieldUsersOf({ ...policy, forests: [] }, kind)) {
-    const own = fields.filter(({ path }) => !windows.some((window) => window.name === path));
+    const own = fields.filter(({ path }) => !added.includes(path));
     if (isGeneral && own.some((field) => !field.isOptional && declarationOf(schema, field) === undefined)) continue;
     for (const field of own) {
       const declared = declarationOf(schema, field);
@@ -205,7 +221,12 @@ function limitedIn(
 }
 
 /** The fields that these windows sum, and that the schema allows to be negative. */
-function negativeSummandsOf({ windows }: WindowSet, schema: RecordSchema | undefined): string[] {
-  const summed = new Set(windows.flatMap(({ measure, field }) => (measure === 'sum' ? field! : [])));
+function negativeSummandsOf(set: WindowSet, schema: RecordSchema | undefined): string[] {
+  const summed = new Set(
+    set.windows.flatMap(({ measure, field }) => {
+      if (measure !== 'sum') return [];
+      return computedNamed(set, field!)?.reads.flatMap(({ path, wants }) => (wants === 'number' ? path : [])) ?? field!;
+    }),
+  );
   return [...summed].filter((field) => schema && declaredAt(schema.fields, field)?.mayBeNegative);
 }

@@ -108,11 +108,21 @@ export class ReasonFinder {
 
   /** The newest decided records, at most `count` of each kind. */
   recentRecords(count: number): JsonRecord[] {
+    return this.#recent(count).map(({ record }) => record);
+  }
+
+  /** As {@link recentRecords}, without the network's own kinds. Each call of the result gives them the windows of their votes, under the policy of that moment. */
+  recentAsJudged(count: number): () => ProposalData[] {
+    const recent = this.#recent(count).filter(({ record }) => !record.kind.startsWith('pq.'));
+    return () => recent.map(({ found, record }) => this.#parts.asJudged(found, recordData(record)));
+  }
+
+  #recent(count: number): { readonly found: ArchivedDecision; readonly record: JsonRecord }[] {
     const seen = new Map<string, number>();
     return this.#newest(MAX_SEARCHED_DECISIONS, ({ kind }) => {
       seen.set(kind, (seen.get(kind) ?? 0) + 1);
       return kind !== SAMPLE_LABELS_KIND && seen.get(kind)! <= count;
-    }).map(({ record }) => record);
+    });
   }
 
   /** Resolves when the files of the models in use are copied, and may be replaced. */

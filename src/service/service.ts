@@ -45,7 +45,14 @@ import type { DecisionRules } from '../protocol/types.ts';
 import { type Field, WHOLE_RECORD } from '../records/fields.ts';
 import { judgesOf, KIND_NAME } from '../records/proposals.ts';
 import type { RecordSchema } from '../records/schema.ts';
-import { lateMsOf, sourcesOf, type Window, withSources } from '../records/windows/window-set.ts';
+import {
+  addedNamesOf,
+  lateMsOf,
+  sourcesOf,
+  statedGroupOf,
+  type Window,
+  withSources,
+} from '../records/windows/window-set.ts';
 import { type Assigned, type Assignment, assignRecords } from './assignments.ts';
 import { DecisionFinder, type Page } from './finder.ts';
 import type { ReportedRecord } from './labelled.ts';
@@ -285,6 +292,7 @@ export class NodeService {
     readonly masked?: boolean;
   }[] {
     const { rulebook, schemas } = this.#parts.agent.readers.policy;
+    const windows = [...this.windows.sets, ...this.#parts.agent.readers.policy.windows];
     const own = (this.#parts.agent.models?.() ?? []).map(({ kind, reader }) => ({
       kind,
       fields: reader?.fields ?? [],
@@ -296,7 +304,7 @@ export class NodeService {
         fields: reader?.fields ?? [],
       })),
     ];
-    const kinds = [...own, ...shared, ...this.windows.sets, ...rulebook.rules].map(({ kind }) => kind);
+    const kinds = [...own, ...shared, ...windows, ...rulebook.rules].map(({ kind }) => kind);
     return Array.from(new Set([...kinds, ...schemas.keys()]), (kind) => {
       const judges = [...judgesOf(own, kind), ...shared.filter((model) => model.kind === kind)];
       const set = this.windows.setOf(kind);
@@ -312,12 +320,12 @@ export class NodeService {
       if (set === undefined) return { kind, fields: models.flat(), models, ...declared };
       // Rules and other members' records need these fields too.
       models.push(sourcesOf(set));
-      const only = set.windows.flatMap((each) => (each.only ? { by: each.by, for: each.for ?? each.by } : []));
+      const only = set.windows.flatMap((window) => (window.only ? statedGroupOf(window, set) : []));
       return {
         kind,
         fields: models.flat(),
         models,
-        windows: set.windows.map(({ name }) => name),
+        windows: addedNamesOf(set),
         time: set.time,
         lateMs: lateMsOf(set),
         ...(only.length > 0 && { only }),

@@ -87,6 +87,13 @@ export function withOpenMs(genesis: Genesis, openMs = genesis.parameters.openMs)
   return { ...genesis, parameters: { ...genesis.parameters, openMs } };
 }
 
+/** The same network, keeping records for another time, in days. It has another chain id, so its clients need the document. */
+export function withKeptDays(genesis: Genesis, days: number | undefined): Genesis {
+  if (days === undefined) return genesis;
+  const state = { ...(genesis.application.state as object), records: { keepBodiesMs: days * 86_400_000 } };
+  return { ...genesis, application: { ...genesis.application, state } };
+}
+
 /** The devnets of all sizes, under both sets of consensus rules. */
 export function allDevnets(): Genesis[] {
   const all = Array.from({ length: MAX_DEVNET_VALIDATORS }, (_, i) => devnetGenesis(i + 1));

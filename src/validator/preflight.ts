@@ -100,7 +100,8 @@ async function equipAgent({ home, settings, genesis, agent, log }: PreflightConf
   await checks.run('fields of records', () => checkWith(agent.models(), agent.policy.modules));
   for (const shadow of agent.shadowModels())
     await checks.run('shadow models', () => requireOpenInputs([shadow], { schemas, windows }));
-  if (windows.length > 0) await checks.run('windows', () => requireKeptFor(windows, keepMsOf(settings, genesis)));
+  if (windows.length > 0)
+    await checks.run('windows', () => requireKeptFor(windows, keepMsOf(settings, genesis), keepMsOf({}, genesis)));
   await checks.run('changes of the policy', () => {
     const last = lastPolicyIn(homePaths(home).policies);
     agent.requireWindows(last?.windows ?? []);

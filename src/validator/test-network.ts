@@ -18,14 +18,15 @@ import type { Topic } from '../client/messages.ts';
 import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../client/outcome.ts';
 import { PqError } from '../errors.ts';
 import { initHome } from '../home/home.ts';
-import { withConsensus } from '../home/new-genesis.ts';
+import { DEFAULT_RECORDS, withConsensus } from '../home/new-genesis.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import type { MaskFields } from '../records/mask.ts';
 import type { ProposalData } from '../records/proposals.ts';
+import { readWindowSets, windowBeyond } from '../records/windows/window-set.ts';
 import { Agent } from './agent.ts';
-import { devnetGenesis, devnetSeed, withOpenMs } from './devnet.ts';
+import { devnetGenesis, devnetSeed, withKeptDays, withOpenMs } from './devnet.ts';
 import type { LocalNode } from './local-node.ts';
 import type { OwnNode } from './own-node.ts';
 import { untilReviewing } from './policy/review-models.ts';
@@ -91,11 +92,11 @@ export class TestNetwork implements Decisions {
   readonly #gone = new AbortController();
   #lastStart: Promise<unknown> = Promise.resolve();
 
-  private constructor(options: TestNetworkOptions) {
+  private constructor(options: TestNetworkOptions, keptDays: number | undefined) {
     this.#options = options;
     const specs = options.sharedModels && sharedSpecsOf(options.sharedModels);
     const devnet = withConsensus(devnetGenesis(options.validators ?? 4, specs), options.consensus);
-    const genesis = withOpenMs(devnet, options.openMs);
+    const genesis = withKeptDays(withOpenMs(devnet, options.openMs), keptDays);
     const { decide } = options;
     this.genesis = parseGenesis({ ...genesis, application: { ...genesis.application, ...(decide && { decide }) } });
     this.#nodes = this.genesis.validators.map(() => null);
@@ -104,7 +105,8 @@ export class TestNetwork implements Decisions {
 
   /** As `startTestNetwork`. @internal */
   static async start(options: TestNetworkOptions): Promise<TestNetwork> {
-    const network = new TestNetwork(options);
+    const sets = await readWindowSets([options.windows ?? []].flat());
+    const network = new TestNetwork(options, windowBeyond(sets, DEFAULT_RECORDS.keepBodiesMs)?.days);
     try {
       for (const [index] of network.#nodes.entries()) {
         const home = network.#homeOf(index);

@@ -203,3 +203,33 @@ test.each([
   const { text } = await rehearse({ when, set: { windows: { largest: { ...SPENT, value: 'max(amount)' } } } });
   expect(text.includes('cannot fire')).toBe(isSaid);
 });
+
+test('a table gets computed fields without windows or times, and leaves out a row whose field is unknown', async () => {
+  const table = fileOf('amount,income,ratio,label\n1,4,9,0\n1,0,9,1\n3,,9,1\n');
+  const set = json({ kind: 'card', fields: { ratio: 'has(income) ? amount / income : null', big: 'amount > 2' } });
+  const text = await pq('model', 'features', table, '--windows', set);
+  expect(text).toContain('amount,income,ratio,big,label\n1,4,0.25,0,0\n3,,,1,1\n');
+  expect(text).toContain('A computed field replaces the column ratio.');
+  expect(text).toContain('ratio is unknown, because it divides by zero');
+  // A row is lost only where the field is needed.
+  expect(await pq('model', 'features', table, '--windows', set, '--input', 'big')).toContain(
+    'big,label\n0,0\n0,1\n1,1\n',
+  );
+});
+
+test('a table names the field whose source it lacks, and takes lists from --rules', async () => {
+  const fields = { listed: 'card in known', share: 'amount / spent' };
+  const set = windowsOf({ fields, windows: { spent: { ...SPENT, where: 'listed' } } });
+  const features = (table, ...more) => pq('model', 'features', table, '--windows', set, ...more);
+  const rules = ['--rules', json({ lists: { known: ['A'] } })];
+  await expect(features(tableOf(ROWS))).rejects.toThrow(/field listed .* --rules/);
+  await expect(features(fileOf('time,card\n2026-03-02,A\n'), ...rules)).rejects.toThrow(/The field share reads amount/);
+  expect(await features(tableOf(ROWS), ...rules, '--input', 'share')).toContain('share,label\n1,0\n0.5,1\n');
+});
+
+test('offline commands name the --keep-records that a long window needs', async () => {
+  const long = { windows: { spent: { ...SPENT, over: '90d' } } };
+  expect(await pq('model', 'features', tableOf(ROWS), '--windows', windowsOf(long))).toContain('--keep-records 90d');
+  expect(await pq('model', 'features', tableOf(ROWS), '--windows', windowsOf())).not.toContain('--keep-records');
+  expect((await rehearse({ set: long })).text).toContain('--keep-records 90d');
+});

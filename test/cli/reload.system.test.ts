@@ -82,7 +82,7 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   expect(await pq('model reload --home a')).toEqual({
     code: 0,
     output: expect.stringMatching(
-      /loan.json for loan \(sha256 \w+\)\. .*: loan 0.01 to 0.05.*before: loans .* 0.7\.\s*$/,
+      /loan.json for loan \(sha256 \w+\)\. .*: loan 0.01 to 0.05.*before: loans .* 0.7\. Recent .*: 1 of \d+ \(1 from approve to reject\)\.\s*$/,
     ),
   });
   rmSync(join(folder, 'a/config.yaml'));

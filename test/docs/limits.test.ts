@@ -55,6 +55,7 @@ test('each row of docs/reference/limits.md has the numbers of the source', () =>
     modules: [constant('agent/limits', 'MAX_MODULES')],
     "a schema's file": [constant('records/schema', 'MAX_SCHEMA_BYTES') / MIB],
     'windows in one file': [constant('records/windows/window-set', 'MAX_WINDOWS')],
+    'computed fields in one file': [constant('records/windows/computed-fields', 'MAX_COMPUTED_FIELDS')],
     "fields in a window's `by`": [constant('records/windows/window-set', 'MAX_BY_FIELDS')],
     'a condition of a rule or a window': [constant('records/rules/limits', 'MAX_CONDITION_LENGTH')],
     lists: [constant('records/rules/limits', 'MAX_LISTS')],

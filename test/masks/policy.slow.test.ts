@@ -180,3 +180,16 @@ test.each([
   const genesis = devnetGenesis(1, [specOf(items, [{ path, isText: false }])]);
   expect(await codeOf(policyOf({}, [], genesis))).toBe(code);
 });
+
+test.each([
+  ['amount / spent', 'no error'],
+  ['amount / income', 'MASK_READ'],
+  ['payee in known', 'MASK_READ'],
+  ['customer.substring(0, 2) == "AB"', 'MASK_READ'],
+])('in a masked kind, the computed field %s gives %s', async (x, code) => {
+  const windows = { spent: { by: ['customer', 'large'], over: '1d', value: 'sum(net)' } };
+  const fields = { large: 'amount > 100', net: 'amount - data["fee rate"]', x };
+  const settings = { windows: [written('fields.json', { kind, fields, windows })], ...ruled('net > 5', 'reject') };
+  const model = { name: 'model', kind, reader: { fields: [{ path: 'x', wants: 'number' }] } };
+  expect(await codeOf(policyOf(settings, [model]))).toBe(code);
+});

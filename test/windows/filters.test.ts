@@ -38,7 +38,6 @@ test.each([
   { where: 'amount + 1' },
   { where: '' },
   { where: { amount: 1 } },
-  { where: 'payee in blocked' },
   { where: 'other > 1' },
   { only: 'APPROVED' },
   { only: ['approved'] },

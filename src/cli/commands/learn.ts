@@ -49,7 +49,13 @@ const UNMASKED =
   'The model may name values that a mask hides. Before other members get it, learn again with --rules config.yaml.';
 
 export function addLearnCommand(program: Command): void {
-  addWindowOptions(addBudgetOptions(addTableOptions(addLabelOptions(program.command('learn')))))
+  const command = program
+    .command('learn')
+    .option(
+      '--rules <file>',
+      'config.yaml, or another file with masks, schemas and lists: learn only from open fields and windows',
+    );
+  addWindowOptions(addBudgetOptions(addTableOptions(addLabelOptions(command))))
     .description(
       'let the members of a network on this machine learn one model from your labelled records (docs/learning.md)',
     )
@@ -57,10 +63,6 @@ export function addLearnCommand(program: Command): void {
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
     .option('--kind <name>', 'kind of the records, if they do not name it themselves', kindNamed)
     .option('--without <name>', 'leave out this column; may be given several times', collect(String), [])
-    .option(
-      '--rules <file>',
-      'config.yaml, or another file with masks and schemas: learn only from open fields and windows',
-    )
     .option('--by <name>', 'divide the records by this column, such as bank; default: every member gets the same kind')
     .option(
       '--members <n>',

@@ -15,6 +15,7 @@ import { Checks } from '../../validator/checks.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts';
 import { loadPolicy } from '../../validator/policy/policy.ts';
 import { requireNoPooledReview } from '../../validator/policy/rules.ts';
+import { keepMsOf } from '../../validator/unworkable-settings.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
@@ -133,7 +134,12 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const committee = committeeOf(loadKernels(), genesis);
     const ruleFor = (kind: string): Rule =>
       options.pooled === true || genesis.application.decide?.[kind] === 'pooled' ? 'pooled' : 'quorum';
-    const all = await judgeTable(path, { members, committee, ruleFor }, options, policy);
+    const all = await judgeTable(
+      path,
+      { members, committee, ruleFor },
+      { ...options, keepMs: keepMsOf({}, genesis) },
+      policy,
+    );
     printRemarks(all.notes);
     // The file of --rules may have only the mask of this kind.
     const isOnlyMask = hasModels && schemas.get(all.kind)?.mask !== undefined && !rulebook.judges(all.kind);

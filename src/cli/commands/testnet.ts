@@ -21,7 +21,7 @@ import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/dr
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import { readSchemas } from '../../records/schema.ts';
-import { readWindowSets } from '../../records/windows/window-set.ts';
+import { readWindowSets, windowBeyond } from '../../records/windows/window-set.ts';
 import { Checks } from '../../validator/checks.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts';
 import { loadPolicy } from '../../validator/policy/policy.ts';
@@ -29,6 +29,7 @@ import { untilReviewing } from '../../validator/policy/review-models.ts';
 import { historyOf, parseSettings, picked, type RetentionSettings } from '../../validator/settings.ts';
 import type { SignerName } from '../../validator/signer.ts';
 import { withTestSecrets } from '../../validator/test-secrets.ts';
+import { keepMsOf } from '../../validator/unworkable-settings.ts';
 import { CONSENSUS_OPTION, type ConsensusRules, defaultRules } from '../consensus-option.ts';
 import { curlLine, exampleRecord } from '../devnet/example-record.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
@@ -215,7 +216,7 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   await chooseFiles('models', absolute(options.model), (files) =>
     Promise.all(files.map((file) => openModelFile(file, {}))),
   );
-  await chooseFiles('windows', absolute(options.windows), readWindowSets);
+  await chooseFiles('windows', absolute(options.windows), (files) => keepRecordsFor(terminal, files));
   await chooseFiles('schemas', schemaFilesOf(options.schema), readSchemas);
   if (options.review !== undefined) chooseReview(options.review === true ? SAMPLE_KIND : options.review);
   if (options.rules !== undefined) await chooseRules(terminal, options.rules);
@@ -369,6 +370,22 @@ function chooseTimeoutPhase(timeoutPhase: number): void {
     throw new UsageError('TESTNET_RUNNING', message);
   }
   writeLayout({ ...layout, timeoutPhase });
+}
+
+/** A network that has never run gets a genesis that keeps records as long as its windows need. Throws `WINDOWS_INVALID`. */
+async function keepRecordsFor(terminal: Terminal, files: readonly string[]): Promise<void> {
+  const layout = readLayout();
+  const long = windowBeyond(await readWindowSets(files), keepMsOf({}, genesisOf(layout)));
+  if (long === undefined) return;
+  if (members().some(({ launch }) => existsSync(launch.home))) {
+    const message = `The window ${long.name} needs a network that keeps records for ${long.days} days. Shorten it, or delete this network with pq testnet init --force, and run this command again.`;
+    throw new UsageError('WINDOWS_INVALID', message, { name: long.name });
+  }
+  writeLayout({ ...layout, keptDays: long.days });
+  replaceJsonFile(GENESIS_FILE, genesisOf(readLayout()));
+  terminal.line(
+    `For the window ${long.name}, this network keeps records longer, as with pq genesis create --keep-records ${long.days}d.`,
+  );
 }
 
 /** Gives all nodes these files from the next start on, unless there are none. Throws `TESTNET_RUNNING`, and the errors of `check`. */

@@ -4,6 +4,7 @@ import type { JsonObject, JsonRecord } from '../../app/record-format.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { fieldUsersOf } from '../../records/kind-readers.ts';
 import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
+import { addedNamesOf } from '../../records/windows/window-set.ts';
 import { withAnyWindows } from '../../records/windows/window-values.ts';
 import { EXAMPLE_TIME, exampleData, fittedTo } from '../model/example-data.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
@@ -24,7 +25,7 @@ export function exampleRecord(policy: LaunchPolicy): { kind: string; data?: Json
   const schema = schemas.get(kind)?.plain ?? schemas.get(kind);
   const fields = fieldUsersOf({ models, rulebook, windows, schemas }, kind)
     .flatMap((user) => user.fields)
-    .filter(({ path }) => !set?.windows.some(({ name }) => name === path));
+    .filter(({ path }) => !addedNamesOf(set).includes(path));
   const categories = judges.flatMap((model) => ('exampleCategories' in model ? [...model.exampleCategories] : []));
   const wanted = exampleData(fields, new Map(categories));
   const data = schema === undefined ? wanted : (fittedTo(schema, wanted) as JsonObject);

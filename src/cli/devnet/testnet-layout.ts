@@ -7,7 +7,7 @@ import { withConsensus } from '../../home/new-genesis.ts';
 import { parseJson } from '../../json.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { isSameEndpoint } from '../../qzmq/endpoint.ts';
-import { devnetGenesis, withOpenMs } from '../../validator/devnet.ts';
+import { devnetGenesis, withKeptDays, withOpenMs } from '../../validator/devnet.ts';
 import { namedRules } from '../../validator/policy/rule-settings.ts';
 import type { RuleSettings } from '../../validator/policy/rules.ts';
 import type { RetentionSettings } from '../../validator/settings.ts';
@@ -44,6 +44,8 @@ export interface Layout {
   readonly timeoutPhase?: number;
   /** The voting window in genesis, milliseconds; absent if it is the default. */
   readonly openMs?: number;
+  /** The days for which genesis keeps records; absent if no window needs more than the default. */
+  readonly keptDays?: number;
   /** The consensus rules in genesis; absent for rules 2. */
   readonly consensus?: 3;
   /** Kinds that are decided by pooled score, sorted; absent if there is none. */
@@ -62,8 +64,9 @@ export interface Member {
   readonly endpoint: string;
 }
 
-export function genesisOf({ ports, openMs, consensus, pooled = [] }: Layout): Genesis {
-  return withPooled(withConsensus(withOpenMs(devnetGenesis(ports.length), openMs), consensus), pooled);
+export function genesisOf({ ports, openMs, consensus, keptDays, pooled = [] }: Layout): Genesis {
+  const genesis = withKeptDays(withOpenMs(devnetGenesis(ports.length), openMs), keptDays);
+  return withPooled(withConsensus(genesis, consensus), pooled);
 }
 
 /** The shipped models judge every kind, so no rule could approve beside them. */
@@ -128,7 +131,7 @@ export function members(): Member[] {
   } = layout;
   const times = {
     ...(timeoutPhase && { timeoutPhase }),
-    ...((openMs || pooled || layout.consensus) && { genesis: GENESIS_FILE }),
+    ...((openMs || pooled || layout.consensus || layout.keptDays) && { genesis: GENESIS_FILE }),
   };
   const endpoints = ports.map((port) => `localhost:${port}`);
   return ports.map((port, i) => {

@@ -7,6 +7,7 @@ import { MIN_PRIVATE_ROWS } from '../../member/learning/private-gradients.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import { FieldReader } from '../../records/fields.ts';
 import { learnableData, type MaskedPolicy, openTestOf } from '../../records/learnable.ts';
+import { requireCountable } from '../../records/mask-check.ts';
 import { valueAt } from '../../records/values.ts';
 import { readWindowSets } from '../../records/windows/window-set.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
@@ -15,6 +16,7 @@ import type { Table } from '../../tables/table.ts';
 import { openSchemas } from '../../validator/policy/masks.ts';
 import { UsageError } from '../exit.ts';
 import { type ModelRecord, soundRecords } from '../model/records.ts';
+import { fromFile } from '../operator/settings.ts';
 import { readRulesFile } from '../rules-file.ts';
 import type { TableFlags } from '../table-options.ts';
 import type { WindowFlags } from '../windows/options.ts';
@@ -103,8 +105,13 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   return { task, label, columns, unlabelled: records.length - withLabel.length, notes: tableNotes, leftOut };
 }
 
-/** Throws `USAGE_KIND`, and the errors of the settings. */
-async function maskIn(file: string, options: FileOptions): Promise<MaskedPolicy & { readonly kind: string }> {
+/** Undefined if the file serves only for its lists. Throws `USAGE_KIND`, `MASK_READ`, and the errors of the settings. */
+async function maskIn(
+  file: string,
+  options: FileOptions,
+): Promise<(MaskedPolicy & { readonly kind: string }) | undefined> {
+  const windows = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
+  if (windows[0]?.lists !== undefined && fromFile(file).masks === undefined) return undefined;
   const settings = readRulesFile(file, options);
   const kinds = Object.keys(settings.masks ?? {});
   const [kind, other] = kinds.filter((each) => each === (options.kind ?? each));
@@ -114,7 +121,8 @@ async function maskIn(file: string, options: FileOptions): Promise<MaskedPolicy 
       `${file} has masks for ${kinds.join(', ') || 'no kind'}: choose one with --kind, or leave out --rules.`,
     );
   const schemas = await openSchemas(settings, 'throwaway');
-  const windows = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
+  // A shared model would pass on the hidden values that a computed field is made from.
+  if (windows[0]?.fields !== undefined) requireCountable(windows[0], schemas.get(kind)!.mask!);
   return { kind, schemas, windows };
 }
 

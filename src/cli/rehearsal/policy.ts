@@ -4,7 +4,8 @@ import { fieldUsersOf, KindReaders, type PolicyReaders } from '../../records/kin
 import { checkPolicy } from '../../records/policy-check.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { readSchema } from '../../records/schema.ts';
-import type { WindowSet } from '../../records/windows/window-set.ts';
+import { computedNamed } from '../../records/windows/computed-fields.ts';
+import { addedNamesOf, type WindowSet } from '../../records/windows/window-set.ts';
 import { UsageError } from '../exit.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
 
@@ -69,9 +70,9 @@ function kindOf(models: readonly { readonly kind: string }[]): string {
 /** A validator adds windows only to records of their own kind. Throws `WINDOWS_KIND`. */
 function requireKind(policy: PolicyReaders, set: WindowSet, kind: string): void {
   const paths = fieldUsersOf(policy, kind).flatMap(({ fields }) => fields.map(({ path }) => path));
-  const read = set.windows.find(({ name }) => paths.includes(name));
+  const read = addedNamesOf(set).find((name) => paths.includes(name));
   if (set.kind === kind || read === undefined) return;
-  const message = `The window ${read.name} is for the kind ${set.kind}, so no validator adds it to records of the kind ${kind}. Correct "kind" in the file of windows, or --kind.`;
+  const message = `The ${computedNamed(set, read) ? 'computed field' : 'window'} ${read} is for the kind ${set.kind}, so no validator adds it to records of the kind ${kind}. Correct "kind" in the file of windows, or --kind.`;
   throw new UsageError('WINDOWS_KIND', message, { kind: set.kind });
 }
 
@@ -81,6 +82,7 @@ function assumptionsAbout(set: WindowSet): string[] {
     own.length > 0 &&
       `Only the member that proposes a record counts it in ${own.join(', ')} ("from": "own"). Here the first member proposes all rows, so the others see none and can outvote it. Their figures and thresholds do not hold for records of their own. A rule with the verdict veto cannot be outvoted.`,
     set.time === undefined &&
+      set.windows.length > 0 &&
       'These windows name no "time". A network counts a row when it is decided, so sending this table at once gives other values.',
   ].filter((note) => note !== false);
 }

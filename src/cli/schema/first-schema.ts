@@ -2,7 +2,8 @@
 
 import type { JsonObject } from '../../app/record-format.ts';
 import { schemaOf } from '../../records/schema.ts';
-import { readWindowSets, sourcesOf } from '../../records/windows/window-set.ts';
+import { computedNamed } from '../../records/windows/computed-fields.ts';
+import { addedNamesOf, inputsOf, readWindowSets } from '../../records/windows/window-set.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { holdsAmounts } from '../../tables/ids.ts';
 import { labelColumnOf } from '../../tables/labels.ts';
@@ -28,7 +29,7 @@ export async function firstSchema(
   say: (text: string) => void,
 ): Promise<JsonObject> {
   const [set] = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
-  const sources = set === undefined ? [] : sourcesOf(set);
+  const sources = set === undefined ? [] : inputsOf(set);
   const { expects, uses } = readingFor(sources);
   const table = await openTable(file, { ...options, expects, uses });
   for (const note of table.notes) say(note);
@@ -36,7 +37,7 @@ export async function firstSchema(
   const label = options.label === false ? undefined : labelColumnOf(table, options.label);
   if (options.label === undefined && label === undefined)
     say('No column is taken for the label. If there is one, name it with --label.');
-  const unwanted = [label, ...(options.without ?? []), ...(set?.windows.map(({ name }) => name) ?? [])];
+  const unwanted = [label, ...(options.without ?? []), ...addedNamesOf(set)];
   const names = table.columns.map(({ name }) => name);
   const leftOut = names.filter((name) => unwanted.includes(name));
   const unasked = leftOut.filter((name) => name !== (options.label ?? 'label') && !options.without?.includes(name));
@@ -71,7 +72,8 @@ export async function firstSchema(
   // A column that is empty in every row is in no record.
   for (const { name, column } of table.columns) if (column > 0 && !leftOut.includes(name)) record.at(name);
   for (const source of sources) record.at(source.path).source = source;
-  for (const { measure, field } of set?.windows ?? []) if (measure === 'sum') record.at(field!).isSummed = true;
+  for (const { measure, field } of set?.windows ?? [])
+    if (measure === 'sum' && !computedNamed(set, field!)) record.at(field!).isSummed = true;
   for (const { name, type } of table.columns)
     if (uses(name) === 'id' && (holdsAmounts(name, type) || options.number?.includes(name)))
       record.at(name).source = { wants: 'number' };

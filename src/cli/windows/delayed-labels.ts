@@ -1,6 +1,6 @@
 /** The labels of a table, which its windows see only after `--label-delay`. */
 import type { Counter, Placed } from '../../records/windows/counter.ts';
-import { countsLabels, sourcesOf, type WindowSet } from '../../records/windows/window-set.ts';
+import { addedNamesOf, countsLabels, inputsOf, type WindowSet } from '../../records/windows/window-set.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
@@ -14,13 +14,16 @@ export function labelColumnFor(
   notes: string[],
 ): string | undefined {
   const named = options.label === 'label' && !table.has('label') ? undefined : options.label;
-  const read = sourcesOf(set).find(({ path }) => path === options.label);
+  const read = inputsOf(set).find(({ path }) => path === options.label);
   if (read !== undefined) {
-    const message = `A window reads the labels in ${read.path}, which a node does not know at the vote: use the value "reported".`;
+    const message = `A window or computed field reads the labels in ${read.path}, which a node does not know at the vote: use the value "reported".`;
     throw new UsageError('USAGE_WINDOWS', message);
   }
-  if (set.windows.some(({ name }) => name === named))
-    throw new UsageError('USAGE_WINDOWS', `A window has the name of the labels, ${named}: rename it.`);
+  if (named !== undefined && addedNamesOf(set).includes(named))
+    throw new UsageError(
+      'USAGE_WINDOWS',
+      `A window or computed field has the name of the labels, ${named}: rename it.`,
+    );
   const window = set.windows.find(countsLabels);
   if (window === undefined) return undefined;
   if (options.labelDelay !== undefined) return requireLabelColumn(table, named, notes);

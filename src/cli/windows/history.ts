@@ -2,6 +2,7 @@
 
 import { isPqError } from '../../errors.ts';
 import type { Counter, Placed } from '../../records/windows/counter.ts';
+import { sourcesOf } from '../../records/windows/window-set.ts';
 import { dateText } from '../../tables/grid.ts';
 import { STREAMED } from '../../tables/limits.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
@@ -49,7 +50,12 @@ export async function openHistory(
   try {
     // The history need not have every column that --text and --number name.
     const expects: TableOptions['expects'] = (name) => namedType(name, options);
-    const table = await openSources(path, set, { ...options, text: [], number: [], expects, limits: STREAMED });
+    const table = await openSources(
+      path,
+      set,
+      { ...options, text: [], number: [], expects, limits: STREAMED },
+      sourcesOf(set),
+    );
     const notes = [...table.notes];
     const label = table.has(main.label ?? '') ? main.label : labelColumnFor(table, set, options, notes);
     const history = await historyOf(new PlacedRows(table, set, label, options, main.reader), counter, start);

@@ -9,7 +9,9 @@ import { Column } from '../../records/column.ts';
 import type { RecordReader } from '../../records/reader.ts';
 import { MAX_AHEAD_MS } from '../../records/time.ts';
 import { converted, Unusable } from '../../records/values.ts';
+import { restoreFields } from '../../records/windows/computed-fields.ts';
 import { countsLabels, sourcesOf, type TimedSet } from '../../records/windows/window-set.ts';
+import { withComputed } from '../../records/windows/window-values.ts';
 import { isFormattedNumber } from '../../tables/ids.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { ProblemSummary, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
@@ -71,7 +73,8 @@ export async function importTable(file: string, options: ImportOptions, around: 
   const isRead = sourcesOf(set).some(({ path, wants }) => path === options.key && wants === 'number');
   const text = [...(options.text ?? []), ...(options.key === undefined || isRead ? [] : [options.key])];
   const { reader, ...reading } = await importReadingOf(node!, own, options.schema);
-  const table = await openSources(file, set, { ...options, ...reading, text });
+  const table = await openSources(file, set, { ...options, ...reading, text }, sourcesOf(set));
+  await restoreFields(set);
   for (const name of [options.key, options.label]) if (name !== undefined) table.require(name);
   for (const note of table.notes) say(note);
   const span = await requireRows(table, set, { ...options, reader, hasSchema: reading.schema !== undefined }, say);
@@ -193,13 +196,17 @@ async function* rowsOf(table: Table, set: TimedSet, options: RowOptions): AsyncG
     column: table.columns.find((each) => each.name === name)?.column || 1,
   });
   const time = new Column(set.time, 'time');
-  const columns = countedColumnsOf(sourcesOf(set));
+  // Only the node has the lists, so it alone can check the fields that need one.
+  const computed = (set.fields ?? []).filter(
+    ({ name, lists }) => lists.length === 0 && set.windows.some(({ by, field }) => name === field || by.includes(name)),
+  );
+  const columns = [...countedColumnsOf(sourcesOf(set)), ...computed.map(({ name }) => new Column(name, 'value'))];
   const latestMs = Date.now() + MAX_AHEAD_MS;
   for await (const row of table.rows()) {
     const { line, envelope } = row;
     if ((envelope?.kind ?? set.kind) !== set.kind) continue;
     const problem = row.problems.find(({ field }) => field === null || sources.includes(field));
-    const read = options.reader.of(row);
+    const read = withComputed(options.reader.of(row), set);
     const unusable = unusableAmong(columns, read);
     // The column of --time may stand beside the data.
     const timeMs = read.value(time) ?? (set.time === options.time ? time.cellOf(valueIn(row, set.time)) : undefined);

@@ -6,6 +6,10 @@ import type { LabelFlags } from '../../tables/labels.ts';
 export interface WindowFlags extends LabelFlags {
   /** The path of the file. */
   readonly windows?: string;
+  /** The settings with the lists that the file names. */
+  readonly rules?: string;
+  /** The time for which the network keeps records, in milliseconds, if a command knows it. */
+  readonly keepMs?: number;
   /** The path of a table with earlier rows. */
   readonly history?: string;
   readonly label?: string;
@@ -20,9 +24,11 @@ export const TIME_HELP = "column with the rows' times, if the file of windows na
 /** The command has `--label` already. */
 export function addWindowOptions(command: Command): Command {
   command
-    .option('--windows <file>', 'add the windows of this file to each row, from the rows before it (docs/windows.md)')
+    .option('--windows <file>', 'add the windows and computed fields of this file to each row (docs/windows.md)')
     .option('--history <file>', 'table of earlier rows, which only fill the windows', onlyFile)
     .option('--label-delay <time>', 'time after which a label is known to the windows, such as 7d', delayOf);
+  if (!command.options.some(({ long }) => long === '--rules'))
+    command.option('--rules <file>', 'config.yaml, or another YAML file with the lists that the file of windows names');
   return command.options.some(({ long }) => long === '--time') ? command : command.option('--time <column>', TIME_HELP);
 }
 

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { RecordReader } from '../../records/reader.ts';
 import { Counter, type Placed } from '../../records/windows/counter.ts';
 import { seriesFor } from '../../records/windows/series.ts';
-import { sourcesOf, type TimedSet } from '../../records/windows/window-set.ts';
+import { inputsOf, sourcesOf, type TimedSet, type WindowSet } from '../../records/windows/window-set.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { errorOf, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
 import { kindIn, type TableRow, valueIn } from '../../tables/row.ts';
@@ -26,6 +26,14 @@ export function counterOf(set: TimedSet, disk: TemporaryPages): Counter {
   return new Counter(set, series, new TablePages(disk), randomBytes(16).toString('hex'));
 }
 
+/** No policy is known before training. The model may read any column of a header, such as Time beside time. */
+export function readerFor(table: Table, set: WindowSet): RecordReader {
+  const header = table.columns.flatMap(({ name, column }) =>
+    column > 0 ? ({ path: name, wants: 'text' } as const) : [],
+  );
+  return new RecordReader([...inputsOf(set), ...header], undefined, table.declared);
+}
+
 /** `cause`: such as `amount is text and must be a number`. */
 export function unknownWindow({ line }: TableRow, cause: string): RowProblem {
   const message = `A window cannot use line ${line}, because ${cause}.`;
@@ -43,11 +51,7 @@ export class PlacedRows {
   constructor(table: Table, set: TimedSet, label: string | undefined, flags: LabelFlags, reader?: RecordReader) {
     this.set = set;
     this.label = label;
-    // No policy is known before training. The model may read any column of a header, such as Time beside time.
-    const header = table.columns.flatMap(({ name, column }) =>
-      column > 0 ? ({ path: name, wants: 'text' } as const) : [],
-    );
-    this.reader = reader ?? new RecordReader([...sourcesOf(set), ...header], undefined, table.declared);
+    this.reader = reader ?? readerFor(table, set);
     this.#table = table;
     this.#flags = flags;
   }

@@ -4,14 +4,19 @@ import { Column } from '../../records/column.ts';
 import type { Field } from '../../records/fields.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import { Unusable } from '../../records/values.ts';
-import { sourcesOf, type WindowSet } from '../../records/windows/window-set.ts';
+import { inputsOf, type WindowSet } from '../../records/windows/window-set.ts';
 import type { TableOptions } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
+import { columnsText } from '../model/columns.ts';
 
-/** Opens a table whose columns fit a set of windows. Throws `RECORD_HEADER`, and the errors of the table. */
-export async function openSources(path: string, set: WindowSet, options: TableOptions): Promise<Table> {
-  const sources = sourcesOf(set);
+/** Opens a table that has the `sources` of a set. Throws `RECORD_HEADER`, and the errors of the table. */
+export async function openSources(
+  path: string,
+  set: WindowSet,
+  options: TableOptions,
+  sources = inputsOf(set),
+): Promise<Table> {
   const expects: TableOptions['expects'] = (name) => {
     const wants = sources.find((field) => field.path === name)?.wants;
     return wants === 'number' || wants === 'text' ? wants : options.expects?.(name);
@@ -23,9 +28,16 @@ export async function openSources(path: string, set: WindowSet, options: TableOp
   const keep = set.time !== undefined && set.time === options.time ? [set.time] : [];
   const table = await openTable(path, { ...options, expects, uses, reads, keep: [...keep, ...(options.keep ?? [])] });
   for (const { path: name } of sources) {
+    const field = set.fields?.find(({ reads }) => reads.some((each) => each.path === name));
+    const user = field === undefined ? 'A window' : `The field ${field.name}`;
+    if (field !== undefined && !table.has(name))
+      throw new UsageError(
+        'RECORD_HEADER',
+        `${user} reads ${name}, but no column has that name. ${columnsText(table)}`,
+      );
     table.require(name);
     if (table.asideNames.includes(name))
-      throw new UsageError('RECORD_FIELD', `A window reads ${name}, which the schema does not declare: add it there.`);
+      throw new UsageError('RECORD_FIELD', `${user} reads ${name}, which the schema does not declare: add it there.`);
   }
   return table;
 }

@@ -1,16 +1,24 @@
 /** A table with one more column for each window. Its rows are counted in the order of time, and come out in the order of the file. */
+import { DEFAULT_RECORDS } from '../../home/new-genesis.ts';
 import type { RecordReader } from '../../records/reader.ts';
-import { type Outcome, readWindowSets, type TimedSet, type WindowSet } from '../../records/windows/window-set.ts';
+import {
+  type Outcome,
+  readWindowSets,
+  type TimedSet,
+  type WindowSet,
+  windowBeyond,
+} from '../../records/windows/window-set.ts';
 import { dataWithWindows, unusableIn, type WindowValue } from '../../records/windows/window-values.ts';
 import type { TableOptions, TableRow } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { printRemarks } from '../model/output.ts';
+import { withComputedColumns } from './computed-columns.ts';
 import { CountRemarks } from './count-remarks.ts';
 import { DelayedLabels, delayNotes, labelColumnFor } from './delayed-labels.ts';
 import { type History, openHistory } from './history.ts';
 import type { WindowFlags } from './options.ts';
-import { counterOf, type PlacedRow, PlacedRows, unknownWindow } from './placed-rows.ts';
+import { counterOf, type PlacedRow, PlacedRows, readerFor, unknownWindow } from './placed-rows.ts';
 import { inverseOf, reordered, sendingOrder } from './sending-order.ts';
 import { openSources } from './sources.ts';
 import { TemporaryPages } from './temporary-pages.ts';
@@ -43,7 +51,7 @@ interface Counting {
   hasRemarked: boolean;
 }
 
-/** As `openTable`, with the windows of `--windows`. Throws `USAGE_WINDOWS`, `WINDOWS_INVALID`, `RECORD_ORDER`, and the errors of the table. */
+/** As `openTable`, with the windows and computed fields of `--windows`. Throws `USAGE_WINDOWS`, `WINDOWS_INVALID`, `RECORD_ORDER`, and the errors of the table. */
 export async function openWindowed(
   path: string,
   options: TableOptions & WindowFlags,
@@ -54,13 +62,57 @@ export async function openWindowed(
     const flag = options.history === undefined ? '--label-delay' : '--history';
     throw new UsageError('USAGE_WINDOWS', `${flag} is for windows: give --windows FILE too.`);
   }
-  const written = receiver?.set ?? (await readWindowSets([options.windows]))[0]!;
+  const set = receiver?.set ?? (await readSet(options.windows, options.rules));
+  const table = await (set.windows.length > 0
+    ? openCounted(path, set, options, receiver)
+    : openUncounted(path, set, options));
+  if (set.fields === undefined) return table;
+  return withComputedColumns(table, set, receiver?.reader ?? readerFor(table, set), receiver !== undefined);
+}
+
+/** `rules`: the settings with its lists. */
+async function readSet(file: string, rules: string | undefined): Promise<WindowSet> {
+  const sets = await readWindowSets([file]);
+  const names = sets[0]!.lists;
+  if (names !== undefined) {
+    const [{ readLists }, { openRules }] = await Promise.all([
+      import('../rules-file.ts'),
+      import('../../validator/policy/rules.ts'),
+    ]);
+    const all = Object.entries(rules === undefined ? {} : readLists(rules));
+    const named = all.filter(([name]) => names.includes(name));
+    // If one is absent, the message names all that there are.
+    const lists = Object.fromEntries(named.length === names.length ? named : all);
+    printRemarks((await openRules({ lists }, {}, sets)).notes);
+  }
+  return sets[0]!;
+}
+
+async function openUncounted(path: string, set: WindowSet, options: TableOptions & WindowFlags): Promise<Table> {
+  if ((options.labelDelay ?? options.history) !== undefined)
+    throw new UsageError('USAGE_WINDOWS', `${options.windows} has no windows: leave out --history and --label-delay.`);
+  const table = await openSources(path, set, options);
+  labelColumnFor(table, set, options, []);
+  return table;
+}
+
+async function openCounted(
+  path: string,
+  written: WindowSet,
+  options: TableOptions & WindowFlags,
+  receiver: Receiver | undefined,
+): Promise<Table> {
   const time = written.time ?? options.time;
   if (time === undefined)
     throw new UsageError('USAGE_WINDOWS', `${options.windows} names no "time": give the column as --time COLUMN.`);
   const set = { ...written, time };
   const table = await openSources(path, set, options);
   const notes = [...table.notes, ...delayNotes(set, options.labelDelay)];
+  const long = windowBeyond([set], options.keepMs ?? DEFAULT_RECORDS.keepBodiesMs);
+  if (long !== undefined)
+    notes.push(
+      `The window ${long.name} needs a network that was founded with pq genesis create --keep-records ${long.days}d or more.`,
+    );
   const rows = new PlacedRows(table, set, labelColumnFor(table, set, options, notes), options, receiver?.reader);
   const names = set.windows.map(({ name }) => name);
   const isReplaced = (name: string): boolean => names.includes(name.split('.')[0]!);

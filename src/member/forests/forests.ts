@@ -14,6 +14,7 @@ import type { DecisionRules } from '../../protocol/types.ts';
 import { errorText } from '../../records/budget.ts';
 import { learnableData } from '../../records/learnable.ts';
 import type { ProposalData } from '../../records/proposals.ts';
+import { addedNamesOf } from '../../records/windows/window-set.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Store } from '../../store/store.ts';
 import type { TrainingItem } from '../learning/private-labels.ts';
@@ -195,8 +196,7 @@ export class Forests {
   }
 
   #windowsOf(kind: string): string[] {
-    const set = this.#parts.agent.policy.windows?.find((each) => each.kind === kind);
-    return set?.windows.map(({ name }) => name) ?? [];
+    return addedNamesOf(this.#parts.agent.policy.windows?.find((each) => each.kind === kind));
   }
 
   #look(): void {

@@ -2,6 +2,7 @@
 
 import { modelsFor } from '../../agent/policy.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
+import { windowReadBy } from '../../records/windows/computed-fields.ts';
 import type { Policies } from '../policies/policies.ts';
 import type { VoteReasons } from '../policies/vote-reasons.ts';
 
@@ -11,7 +12,7 @@ const HIDDEN =
 export async function withoutWindows(policies: Policies, kind: string, whole: VoteReasons): Promise<VoteReasons> {
   const policy = whole.period?.policy ?? policies.agent.policy;
   const set = policy.windows?.find((each) => each.kind === kind);
-  if (set === undefined) return whole;
+  if (set === undefined || set.windows.length === 0) return whole;
   const { windows: _, forests, ...rest } = whole;
   const reasons: VoteReasons = {
     ...rest,
@@ -20,7 +21,8 @@ export async function withoutWindows(policies: Policies, kind: string, whole: Vo
     // The message of a failure may quote a window.
     notes: rest.notes.filter((note) => !/\b\d/.test(note)),
   };
-  const paths = [WHOLE_RECORD, ...set.windows.map(({ name }) => name)];
+  const derived = set.fields?.filter((field) => windowReadBy(field, set) !== undefined) ?? [];
+  const paths = [WHOLE_RECORD, ...[...set.windows, ...derived].map(({ name }) => name)];
   const mayRead = async ({ sha256 }: VoteReasons['models'][number]): Promise<boolean> => {
     const named = modelsFor(policy, kind).filter((each) => each.sha256 === sha256);
     const model = named.length === 1 ? await policies.model(named[0]!.key, named[0]!.name) : undefined;

@@ -10,6 +10,7 @@ import { parseJson } from '../../json.ts';
 import type { SeenWindows } from '../../node/drive/judge.ts';
 import { LazyData } from '../../records/proposals.ts';
 import { needsPerson } from '../../records/rules/rulebook.ts';
+import { restoreFields } from '../../records/windows/computed-fields.ts';
 import { withWindows } from '../../records/windows/window-values.ts';
 import type { Period } from './periods.ts';
 import type { Policies } from './policies.ts';
@@ -64,7 +65,10 @@ export function reasonsOfVote(policies: Policies, vote: PastVote, given: Explain
     const shown = check === undefined ? grounds : { ...grounds, scores: [], modules: [] };
     const find = (key: string) =>
       policies.model(key, grounds.scores.find((score) => score.key === key)?.name ?? 'forest');
-    const windows = check === undefined ? windowsOf(period.policy, explained, logged.details?.windows) : undefined;
+    const windows =
+      check === undefined
+        ? windowsOf(await computing(policies, period.policy), explained, logged.details?.windows)
+        : undefined;
     const judged = asJudged(explained, windows);
     const explanation = await policies.agent.explaining((budget) => explain(shown, judged, { find, budget }));
     return { ...explanation, ...(check && { notes: [CHECKS[check]] }), changed: false, period, windows };
@@ -90,14 +94,14 @@ async function judgeAgain(policies: Policies, { cast, timeMs }: PastVote, explai
   const period = cast === undefined ? periods.at(timeMs) : periods.find(shownId, timeMs);
   const isFormer = period !== undefined && period.policy.id !== present.id;
   const former = isFormer
-    ? await explainBy(policies, period.policy, withUnknownWindows(period.policy, explained))
+    ? await explainBy(policies, period.policy, withUnknownWindows(await computing(policies, period.policy), explained))
     : undefined;
   const explanation = former ?? (await agent.explainItem(withUnknownWindows(present, explained)));
   const isOwn = former !== undefined || [present.id, present.filesId].some((id) => id.startsWith(shownId));
   const changed = cast !== undefined && (!isOwn || cast.verdict !== explanation.verdict);
   const used = former !== undefined || (period && !isFormer) ? period : periods.find(present.id.slice(0, 16), Infinity);
   const isExact = explanation.models.length < 2 && !hasFunctions(used?.policy ?? present, explained.item.kind);
-  const hasWindows = windowsOf(used?.policy ?? present, explained) !== undefined;
+  const hasWindows = Boolean(windowsOf(used?.policy ?? present, explained)?.set.windows.length);
   const doubts = cast === undefined ? [UNRECORDED] : changed || isExact ? [] : [UNLOGGED];
   return {
     ...explanation,
@@ -106,6 +110,14 @@ async function judgeAgain(policies: Policies, { cast, timeMs }: PastVote, explai
     unrecorded: cast === undefined,
     period: used,
   };
+}
+
+/** A stored policy that can compute its fields. Earlier lists are not kept, so a field that needs one is unknown. */
+async function computing({ agent: { policy: present } }: Policies, stored: Policy): Promise<Policy> {
+  const textOf = ({ windows, lists }: Policy): string => JSON.stringify([windows, lists]);
+  if (present.windows && textOf(present) === textOf(stored)) return { ...stored, windows: present.windows };
+  for (const set of stored.windows ?? []) await restoreFields(set);
+  return stored;
 }
 
 function windowsOf(

@@ -186,14 +186,20 @@ interface RowFacts {
 
 /** A number for each group of a record and for each `where` that it meets, and the numbers that its windows count. */
 export function countedValuesOf({ groups, numbers, matches }: Counted, series: readonly Series[]): number[] {
-  const all = groups.flatMap((group, place) => (group === undefined ? [] : [numberOfHash(group), ...numbers[place]!]));
-  for (const [place, { where, id }] of series.entries())
-    if (where && groups[place] && matches![place] !== false) all.push(numberOfHash(groups[place]) + id);
+  const lasting = numbers.map((own, place) => (series[place]!.readsLists ? [] : own));
+  const all = groups.flatMap((group, place) => (group === undefined ? [] : [numberOfHash(group), ...lasting[place]!]));
+  for (const [place, { where, id, readsLists }] of series.entries())
+    if (where && !readsLists && groups[place] && matches![place] !== false) all.push(numberOfHash(groups[place]) + id);
   return [...new Set(all)].filter((value) => !Number.isNaN(value));
 }
 
-/** The numbers of an imported row in a series as a text. It also tells whether `where` leaves the row out. */
-export function numbersText({ numbers, matches }: Pick<Counted, 'numbers' | 'matches'>, place: number): string {
+/** The numbers of an imported row in a series as a text. It also tells whether `where` leaves the row out. A row stays the same row when a list changes. */
+export function numbersText(
+  { numbers, matches }: Pick<Counted, 'numbers' | 'matches'>,
+  place: number,
+  series: readonly Series[],
+): string {
+  if (series[place]!.readsLists) return '';
   return `${numbers[place]!.join()}${matches?.[place] === false ? ' left out' : ''}`;
 }
 

@@ -27,6 +27,7 @@ export function createWindows(core: FeatureHost): Windows {
     readers: () => parts.agent.readers,
     plainKinds: parts.plainKinds,
     keepMs: keepDecisions === 'all' ? keepBodiesMs : Math.min(keepBodiesMs, keepDecisions),
+    networkKeepMs: keepBodiesMs,
     name: () => consensus.committee.validators[consensus.self ?? -1]?.name,
   });
 }

@@ -72,7 +72,7 @@ const broughtTo = (series: number): number => series + 0.5;
 
 export function importKeyless(counter: Counter, pages: PageTable, record: Placed, pass: Pass): Copy[] {
   const keyOf = (row: Placed, place: number): string =>
-    `${row.groups[place]}@${counter.hashOf(`${record.timeMs} ${numbersText(row, place)}`)}`;
+    `${row.groups[place]}@${counter.hashOf(`${record.timeMs} ${numbersText(row, place, counter.series)}`)}`;
   const former = record.former && { ...record, ...record.former };
   const readings = Map.groupBy(
     pass.places.filter((place) => record.groups[place] !== undefined),

@@ -278,7 +278,7 @@ export class KindImports {
   #readingOf(row: Placed, place: number): { readonly series: number; readonly values: number | undefined } {
     const { counter } = this.#kind;
     const [{ id }, group] = [counter.series[place]!, row.groups[place]];
-    const text = group && `${id} ${group} ${numbersText(row, place)}`;
+    const text = group && `${id} ${group} ${numbersText(row, place, counter.series)}`;
     return {
       series: this.#seriesNumbers[place]!,
       values: text === undefined ? undefined : numberOfHash(counter.hashOf(text)),

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { Column } from '../../records/column.ts';
 import { decimalOf } from '../../records/values.ts';
+import { computedNamed } from '../../records/windows/computed-fields.ts';
 import type { Counter } from '../../records/windows/counter.ts';
 
 /** The sum of two digests must be a safe integer. */
@@ -15,11 +16,17 @@ export type RowFields = readonly (readonly [path: string, type: 'id' | 'number' 
 const columns = new WeakMap<RowFields, readonly Column[]>();
 
 export function rowFieldsOf({ series, set }: Counter): RowFields {
-  const fields = series.flatMap(({ by, type, fields }): RowFields[number][] => [
+  const counted = series.flatMap(({ by, type, fields }): RowFields[number][] => [
     ...by.map((path) => [path, 'id'] as const),
     ...fields.map((path) => [path, type === 'sums' ? 'number' : 'id'] as const),
   ]);
-  for (const { path } of set.windows.flatMap(({ where }) => where?.fields ?? []))
+  const fields = counted.filter(([path]) => computedNamed(set, path) === undefined);
+  const filtered = set.windows.flatMap(({ where }) => where?.fields ?? []);
+  // A row states no computed field. Its time is a part of each digest, and may have several spellings.
+  const sources = counted
+    .flatMap(([path]) => computedNamed(set, path)?.reads ?? [])
+    .filter(({ path }) => path !== set.time);
+  for (const { path } of [...filtered, ...sources])
     if (!fields.some(([each]) => each === path)) fields.push([path, 'value']);
   return [...new Map(fields.map((field) => [field.join(), field])).values()];
 }

@@ -14,17 +14,18 @@ import type { SeenWindows } from '../../node/drive/judge.ts';
 import type { Log } from '../../node/log.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { errorText } from '../../records/budget.ts';
-import { fieldUsersOf, type KindReaders } from '../../records/kind-readers.ts';
+import { judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts';
 import type { Mask } from '../../records/mask.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import { MAX_AHEAD_MS } from '../../records/time.ts';
+import { computedNamed } from '../../records/windows/computed-fields.ts';
 import { reachMsOf } from '../../records/windows/series.ts';
 import { partSchemaOf, sourceSchemaOf } from '../../records/windows/source-schema.ts';
 import { updatedValues } from '../../records/windows/updated-values.ts';
 import { requireKeptFor, type WindowSet } from '../../records/windows/window-set.ts';
 import type { WindowValue } from '../../records/windows/window-values.ts';
-import { unusableIn } from '../../records/windows/window-values.ts';
+import { unusableIn, withComputed } from '../../records/windows/window-values.ts';
 import type { HandOverState } from '../host.ts';
 import { ArchiveFollower, isWaiting } from './archive-follower.ts';
 import { CatchUp, type CatchUpParts, type Waiter } from './catch-up.ts';
@@ -55,6 +56,8 @@ export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts,
   readonly randomBytes: () => Uint8Array;
   /** The time for which this node keeps records, milliseconds; infinite for ever. */
   readonly keepMs: number;
+  /** The same time in the genesis document. Default: {@link keepMs}. */
+  readonly networkKeepMs?: number;
   /** True while this node owes a client the decision on a proposal. */
   readonly isPending?: (id: Uint8Array) => boolean;
   readonly handOver?: Pick<HandOverState, 'lacks' | 'isOpen'> | undefined;
@@ -72,14 +75,17 @@ interface OpenState extends KindParts {
 
 /** True if a model or a rule reads this window. */
 export function isReadBy({ policy }: KindReaders, kind: string, name: string): boolean {
-  return fieldUsersOf({ ...policy, windows: [] }, kind).some(({ fields }) => fields.some(({ path }) => path === name));
+  return judgedFieldsOf(policy, kind).some(({ path }) => path === name);
 }
 
 export class Windows {
   readonly gaps: RecordGaps;
   readonly leapGuard: LeapGuard;
   readonly #parts: WindowParts;
+  /** The sets that have windows. */
   #sets = new Map<string, WindowSet>();
+  /** The sets that have only computed fields. They need no database, and no record waits for them. */
+  #uncounted = new Map<string, WindowSet>();
   #kinds = new Map<string, KindWindows>();
   /** The windows of a policy that does not vote yet. */
   #prepared: readonly KindWindows[] = [];
@@ -113,19 +119,24 @@ export class Windows {
   }
 
   setOf(kind: string): WindowSet | undefined {
-    return this.#sets.get(kind);
+    return this.#sets.get(kind) ?? this.#uncounted.get(kind);
   }
 
   /** Throws `WINDOWS_INVALID` for a window that is longer than records are kept. */
   check(sets: readonly WindowSet[]): void {
-    requireKeptFor(sets, this.#parts.keepMs);
+    requireKeptFor(sets, this.#parts.keepMs, this.#parts.networkKeepMs);
   }
 
   /** From now on, these are the windows. Resolves when the database is open, or has failed to open. */
-  configure(sets: readonly WindowSet[]): Promise<void> {
+  configure(all: readonly WindowSet[]): Promise<void> {
+    const sets = all.filter(({ windows }) => windows.length > 0);
+    this.#uncounted = new Map(all.filter((set) => !sets.includes(set)).map((set) => [set.kind, set]));
     const same = (set: WindowSet): WindowSet => {
       const before = this.#sets.get(set.kind);
-      return before !== undefined && JSON.stringify(before) === JSON.stringify(set) ? before : set;
+      // The entries of a list may have changed, although its name has not.
+      return before !== undefined && set.lists === undefined && JSON.stringify(before) === JSON.stringify(set)
+        ? before
+        : set;
     };
     this.#sets = new Map(sets.map((set) => [set.kind, same(set)]));
     if (sets.length > 0) this.#opening ??= this.#open().catch((error: unknown) => this.#fail(error));
@@ -141,6 +152,7 @@ export class Windows {
   async prepare(readers: KindReaders): Promise<void> {
     const { clock } = this.#parts;
     const working = readers.policy.windows.filter((set) => {
+      if (set.windows.length === 0) return false;
       const present = this.#sets.get(set.kind);
       const isRead = (name: string): boolean => isReadBy(this.#parts.readers(), set.kind, name);
       return present === undefined || !this.unknownIn(present).some(isRead);
@@ -297,7 +309,11 @@ export class Windows {
     const moments = new Map<KindWindows, Moment>();
     const readers = this.#parts.readers();
     return items.map((item, place) => {
-      if (item === null || !this.#sets.has(item.kind)) return undefined;
+      if (item === null) return undefined;
+      if (!this.#sets.has(item.kind)) {
+        const set = this.#uncounted.get(item.kind);
+        return set && { set, values: [] };
+      }
       const record = readers.one(item);
       const seen = this.#valuesOf(proposals[place]!, record, isOwn, record.breach === undefined, moments)!;
       this.gaps.note(seen.set, this.#gapOf(record, seen.values));
@@ -364,7 +380,8 @@ export class Windows {
     if (detail !== undefined) return { cause: 'unusable', detail };
     // A schema says whether a field may be absent.
     if (!values.includes(null) || this.#parts.readers().policy.schemas.has(record.kind)) return undefined;
-    const absent = this.#kinds.get(record.kind)!.counter.sources.absentIn(record);
+    const { sources, set } = this.#kinds.get(record.kind)!.counter;
+    const absent = sources.absentIn(withComputed(record, set));
     return absent.length === 0 ? undefined : { cause: 'no_by', detail: absent.join(', ') };
   }
 
@@ -394,8 +411,10 @@ export class Windows {
   show(kind: string, given: JsonRecord['data'], timeMs = this.#nowMs): SeenWindows {
     const windows = this.#require(kind);
     const { counter, inFlight } = windows;
-    const data = this.#maskOf(kind)?.outer({ kind, data: given }, true).data ?? given;
-    const record = { ...counter.read(this.#parts.readers().of(kind).of({ kind, data })), timeMs, isOwn: false };
+    const computed = Object.entries(given).filter(([name]) => computedNamed(counter.set, name));
+    const masked = this.#maskOf(kind)?.outer({ kind, data: given }, true).data;
+    const data = masked === undefined ? given : { ...masked, ...Object.fromEntries(computed) };
+    const record = { ...counter.readQuery(this.#parts.readers().of(kind).of({ kind, data })), timeMs, isOwn: false };
     const values = counter.valuesOf(record, { isQuery: true, more: inFlight, stop: this.#parts.time.doubtedStop });
     return { set: counter.set, values: hiding(values, this.#unknownOf(windows)) };
   }

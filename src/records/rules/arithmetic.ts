@@ -28,6 +28,15 @@ function product(left: number, right: number): number {
   return scale <= MAX_SCALE && Math.abs(units) < MAX_UNITS ? units / scale : left * right;
 }
 
+/** The arithmetic of the computed fields that models get. Python gives the same bits. */
+export const BINARY_ARITHMETIC: Readonly<Record<string, Operator>> = {
+  '_+_': (left, right) => left + right,
+  '_-_': (left, right) => left - right,
+  '_*_': (left, right) => left * right,
+  '_/_': (left, right) => left / right,
+  '_%_': (left, right) => left % right,
+};
+
 export const ARITHMETIC: Readonly<Record<string, Operator>> = {
   '_+_': inCommonUnits((left, right, scale) => (left + right) / scale),
   '_-_': inCommonUnits((left, right, scale) => (left - right) / scale),

@@ -1,19 +1,21 @@
-/** Compiles the conditions of rules. This file loads the CEL library, so it is imported on demand. */
-import { isCelError, parse, plan, unparse } from '@bufbuild/cel';
+/** Compiles the conditions of rules and windows, and the expressions of computed fields. This file loads the CEL library, so it is imported on demand. */
+import { type CelEnv, isCelError, parse, plan, unparse } from '@bufbuild/cel';
 import { PqError } from '../../errors.ts';
 import type { DeclaredFields } from '../declared-fields.ts';
 import type { Field } from '../fields.ts';
 import { type ReadRecord, type RecordData, RecordReader } from '../reader.ts';
 import type { Window } from '../windows/window-set.ts';
+import { BINARY_ARITHMETIC } from './arithmetic.ts';
 import { type Ceiling, ceilingOf, isBeyond } from './ceilings.ts';
 import { convertDecimals } from './decimal-reading.ts';
 import { Evaluation } from './evaluation.ts';
 import { environmentOf } from './functions.ts';
+import { type Definitions, inlineFields } from './inlining.ts';
 import { Inputs } from './inputs.ts';
 import { MAX_RULE_STEPS } from './limits.ts';
 import { type Reads, readsOf } from './masked-reads.ts';
 import { ownMaximaIn } from './own-maximum.ts';
-import { plainReading } from './plain-reading.ts';
+import { plainReading, plainValue } from './plain-reading.ts';
 import { Program } from './program.ts';
 import { type Lists, Mistake, mayBeTruth, Rewriter } from './rewrite.ts';
 import { type Comparison, type Role, Roles, sharedRoles, typeFor } from './roles.ts';
@@ -27,7 +29,16 @@ export interface Condition {
   /** See {@link ownMaximaIn}. */
   readonly ownMaxima: readonly Window[];
   readonly reads: Reads;
-  readonly program: Pick<Program, 'quick' | 'test'>;
+  /** The computed fields that it reads. The other entries name the fields that these are made from. */
+  readonly inlined: readonly string[];
+  readonly program: Pick<Program, 'quick' | 'test' | 'compute'>;
+}
+
+interface CompilerOptions {
+  /** The computed fields that expressions may read. */
+  readonly definitions?: Definitions;
+  /** Present to compile values for models in place of conditions. These take the named windows as plain numbers, and compute in binary. */
+  readonly values?: { readonly windows: readonly string[] };
 }
 
 /** Forms of other languages, and their form in CEL. */
@@ -44,7 +55,9 @@ const FORM = 'write it like amount > 100 && data["card type"] == "debit"';
 /** The conditions of one kind of records. */
 export class Compiler {
   readonly #run = new Evaluation();
-  readonly #env = environmentOf(this.#run);
+  readonly #env: CelEnv;
+  readonly #definitions: Definitions;
+  readonly #givesValues: boolean;
   readonly #lists: Lists;
   readonly #windows: readonly Window[];
   /** It has an entry for every window. */
@@ -55,12 +68,17 @@ export class Compiler {
   readonly #roles: Map<string, readonly Role[]>;
   #readers: { readonly outer: RecordReader; readonly inner: RecordReader } | undefined;
 
-  constructor(lists: Lists, windows: readonly Window[]) {
+  constructor(lists: Lists, windows: readonly Window[], { definitions = new Map(), values }: CompilerOptions = {}) {
+    this.#env = environmentOf(this.#run, values && BINARY_ARITHMETIC);
+    this.#definitions = definitions;
+    this.#givesValues = values !== undefined;
     this.#lists = lists;
     this.#windows = windows;
     const ids = windows.flatMap((window) => [...window.by, ...(window.for ?? [])]);
     this.#roles = new Map(ids.map((path) => [path, ['id']]));
-    this.#ceilings = new Map(windows.map((window) => [window.name, ceilingOf(window)]));
+    this.#ceilings = new Map(
+      values?.windows.map((name) => [name, undefined]) ?? windows.map((window) => [window.name, ceilingOf(window)]),
+    );
   }
 
   /** Reads a record once for all conditions. Call it after the last one is compiled. */
@@ -93,7 +111,8 @@ export class Compiler {
 
   #compile(when: string, lists: Lists): Condition {
     const expr = parsed(when);
-    if (!mayBeTruth(expr)) throw new Mistake(`is neither true nor false: ${FORM}`);
+    const inlined = inlineFields(expr, this.#definitions, parsed);
+    if (!this.#givesValues && !mayBeTruth(expr)) throw new Mistake(`is neither true nor false: ${FORM}`);
     const ownMaxima = ownMaximaIn(expr, this.#windows);
     const rewriter = this.#rewrite(expr, lists);
     for (const call of rewriter.constantCalls) {
@@ -126,6 +145,7 @@ export class Compiler {
       },
       unreachable,
       ownMaxima,
+      inlined,
       reads: readsOf(expr, rewriter),
       program: this.#underSchemas(when, lists, this.#programOf(expr, rewriter)),
     };
@@ -133,12 +153,17 @@ export class Compiler {
 
   #rewrite(expr: Expr, lists: Lists): Rewriter {
     const rewriter = new Rewriter(this.#env, this.#run, lists, [...this.#ceilings.keys()]);
-    rewriter.rewrite(expr);
+    const role = this.#givesValues ? new Roles([...this.#ceilings.keys()]).typeAmong([expr]) : undefined;
+    rewriter.rewrite(expr, [], role);
     return rewriter;
   }
 
   #programOf(expr: Expr, rewriter: Rewriter): Program {
-    const plans = { written: plan(this.#env, expr), plain: plan(this.#env, plainReading(expr, rewriter.asWritten)) };
+    const plain = plainReading(expr, rewriter.asWritten);
+    const plans = {
+      written: plan(this.#env, expr),
+      plain: plan(this.#env, this.#givesValues ? plainValue(plain) : plain),
+    };
     return new Program(expr, plans, rewriter, this.#run, this.#ceilings);
   }
 
@@ -147,6 +172,7 @@ export class Compiler {
     const programs = new WeakMap<DeclaredFields, Program>();
     const compile = (declared: DeclaredFields): Program => {
       const expr = parsed(when);
+      inlineFields(expr, this.#definitions, parsed);
       const isChanged = convertDecimals(expr, declared, new Roles([...this.#ceilings.keys()]));
       const program = isChanged ? this.#programOf(expr, this.#rewrite(expr, lists)) : usual;
       programs.set(declared, program);
@@ -157,11 +183,13 @@ export class Compiler {
     return {
       quick: usual.quick && ((record) => under(record.reader.declared).quick?.(record)),
       test: (inputs, steps, strict) => under(inputs.declared).test(inputs, steps, strict),
+      compute: (inputs, steps) => under(inputs.declared).compute(inputs, steps),
     };
   }
 }
 
-function parsed(when: string): Expr {
+/** Throws {@link Mistake}. */
+export function parsed(when: string): Expr {
   try {
     return parse(when).expr;
   } catch (cause) {

@@ -51,7 +51,9 @@ export function convertDecimals(condition: Expr, fields: DeclaredFields, roles: 
     expr.exprKind = callTo(conversion, { ...expr }).exprKind;
     isChanged = true;
   }
-  visit(condition, new Map());
+  // The result of a computed field may be a number.
+  if (isNumeric(condition, new Map())) visit(condition, new Map(), 'number', '@number');
+  else visit(condition, new Map());
   return isChanged;
 }
 

@@ -14,7 +14,7 @@ import {
   isCelList,
   listType,
 } from '@bufbuild/cel';
-import { plainText, scalarOf, Unusable } from '../values.ts';
+import { isAbsent, plainText, scalarOf, Unusable } from '../values.ts';
 import { ARITHMETIC } from './arithmetic.ts';
 import { collectionFunctions } from './collections.ts';
 import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
@@ -30,15 +30,15 @@ import { TIME_FUNCTIONS } from './time-functions.ts';
 
 const { BOOL, DOUBLE, DYN, INT, STRING } = CelScalar;
 const LIST = listType(DYN);
-/** Each call with a time zone makes a date formatter. */
+/** A call with a time zone may have to make a date formatter. */
 const TIME_ZONE_STEPS = 500;
 const TEXT_SEARCHES = { contains: 'includes', startsWith: 'startsWith', endsWith: 'endsWith' } as const;
 
-export function environmentOf(run: Evaluation): CelEnv {
+export function environmentOf(run: Evaluation, arithmetic = ARITHMETIC): CelEnv {
   const { meter, lookups, patterns, keySpellings } = run;
   const standard = [...celEnv({ funcs: [...TEXT_FUNCTIONS, ...TIME_FUNCTIONS] }).funcs];
   const own = [
-    ...Object.entries(ARITHMETIC).flatMap(([name, compute]) =>
+    ...Object.entries(arithmetic).flatMap(([name, compute]) =>
       [[INT, DOUBLE], [DOUBLE, INT], [DOUBLE, DOUBLE], ...(name === '_/_' ? [[INT, INT]] : [])].map((types) =>
         celFunc(name, [types[0]!, types[1]!], DOUBLE, (left, right) => compute(Number(left), Number(right))),
       ),
@@ -103,6 +103,11 @@ export function environmentOf(run: Evaluation): CelEnv {
     celFunc('@plain', [DYN], DYN, (value) => run.plain(value)),
     // The condition's own texts keep their blanks, as in `contains(" bet ")`.
     celFunc('@normalized', [STRING], STRING, (text) => text.normalize('NFKC')),
+    celFunc('@given', [DYN], BOOL, (value) => !isAbsent(value) && !run.isBlank(value)),
+    celFunc('@required', [DYN, STRING], DYN, (value, name) => {
+      if (isAbsent(value)) throw new Error(`${name} is missing. If such records may pass, test has(${name}) first`);
+      return value;
+    }),
     celFunc('@found', [DYN], BOOL, (value) => value !== -1n),
   ];
   const funcs = [...standard, ...own, ...INTERVAL_FUNCTIONS].map((func) => metered(func, run));

@@ -47,6 +47,7 @@ export function withIntervals(name: string, args: readonly CelValue[]): Interval
   const around = (ends: number[]): Interval => new Interval(Math.min(...ends), Math.max(...ends), problem);
   // Two infinite ends give NaN. The other corners then span all results.
   const known = (operator: string): number[] => corners(operator).filter((end) => !Number.isNaN(end));
+  if (name === '@given') return true;
   if (name === 'double' || name === 'dyn') return around(left);
   if (name === 'int' || name === 'uint') return around(left.map(Math.trunc));
   if (name === '-_') return around(left.map((end) => -end));

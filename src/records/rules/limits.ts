@@ -2,6 +2,8 @@
 
 export const MAX_RULES_PER_KIND = 200;
 export const MAX_CONDITION_LENGTH = 2000;
+/** Operators and values of an expression, with those of the computed fields that it reads. */
+export const MAX_INLINED_NODES = 2000;
 export const MAX_REASON_LENGTH = 500;
 /** Work of one rule on one record. A step is about one operator, one element of a list, or {@link CHARACTERS_PER_STEP} of a text. */
 export const MAX_RULE_STEPS = 20_000;

@@ -42,7 +42,7 @@ export function plainReading(condition: Expr, asWritten: ReadonlySet<Expr>): Exp
 }
 
 /** Computes a value from plain texts. `isCut`: it is an argument of a call that cuts a plain text, so places must fit that text. */
-function plainValue(expr: Expr, isCut = false): Expr {
+export function plainValue(expr: Expr, isCut = false): Expr {
   const literal = literalOf(expr);
   // A lone sign stays as it is: a search for ™ must not find ATM.
   if (literal !== undefined)

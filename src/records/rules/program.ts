@@ -1,7 +1,7 @@
 /** Runs a compiled condition on a record. If the record can be read in several ways, none of them may help to approve it. */
-import { type CelInput, type CelResult, celError, isCelError } from '@bufbuild/cel';
+import { type CelInput, type CelResult, celError, isCelError, isCelUint } from '@bufbuild/cel';
 import { Column } from '../column.ts';
-import { Unusable } from '../values.ts';
+import { isAbsent, plainText, Unusable } from '../values.ts';
 import type { Ceiling } from './ceilings.ts';
 import { type Evaluation, NO_LIST } from './evaluation.ts';
 import type { Input, Inputs } from './inputs.ts';
@@ -13,6 +13,8 @@ import type { Expr } from './syntax.ts';
 
 /** A text says why the condition cannot be computed. It never quotes the record. */
 type Truth = boolean | string;
+/** The value of a computed field. Undefined if it is missing. */
+export type Computed = number | string | boolean | Unusable | undefined;
 type Plan = (values: Record<string, CelInput>) => CelResult;
 type Plans = Readonly<Record<'written' | 'plain', Plan>>;
 
@@ -30,6 +32,10 @@ const TICK = 0.001;
 const PLAIN_COST = 4;
 /** Each loop over an undeclared object doubles the readings of a condition. */
 const MAX_OBJECT_LOOPS = 6;
+
+const UNTIDY = new Unusable('its result depends on blanks or unusual characters in a text');
+const NO_SCALAR = new Unusable('its result is no number, text or truth value');
+const TOO_LARGE = new Unusable('its result is beyond 2^53');
 
 export class Program {
   /** Undefined if only the library can compute the condition. */
@@ -69,7 +75,7 @@ export class Program {
     return withoutStacks(() => {
       const written = this.#testOn(inputs, steps, strict, false);
       if (written === true && strict) return true;
-      if (!this.#isUntidy && !this.#variables.some(({ column }) => inputs.field(column).isUntidy)) return written;
+      if (!this.#hasUntidyText(inputs)) return written;
       const plain = this.#testOn(inputs, PLAIN_COST * steps, strict, true);
       if (plain === true && strict) return true;
       // The plain reading hides the errors of its added tests.
@@ -78,14 +84,43 @@ export class Program {
     });
   }
 
-  /** An absent `since` may stand for an older record. The result is unknown if the condition has a limit at the window's end or beyond it. */
-  #testOn(inputs: Inputs, steps: number, strict: boolean, isPlain: boolean): Truth {
+  /** The value of a computed field. Nobody knows which value helps to approve, so all readings of the record must give the same. */
+  compute(inputs: Inputs, steps: number): Computed {
+    return withoutStacks(() => {
+      const written = this.#computeOn(inputs, steps, false);
+      if (written instanceof Unusable || !this.#hasUntidyText(inputs)) return written;
+      const plain = this.#computeOn(inputs, PLAIN_COST * steps, true);
+      if (this.#run.meter.left < 0) return new Unusable(TOO_MANY_STEPS);
+      const areTexts = typeof written === 'string' && typeof plain === 'string';
+      return (areTexts ? plainText(written) === plainText(plain) : written === plain) ? written : UNTIDY;
+    });
+  }
+
+  #computeOn(inputs: Inputs, steps: number, isPlain: boolean): Computed {
+    this.#begin(inputs, steps, isPlain);
+    const value = computedOf(this.#resultOf(inputs));
+    if (value instanceof Unusable) return value;
+    if (this.#run.keySpellings.problem !== undefined) return new Unusable(this.#run.keySpellings.problem);
+    if (this.#holdsOnValues(() => computedOf(this.#resultOf(inputs)) === value)) return value;
+    return new Unusable(this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST);
+  }
+
+  #hasUntidyText(inputs: Inputs): boolean {
+    return this.#isUntidy || this.#variables.some(({ column }) => inputs.field(column).isUntidy);
+  }
+
+  #begin(inputs: Inputs, steps: number, isPlain: boolean): void {
     this.#run.isPlain = isPlain;
     this.#run.inputs = inputs;
     this.#run.meter.left = steps;
     this.#run.loopsOverKeys = [];
     this.#run.keySpellings.clear();
     this.#run.looseMatch = undefined;
+  }
+
+  /** An absent `since` may stand for an older record. The result is unknown if the condition has a limit at the window's end or beyond it. */
+  #testOn(inputs: Inputs, steps: number, strict: boolean, isPlain: boolean): Truth {
+    this.#begin(inputs, steps, isPlain);
     const result = this.#evaluate(inputs);
     // Another spelling of a list's entry is enough to stop a record, but never to let one pass.
     if (strict && typeof result === 'string' && this.#run.looseMatch === 'seen') {
@@ -94,7 +129,8 @@ export class Program {
     }
     if (result !== !strict) return result;
     if (this.#run.keySpellings.problem !== undefined) return this.#run.keySpellings.problem;
-    if (!this.#holdsOnValues(inputs, result)) return this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST;
+    if (!this.#holdsOnValues(() => this.#evaluate(inputs) === result))
+      return this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST;
     const absent = this.#variables.filter(
       ({ ceiling, column }) => ceiling?.isAbsentBeyond && inputs.field(column).value === undefined,
     );
@@ -110,14 +146,14 @@ export class Program {
    * A loop over an object reads its keys, so a client could hide the list `["7995"]` as `{"mcc": "7995"}`. Each loop may be about keys or
    * about values, so every combination must give the result.
    */
-  #holdsOnValues(inputs: Inputs, result: boolean): boolean {
+  #holdsOnValues(givesResult: () => boolean): boolean {
     const run = this.#run;
     try {
       // A reading may reach further loops, which makes the list longer.
       for (let choice = 1; choice < 2 ** run.loopsOverKeys.length; choice++) {
         if (run.loopsOverKeys.length > MAX_OBJECT_LOOPS) return false;
         run.loopsOverValues = run.loopsOverKeys.filter((_, i) => (choice >> i) & 1);
-        if (this.#evaluate(inputs) !== result) return false;
+        if (!givesResult()) return false;
       }
       return true;
     } finally {
@@ -125,18 +161,32 @@ export class Program {
     }
   }
 
-  /** `assumed` gives a value to each window that may be absent because of its ceiling. */
   #evaluate(inputs: Inputs, assumed?: (ceiling: Ceiling) => CelInput): Truth {
+    const result = this.#resultOf(inputs, assumed);
+    if (typeof result === 'boolean') return result;
+    return isCelError(result) ? problemText(result.message) : 'its result is neither true nor false';
+  }
+
+  /** `assumed` gives a value to each window that may be absent because of its ceiling. */
+  #resultOf(inputs: Inputs, assumed?: (ceiling: Ceiling) => CelInput): CelResult {
     const values: Record<string, CelInput> = {};
     for (const each of this.#variables) {
       const { column, ceiling } = each;
       const value = inputs.field(column).value ?? (ceiling?.isAbsentBeyond ? assumed?.(ceiling) : undefined);
       values[each.variable] = each.isTest && this.#run.isBlank(value) ? false : inputFor(each, value);
     }
-    const result = this.#plans[this.#run.isPlain ? 'plain' : 'written'](values);
-    if (typeof result === 'boolean') return result;
-    return isCelError(result) ? problemText(result.message) : 'its result is neither true nor false';
+    return this.#plans[this.#run.isPlain ? 'plain' : 'written'](values);
   }
+}
+
+function computedOf(result: CelResult): Computed {
+  // The further sentences of a problem are advice about rules.
+  if (isCelError(result)) return new Unusable(problemText(result.message).split('. ')[0]!);
+  if (isAbsent(result)) return undefined;
+  if (typeof result === 'string' || typeof result === 'boolean') return result;
+  const number = isCelUint(result) ? result.value : result;
+  if (typeof number !== 'number' && typeof number !== 'bigint') return NO_SCALAR;
+  return Math.abs(Number(number)) <= Number.MAX_SAFE_INTEGER ? Number(number) : TOO_LARGE;
 }
 
 /** An error is a value in CEL. It spoils a result only if that depends on it: `false && error` is false. */

@@ -14,8 +14,8 @@ import { constantSearch, listSearch, patternSearch, type Search } from './search
 import { type Call, callOf, type Expr, literalOf, nameOf, numberedCall, partsOf, stepOf } from './syntax.ts';
 
 /** The name of the whole record, for fields whose names are no identifiers. */
-const RECORD = 'data';
-const TYPE_NAMES = ['int', 'uint', 'double', 'bool', 'string', 'bytes', 'list', 'map'];
+export const RECORD = 'data';
+export const TYPE_NAMES = ['int', 'uint', 'double', 'bool', 'string', 'bytes', 'list', 'map'];
 /** Operators that the library evaluates without a function. */
 const BUILT_IN = ['_&&_', '_||_', '_?_:_', '_[_]', '@not_strictly_false'];
 const SEARCHING = /^(?:_[!=]=_|@in|contains|startsWith|endsWith)$/;
@@ -174,7 +174,7 @@ export class Rewriter {
     );
     for (const [i, part] of parts.entries())
       if (!comparesType || !TYPE_NAMES.includes(nameOf(part)!)) this.rewrite(part, bound, roles[i]);
-    if (!literals.includes(undefined)) this.constantCalls.push(expr);
+    if (!literals.includes(undefined) && name !== '@required') this.constantCalls.push(expr);
     if (name === '_[_]') call.function = '@index';
     if (name === '_+_' && roles[0] === 'text') call.function = '@join';
     if (/[<>]/.test(name) && literals.some((each) => typeof each === 'string') && literals.includes(undefined))

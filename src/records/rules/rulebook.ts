@@ -133,13 +133,14 @@ export class Rulebook {
     sets: readonly WindowSet[] = [],
     masking?: Masking,
   ): Promise<Rulebook> {
-    if (rules.length === 0) return Rulebook.EMPTY;
+    if (rules.length === 0) return sets.some((set) => set.lists) ? new Rulebook([], lists, new Map()) : Rulebook.EMPTY;
     const { Compiler } = await import('./conditions.ts');
     const compilers = new Map<string, Compiler>();
     const compiled: CompiledRule[] = [];
     for (const rule of rules) {
-      const windows = sets.find(({ kind }) => kind === rule.kind)?.windows ?? [];
-      const compiler = compilers.get(rule.kind) ?? new Compiler(lists, windows);
+      const { windows = [], fields = [] } = sets.find(({ kind }) => kind === rule.kind) ?? {};
+      const definitions = new Map(fields.map(({ name, text }) => [name, text]));
+      const compiler = compilers.get(rule.kind) ?? new Compiler(lists, windows, { definitions });
       compilers.set(rule.kind, compiler);
       const { kind, name, when, verdict } = rule;
       const schema = masking?.schemas.get(kind);
@@ -147,7 +148,7 @@ export class Rulebook {
       else if (schema?.mask === undefined) compiled.push({ ...rule, condition: compiler.compile(name, when) });
       else {
         // A program is bound to its lists, so a first compilation finds out which ones it needs.
-        const { reads } = new Compiler(lists, windows).compile(name, when);
+        const { reads } = new Compiler(lists, windows, { definitions }).compile(name, when);
         const need = await plainNeedOf(reads, verdict === 'approve', schema, windows, lists);
         const needsPlain = need !== undefined;
         if (needsPlain && verdict !== 'veto')

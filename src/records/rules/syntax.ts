@@ -34,6 +34,18 @@ export function partsOf({ target, args }: Call): Expr[] {
   return target === undefined ? args : [target, ...args];
 }
 
+/** The parts that the operator has written directly inside an expression. */
+export function childrenOf({ exprKind: { case: form, value } }: Expr): Expr[] {
+  if (form === 'callExpr') return partsOf(value);
+  if (form === 'selectExpr') return [value.operand!];
+  if (form === 'listExpr') return value.elements;
+  if (form === 'comprehensionExpr') return [value.iterRange!, value.loopStep!];
+  if (form !== 'structExpr') return [];
+  return value.entries.flatMap(({ keyKind, value: entry }) =>
+    keyKind.case === 'mapKey' ? [keyKind.value, entry!] : [],
+  );
+}
+
 export function numberedCall({ $typeName, id }: Expr, name: string, argument: Expr, number: number): Expr {
   const constantKind = { case: 'int64Value', value: BigInt(number) } as const;
   const constant = { case: 'constExpr', value: { $typeName: 'cel.expr.Constant', constantKind } } as const;

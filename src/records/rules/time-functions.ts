@@ -2,6 +2,7 @@
 import { type CelFunc, CelScalar, celFunc, celMethod, objectType } from '@bufbuild/cel';
 import { create } from '@bufbuild/protobuf';
 import { type Timestamp, TimestampSchema } from '@bufbuild/protobuf/wkt';
+import { BoundedMap } from '../../bounded-map.ts';
 import { timeOf } from '../time.ts';
 
 const { INT, STRING } = CelScalar;
@@ -10,6 +11,10 @@ const TIMESTAMP = objectType(TimestampSchema);
 const [MIN_SECONDS, MAX_SECONDS] = [-62_135_596_800, 253_402_300_799];
 const DAY_MS = 86_400_000;
 const OFFSET = /^([-+]?)([01]\d|2[0-3]):([0-5]\d)(?::(\d\d))?$/;
+
+/** Making a format takes long, and a record may choose the zone. */
+const MAX_ZONES = 64;
+const formats = new BoundedMap<string, Intl.DateTimeFormat>(MAX_ZONES);
 
 /** Each gets a date whose UTC fields show the clock of the wanted zone. */
 const PARTS: Readonly<Record<string, (clock: Date) => number>> = {
@@ -56,6 +61,7 @@ function clockAt({ seconds, nanos }: Timestamp, zone?: string): Date {
 
 /** Such as `+02:00`. Throws for an unknown zone. */
 function offsetIn(timeZone: string, ms: number): string {
-  const text = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' }).format(ms);
-  return text.split('GMT')[1] || '00:00';
+  const format = formats.get(timeZone) ?? new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+  formats.set(timeZone, format);
+  return format.format(ms).split('GMT')[1] || '00:00';
 }

@@ -21,7 +21,7 @@ import { type OpenPage, type Page, Rows } from './page.ts';
 import { bucketMsOf, reachMsOf, type Series } from './series.ts';
 import { type Counted, numberOfHash, WindowSources } from './sources.ts';
 import { BUCKETS, emptyValueOf, lateMsOf, type Outcome, sourcesOf, type Window, type WindowSet } from './window-set.ts';
-import { eitherOf, type PlainValue, type WindowValue } from './window-values.ts';
+import { eitherOf, type PlainValue, type WindowValue, withComputed } from './window-values.ts';
 
 /** The length of a group's name, which begins the keys of its pages. */
 export const HASH_BYTES = 12;
@@ -122,7 +122,13 @@ export class Counter {
   }
 
   read(record: ReadRecord | Data): Counted {
-    return this.sources.of(this.#reader.of(record instanceof ReadRecord ? record : { data: record }));
+    const read = this.#reader.of(record instanceof ReadRecord ? record : { data: record });
+    return this.sources.of(withComputed(read, this.set));
+  }
+
+  /** As {@link read}, for a question about a group. It states the values of computed fields itself. */
+  readQuery(record: ReadRecord): Counted {
+    return this.sources.of(this.#reader.of(record));
   }
 
   /** `nowMs`: the time of a record that states none, and the limit of a stated one. */

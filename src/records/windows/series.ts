@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { BUCKETS, countsLabels, type Window, type WindowSet } from './window-set.ts';
 
 /** Plain data, which a node stores as JSON. It never changes: a window that needs more gets a new series. */
-export interface Series extends Pick<Window, 'only' | 'for'> {
+export interface Series extends Pick<Window, 'only' | 'for' | 'computed' | 'readsLists'> {
   /** A part of the keys of its pages. No other series has ever had it. */
   readonly id: number;
   readonly kind: string;
@@ -43,6 +43,8 @@ export function seriesFor(set: WindowSet, known: readonly Series[], nextId: () =
       ...(window.where && { where: window.where.text }),
       ...(window.only && { only: window.only }),
       ...(window.for && { for: window.for }),
+      ...(window.computed && { computed: window.computed }),
+      ...(window.readsLists && { readsLists: true }),
     };
   };
   const among = (all: readonly Series[], window: Window): Series | undefined =>

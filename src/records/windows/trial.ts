@@ -3,9 +3,9 @@ import { PqError } from '../../errors.ts';
 import type { ReadingModel } from '../kind-readers.ts';
 import { ANY_KIND } from '../proposals.ts';
 import type { Rulebook } from '../rules/rulebook.ts';
-import type { WindowSet } from './window-set.ts';
+import { addedNamesOf, sourcesOf, type WindowSet } from './window-set.ts';
 
-/** Throws `MODEL_UNREADABLE` if a window goes while something reads it. A client could then send that field itself. */
+/** Throws `MODEL_UNREADABLE` if a window or a computed field goes while something reads it. A client could then send that field itself. */
 export function requireWindows(
   before: readonly WindowSet[],
   after: readonly WindowSet[],
@@ -13,17 +13,29 @@ export function requireWindows(
   rulebook: Rulebook,
 ): void {
   const readers = [
+    ...after.flatMap(({ kind, fields = [] }) =>
+      fields.map(({ name, reads }) => ({ name: `the field ${name}`, kind, fields: reads })),
+    ),
     ...models.map(({ name, kind, reader }) => ({ name, kind, fields: reader?.fields ?? [] })),
     ...rulebook.rules.map((rule) => ({ ...rule, name: `the rule ${rule.name}`, fields: rulebook.fieldsOf(rule) })),
+    ...after.flatMap((set) =>
+      set.windows.map((window) => ({
+        name: `the window ${window.name}`,
+        kind: set.kind,
+        fields: sourcesOf(set, [window]),
+      })),
+    ),
   ];
-  for (const { kind, windows } of before) {
-    const kept = after.find((set) => set.kind === kind)?.windows.map(({ name }) => name) ?? [];
-    for (const { name } of windows.filter((window) => !kept.includes(window.name))) {
+  for (const set of before) {
+    const { kind, windows } = set;
+    const kept = addedNamesOf(after.find((each) => each.kind === kind));
+    for (const name of addedNamesOf(set).filter((each) => !kept.includes(each))) {
       const reader = readers.find(
         (each) => [kind, ANY_KIND].includes(each.kind) && each.fields.some(({ path }) => path === name),
       );
       if (reader === undefined) continue;
-      const message = `The window ${name} is gone, but ${reader.name} reads it, and would take a client's word for it: put it back into the setting windows.`;
+      const subject = windows.some((window) => window.name === name) ? 'window' : 'computed field';
+      const message = `The ${subject} ${name} is gone, but ${reader.name} reads it, and would take a client's word for it: put it back into the setting windows.`;
       throw new PqError('MODEL_UNREADABLE', message, { name: reader.name });
     }
   }

@@ -9,7 +9,17 @@ import type { Field } from '../fields.ts';
 import { readJsonFile } from '../json-file.ts';
 import { KIND_NAME } from '../proposals.ts';
 import { MAX_CONDITION_LENGTH } from '../rules/limits.ts';
-import { type Filter, type FilterCompiler, loadFilterCompiler } from './filter.ts';
+import type { Data } from '../values.ts';
+import {
+  type ComputedField,
+  computedNamed,
+  keepPrograms,
+  MAX_COMPUTED_FIELDS,
+  windowReadBy,
+  withoutComputed,
+} from './computed-fields.ts';
+import type { Filter } from './filter.ts';
+import type { SetCompiler } from './set-compiler.ts';
 
 /** A window has its record's bucket, and so many buckets before it. */
 export const BUCKETS = 32;
@@ -42,16 +52,25 @@ export interface Window {
   readonly only?: Outcome;
   /** For each field of {@link by}, the field whose value the judged record looks up in its place. */
   readonly for?: readonly string[];
+  /** The expressions of the computed fields that it reads, also through others. With another expression, it is another window. */
+  readonly computed?: Readonly<Record<string, string>>;
+  /** Present if its condition or its value looks into a list. A record then counts by the list of that moment. */
+  readonly readsLists?: true;
 }
 
-/** The windows of one kind of records. It is plain data, and a part of the policy. */
+/** The windows and computed fields of one kind of records. It is plain data, and a part of the policy. */
 export interface WindowSet {
   readonly kind: string;
   /** The field with the record's time. Without it, a node takes the time of the decision. */
   readonly time?: string;
   /** How far a record's time may lie behind the node's, in milliseconds. `any` is the operator's choice to have no limit. */
   readonly late?: number | 'any';
+  /** Empty only if there are computed fields. */
   readonly windows: readonly Window[];
+  /** In the order of the file. Absent if there are none. */
+  readonly fields?: readonly ComputedField[];
+  /** The names of the lists that its expressions look into. Absent if there are none. */
+  readonly lists?: readonly string[];
 }
 
 /** Windows whose records state their time. */
@@ -62,12 +81,12 @@ export function lateMsOf({ late }: WindowSet): number | undefined {
   return late === 'any' ? undefined : late;
 }
 
-/** Reads one file for each kind. Throws `WINDOWS_INVALID`, `MODEL_FILE_MISSING`. */
+/** Reads one file for each kind. A set that names lists also needs `bindLists`. Throws `WINDOWS_INVALID`, `MODEL_FILE_MISSING`. */
 export async function readWindowSets(files: readonly string[]): Promise<WindowSet[]> {
   const sets: WindowSet[] = [];
   const check = async (content: unknown): Promise<WindowSet> => {
-    const mayFilter = JSON.stringify(content).includes('"where":');
-    const set = parseWindowSet(content, mayFilter ? await loadFilterCompiler() : undefined);
+    const mayCompute = /"(?:where|fields)":/.test(JSON.stringify(content));
+    const set = parseWindowSet(content, mayCompute ? (await import('./set-compiler.ts')).SetCompiler : undefined);
     if (sets.some(({ kind }) => kind === set.kind)) refuse(`Another file has the kind ${set.kind} too: join the two.`);
     return set;
   };
@@ -78,11 +97,23 @@ export async function readWindowSets(files: readonly string[]): Promise<WindowSe
   return sets;
 }
 
-/** Throws `WINDOWS_INVALID` for a window that is longer than `keepMs`, the time for which a node keeps records. */
-export function requireKeptFor(sets: readonly WindowSet[], keepMs: number): void {
-  const long = sets.flatMap(({ windows }) => windows).find(({ overMs }) => overMs > keepMs);
+/** The longest window, if it is longer than `keepMs`. `days`: the time for which records must be kept for it. */
+export function windowBeyond(sets: readonly WindowSet[], keepMs: number): { name: string; days: number } | undefined {
+  const [longest] = sets.flatMap(({ windows }) => windows).sort((a, b) => b.overMs - a.overMs);
+  return longest && longest.overMs > keepMs
+    ? { name: longest.name, days: Math.ceil(longest.overMs / UNIT_MS.d!) }
+    : undefined;
+}
+
+/** Throws `WINDOWS_INVALID` for a window that is longer than `keepMs`, the time for which a node keeps records. `networkMs`: that of its genesis. */
+export function requireKeptFor(sets: readonly WindowSet[], keepMs: number, networkMs = keepMs): void {
+  const long = windowBeyond(sets, keepMs);
   if (long === undefined) return;
-  const message = `The window ${long.name} is longer than the time for which this node keeps records (${Number((keepMs / UNIT_MS.d!).toFixed(2))}d), so it could not be filled again. Shorten it, or raise keepDecisions if that is shorter than the network's --keep-records.`;
+  const advice =
+    windowBeyond(sets, networkMs) === undefined
+      ? `raise keepDecisions to ${long.days}d`
+      : `found a new network with pq genesis create --keep-records ${long.days}d. A running network cannot change that time`;
+  const message = `The window ${long.name} is longer than the time for which this node keeps records (${Number((keepMs / UNIT_MS.d!).toFixed(2))}d), so it could not be filled again. Shorten it, or ${advice}.`;
   throw new PqError('WINDOWS_INVALID', message, { name: long.name });
 }
 
@@ -93,27 +124,47 @@ function refuse(message: string): never {
 const isField = (value: unknown): value is string =>
   typeof value === 'string' && value.trim() !== '' && value.length <= MAX_FIELD_LENGTH;
 
-/** Checks the content of a file. `compile` is needed if a window has `where`. Throws `WINDOWS_INVALID`. */
-export function parseWindowSet(content: unknown, compile?: FilterCompiler): WindowSet {
-  const { kind, time, late, windows, ...others } = isJsonObject(content) ? content : {};
+/** Checks the content of a file. `Compiler` is needed if it has `fields` or `where`. Throws `WINDOWS_INVALID`. */
+export function parseWindowSet(content: unknown, Compiler?: typeof SetCompiler): WindowSet {
+  const { kind, time, late, windows, fields = {}, ...others } = isJsonObject(content) ? content : {};
   const [other] = Object.keys(others);
   if (other !== undefined)
-    refuse(`There is no field ${JSON.stringify(other)}: the file has kind, time, late and windows.`);
+    refuse(`There is no field ${JSON.stringify(other)}: the file has kind, time, late, fields and windows.`);
   if (typeof kind !== 'string' || !KIND_NAME.test(kind) || kind.startsWith('pq.'))
     refuse('"kind" must be the kind of the records, such as "card".');
   if (time !== undefined && !isField(time)) refuse('"time" must be the name of a field, or be left out.');
   const entries = Object.entries(isJsonObject(windows) ? windows : {});
-  if (entries.length === 0 || entries.length > MAX_WINDOWS)
+  if (!isJsonObject(fields) || Object.keys(fields).length > MAX_COMPUTED_FIELDS)
+    refuse(`"fields" must name up to ${MAX_COMPUTED_FIELDS} expressions, such as {"net": "amount - fee"}.`);
+  const [names, fieldCount] = [entries.map(([name]) => name), Object.keys(fields).length];
+  const hasOnlyFields = fieldCount > 0 && entries.length === 0 && (windows === undefined || isJsonObject(windows));
+  if (hasOnlyFields && late !== undefined) refuse('"late" limits only windows, and the file has none: leave it out.');
+  if ((entries.length === 0 && !hasOnlyFields) || entries.length > MAX_WINDOWS)
     refuse(
       `"windows" must name 1 to ${MAX_WINDOWS} windows, such as {"count_1h": {"by": "card", "over": "1h", "value": "count"}}.`,
     );
-  const set = {
+  const compiler = Compiler && new Compiler(names, fieldCount);
+  const computed = parseFields(fields, names, compiler!);
+  if (computed.some(({ name }) => name === time?.split('.')[0]))
+    refuse(`"time" must be a field that clients send, but ${time} is computed.`);
+  const parsed = entries.map((entry) => parseWindow(...entry, computed, compiler));
+  const set: WindowSet = {
     kind,
-    ...(time !== undefined && { time }),
+    ...(time !== undefined && !hasOnlyFields && { time }),
     ...(late !== undefined && { late: parseLate(late, time) }),
-    windows: entries.map((entry) => parseWindow(...entry, compile)),
+    windows: parsed,
+    ...(fieldCount > 0 && { fields: computed }),
+    ...(compiler?.lists.size && { lists: [...compiler.lists] }),
   };
+  if (compiler !== undefined) keepPrograms(set, compiler.programs);
   for (const window of set.windows) {
+    for (const field of computed.filter(({ name }) => window.computed?.[name] !== undefined)) {
+      const other = windowReadBy(field, set);
+      if (other !== undefined)
+        refuse(
+          `The window ${window.name} reads the field ${field.name}, which reads the window ${other}. Windows cannot read each other.`,
+        );
+    }
     const read = sourcesOf(set, [window]).find(({ path }) => Object.hasOwn(windows as object, path.split('.')[0]!));
     if (read === undefined) continue;
     refuse(
@@ -132,11 +183,39 @@ function parseLate(late: unknown, time: string | undefined): number | 'any' {
     : refuse('"late" must be a time from 1s to 3660d, such as "10min", or "any".');
 }
 
-function parseWindow(name: string, content: unknown, compile: FilterCompiler | undefined): Window {
+function requireName(name: string, subject: 'field' | 'window'): void {
   if (!NAME.test(name) || name in Object.prototype)
     refuse(
-      `${JSON.stringify(name)} cannot name a window: use up to 64 letters, digits and _, and begin with a letter.`,
+      `${JSON.stringify(name)} cannot name a ${subject}: use up to 64 letters, digits and _, and begin with a letter.`,
     );
+}
+
+function parseFields(content: Data, windows: readonly string[], compiler: SetCompiler): ComputedField[] {
+  return Object.entries(content).map(([name, text]) => {
+    requireName(name, 'field');
+    if (windows.includes(name)) refuse(`${name} names both a field and a window: rename one.`);
+    if (typeof text !== 'string' || text.length > MAX_CONDITION_LENGTH)
+      refuse(
+        `The field ${name} must be an expression of up to ${MAX_CONDITION_LENGTH} characters, such as "amount - fee".`,
+      );
+    const field = compiler.field(name, text.trim());
+    if (typeof field === 'string') refuse(`The field ${name} (${text}) ${field}.`);
+    const later = field.reads.map(({ path }) => path.split('.')[0]!).find((each) => Object.hasOwn(content, each));
+    if (later === name)
+      refuse(`The field ${name} reads itself. It replaces a client's field of that name, so rename it.`);
+    if (later !== undefined)
+      refuse(`The field ${name} reads ${later}, which is no earlier field: move ${later} before it.`);
+    return field;
+  });
+}
+
+function parseWindow(
+  name: string,
+  content: unknown,
+  computed: readonly ComputedField[],
+  compiler: SetCompiler | undefined,
+): Window {
+  requireName(name, 'window');
   const { by, over, value, from = 'all', where, only, for: lookedUp, ...others } = isJsonObject(content) ? content : {};
   const wrong = (what: string): never => refuse(`In the window ${name}, ${what}.`);
   const [other] = Object.keys(others);
@@ -164,13 +243,27 @@ function parseWindow(name: string, content: unknown, compile: FilterCompiler | u
   const lookups = sorted.map((path) => partners[fields.indexOf(path)]!);
   if (where !== undefined && (typeof where !== 'string' || where.length > MAX_CONDITION_LENGTH))
     return wrong(`"where" must be a condition of up to ${MAX_CONDITION_LENGTH} characters, such as "amount > 100"`);
-  const filter = where === undefined ? undefined : compile!(where.trim());
-  if (typeof filter === 'string') return wrong(`"where" ${filter}`);
+  const compiled = where === undefined ? undefined : compiler!.filter(where.trim());
+  if (typeof compiled === 'string') return wrong(`"where" ${compiled}`);
+  const paths = [...sorted, ...lookups, ...(field === undefined ? [] : [field]), ...(compiled?.through ?? [])];
+  const direct = computed.filter((each) => paths.some((path) => path.split('.')[0] === each.name));
+  for (const { name: read, gives, lists } of direct) {
+    if (lists.length > 0 && [...sorted, ...lookups].includes(read))
+      wrong(`${read} cannot form a group, because it changes with the list ${lists[0]}: put it into "where"`);
+    if (paths.some((path) => path.startsWith(`${read}.`))) wrong(`the computed field ${read} has no fields inside`);
+    if (gives === 'text' && read === field && measure !== 'distinct')
+      wrong(`${measure} needs a number, but ${read} is text`);
+    if (gives !== undefined && gives !== 'boolean' && read === compiled?.filter.text)
+      wrong(`"where" is neither true nor false: compare ${read} with a value`);
+  }
+  const read = computed.filter((each) => direct.some((user) => user === each || user.through.includes(each.name)));
   return {
     ...window,
-    ...(filter && { where: filter }),
+    ...(compiled && { where: compiled.filter }),
     ...(only !== undefined && { only }),
     ...(lookups.some((path, i) => path !== sorted[i]) && { for: lookups }),
+    ...(read.length > 0 && { computed: Object.fromEntries(read.map((each) => [each.name, each.text])) }),
+    ...((compiled?.lists.length || read.some(({ lists }) => lists.length > 0)) && { readsLists: true }),
   };
 }
 
@@ -196,8 +289,14 @@ export function emptyValueOf(window: Window): 0 | null {
   return window.measure === 'count' || window.measure === 'distinct' || countsLabels(window) ? 0 : null;
 }
 
-/** The fields that some of a set's windows are made from. A record may lack each of them. */
-export function sourcesOf({ time, windows: all }: WindowSet, windows = all): Field[] {
+/** The names that a set adds to each record. They replace a client's fields. */
+export function addedNamesOf(set: WindowSet | undefined): string[] {
+  return [...(set?.windows ?? []), ...(set?.fields ?? [])].map(({ name }) => name);
+}
+
+/** The fields of a record that some of a set's windows are made from, also through computed fields. A record may lack each of them. */
+export function sourcesOf(set: WindowSet, windows = set.windows): Field[] {
+  const { time } = set;
   const fields = new Map<string, Field>();
   if (time !== undefined && windows.length > 0)
     fields.set(time, { path: time, wants: 'text', isOptional: true, use: 'time' });
@@ -207,7 +306,25 @@ export function sourcesOf({ time, windows: all }: WindowSet, windows = all): Fie
     if (field !== undefined && measure !== 'distinct')
       fields.set(field, { path: field, wants: 'number', isOptional: true });
   }
-  for (const field of windows.flatMap(({ where }) => where?.fields ?? [])) {
+  const computed = [...fields.keys()].flatMap((path) => computedNamed(set, path) ?? []);
+  for (const { name } of computed) fields.delete(name);
+  const filtered = windows.flatMap(({ where }) => where?.fields ?? []);
+  return joined([...fields.values()], [...filtered, ...computed.flatMap(({ reads }) => reads)]);
+}
+
+/** As {@link sourcesOf}, for all windows and all computed fields. */
+export function inputsOf(set: WindowSet): Field[] {
+  const reads = set.fields?.flatMap((field) => field.reads) ?? [];
+  return joined(
+    sourcesOf(set),
+    reads.filter(({ path }) => !set.windows.some(({ name }) => name === path)),
+  );
+}
+
+/** Each path once, with the first type that is known for it. */
+function joined(first: readonly Field[], further: readonly Field[]): Field[] {
+  const fields = new Map(first.map((field) => [field.path, field]));
+  for (const field of further) {
     const known = fields.get(field.path);
     if (known === undefined || known.wants === 'value')
       fields.set(field.path, { ...known, ...field, isOptional: true });
@@ -215,9 +332,16 @@ export function sourcesOf({ time, windows: all }: WindowSet, windows = all): Fie
   return [...fields.values()];
 }
 
-/** The fields that a client must send for a model: each window is replaced by the fields that it is made from. */
-export function withSources(fields: readonly Field[], set: WindowSet | undefined): readonly Field[] {
+/** The fields that a client must send for a model: each window and computed field is replaced by those that it is made from. */
+export function withSources(given: readonly Field[], set: WindowSet | undefined): readonly Field[] {
+  const fields = withoutComputed(given, set);
   const read = set?.windows.filter(({ name }) => fields.some(({ path }) => path === name)) ?? [];
   if (set === undefined || read.length === 0) return fields;
   return [...fields.filter(({ path }) => !read.some(({ name }) => name === path)), ...sourcesOf(set, read)];
+}
+
+/** The part of a window's `by` and `for` that a client can read from its records. Records of one group of the window agree in it. */
+export function statedGroupOf({ by, for: lookups = by }: Window, set: WindowSet): { by: string[]; for: string[] } {
+  const isStated = (_: string, i: number): boolean => !computedNamed(set, by[i]!) && !computedNamed(set, lookups[i]!);
+  return { by: by.filter(isStated), for: lookups.filter(isStated) };
 }

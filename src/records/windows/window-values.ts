@@ -1,12 +1,14 @@
-/** The values of a record's windows, and the record as models and modules see it. */
+/** The values of a record's windows, and the record as models and modules see it: with its windows and computed fields. */
 import { parseJson } from '../../json.ts';
 import type { Cell, Column } from '../column.ts';
 import type { Field } from '../fields.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
-import { ReadRecord, type RecordData } from '../reader.ts';
+import { ReadRecord, type RecordData, RecordReader } from '../reader.ts';
+import type { Computed } from '../rules/program.ts';
 import { Unusable, type ValueType, valueAt } from '../values.ts';
+import { computedNamed, computeField, windowReadBy } from './computed-fields.ts';
 import { decimalSum } from './decimal-sum.ts';
-import type { WindowSet } from './window-set.ts';
+import { addedNamesOf, inputsOf, type WindowSet } from './window-set.ts';
 
 /**
  * Null is a missing value. `unknown`: the node lacks some of the window's records. `no time`: the record has no usable time. `late`: its time is
@@ -47,7 +49,7 @@ export function unusableIn(value: WindowValue | undefined): string | undefined {
 /** A module that computes with it fails, and so does not help to approve. */
 class UnknownWindow extends Unusable {
   [Symbol.toPrimitive](): never {
-    throw new Error(`A window ${this.problem}.`);
+    throw new Error(`A window or computed field ${this.problem}.`);
   }
 
   toJSON(): string {
@@ -83,26 +85,29 @@ export function dataWithWindows<Data extends ProposalData['data']>(
   return all as Data;
 }
 
-function textWithWindows({ text }: ProposalData, set: WindowSet, values: readonly WindowValue[]): string {
+function textWith({ text }: ProposalData, extend: (data: ProposalData['data']) => ProposalData['data']): string {
   const record = parseJson(text) as Pick<ProposalData, 'data'>;
-  const entries = Object.entries(dataWithWindows(record.data, set, values)).sort(([a], [b]) => (a < b ? -1 : 1));
+  const entries = Object.entries(extend(record.data)).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify({ ...record, data: Object.fromEntries(entries) });
 }
 
-/** For each set, the places of its windows by their names. */
+/** For each set, the places of its windows by their names. Its computed fields follow them. */
 const windowPlaces = new WeakMap<WindowSet, ReadonlyMap<string, number>>();
 
-/** A record whose windows stand in place of its fields of the same names. */
+/** A record whose windows and computed fields stand in place of its fields of the same names. */
 class WindowedRecord extends ReadRecord {
   readonly #record: ReadRecord;
   readonly #set: WindowSet;
   readonly #values: readonly WindowValue[];
   readonly #places: ReadonlyMap<string, number>;
   #data: ProposalData['data'] | undefined;
+  /** Each field is computed when it is first read. */
+  #computed: Map<string, Computed> | undefined;
+  #withoutFields: WindowedRecord | undefined;
 
   constructor(record: ReadRecord, set: WindowSet, values: readonly WindowValue[]) {
     super(record.kind, record.reader);
-    if (!windowPlaces.has(set)) windowPlaces.set(set, new Map(set.windows.map(({ name }, place) => [name, place])));
+    if (!windowPlaces.has(set)) windowPlaces.set(set, new Map(addedNamesOf(set).map((name, place) => [name, place])));
     this.#record = record;
     this.#set = set;
     this.#values = values;
@@ -114,12 +119,36 @@ class WindowedRecord extends ReadRecord {
   }
 
   get data(): ProposalData['data'] {
-    this.#data ??= dataWithWindows(this.#record.data, this.#set, this.#values);
+    this.#data ??= this.#extended(this.#record.data);
     return this.#data;
   }
 
   get text(): string {
-    return textWithWindows(this.#record, this.#set, this.#values);
+    return textWith(this.#record, (data) => this.#extended(data));
+  }
+
+  #extended(data: ProposalData['data']): ProposalData['data'] {
+    const all: Record<string, unknown> = dataWithWindows(data, this.#set, this.#values);
+    for (const { name } of this.#set.fields ?? []) {
+      const value = this.computed(name);
+      if (value === undefined) delete all[name];
+      else all[name] = value;
+    }
+    return all as ProposalData['data'];
+  }
+
+  protected computed(name: string): Computed {
+    this.#computed ??= new Map();
+    if (!this.#computed.has(name)) {
+      // An expression may need the whole data, which must not ask for this field again.
+      this.#withoutFields ??= new WindowedRecord(this.#record, windowsOnly(this.#set), this.#values);
+      const value = computeField(this.#set, name, this.#withoutFields);
+      this.#computed.set(
+        name,
+        value instanceof Unusable ? new UnknownWindow(`is unknown, because ${value.problem}`) : value,
+      );
+    }
+    return this.#computed.get(name);
   }
 
   override get proposedText(): string {
@@ -134,6 +163,7 @@ class WindowedRecord extends ReadRecord {
     const { steps } = column;
     const place = this.#places.get(steps[0]!);
     if (place === undefined) return this.#record.value(column);
+    if (place >= this.#set.windows.length && steps.length === 1) return column.cellOf(this.computed(column.path));
     const found = steps.length === 1 ? fieldOf(this.#values[place]) : valueAt(this.data, steps);
     return this.problemOf(column) ?? column.cellOf(found);
   }
@@ -166,6 +196,34 @@ class WindowedRecord extends ReadRecord {
   }
 }
 
+/** A record whose windows are all 1. */
+class TrialRecord extends WindowedRecord {
+  readonly #set: WindowSet;
+
+  constructor(record: ReadRecord, set: WindowSet) {
+    super(
+      record,
+      set,
+      set.windows.map(() => 1),
+    );
+    this.#set = set;
+  }
+
+  /** The real windows may not cause the division by zero that these values cause. */
+  protected override computed(name: string): Computed {
+    const value = super.computed(name);
+    const mayBeFalse = value instanceof Unusable && value.problem.endsWith('divides by zero');
+    return mayBeFalse && windowReadBy(computedNamed(this.#set, name)!, this.#set) !== undefined ? 1 : value;
+  }
+}
+
+const setsWithoutFields = new WeakMap<WindowSet, WindowSet>();
+
+function windowsOnly(set: WindowSet): WindowSet {
+  if (!setsWithoutFields.has(set)) setsWithoutFields.set(set, { kind: set.kind, windows: set.windows });
+  return setsWithoutFields.get(set)!;
+}
+
 interface RuleRecord {
   readonly record: RecordData;
   /** The record with each other combination of the open windows among these fields. Absent if no window is open. */
@@ -185,10 +243,22 @@ export function withWindows(
 ): ProposalData {
   if (set === undefined) return item;
   if (item instanceof ReadRecord) return new WindowedRecord(item, set, values);
-  return new LazyData(item.kind, dataWithWindows(item.data, set, values), () => textWithWindows(item, set, values));
+  if (set.fields !== undefined) return new WindowedRecord(readFor(item, set), set, values);
+  const extend = (data: ProposalData['data']): ProposalData['data'] => dataWithWindows(data, set, values);
+  return new LazyData(item.kind, extend(item.data), () => textWith(item, extend));
+}
+
+function readFor(item: ProposalData, set: WindowSet): ReadRecord {
+  return item instanceof ReadRecord ? item : new RecordReader(inputsOf(set)).of(item);
+}
+
+/** A record with its computed fields. Without `values`, those that need a window are unknown. */
+export function withComputed(record: ReadRecord, set: WindowSet, values: readonly WindowValue[] = []): ReadRecord {
+  return set.fields === undefined ? record : new WindowedRecord(record, set, values);
 }
 
 /** For a check of a record's own fields before its windows are counted. */
 export function withAnyWindows(item: ProposalData, set: WindowSet | undefined): ProposalData {
+  if (set?.fields !== undefined) return new TrialRecord(readFor(item, set), set);
   return withWindows(item, set, set?.windows.map(() => 1) ?? []);
 }

@@ -3,10 +3,11 @@
 import type { Policy } from '../../agent/policy.ts';
 import { PqError } from '../../errors.ts';
 import { fieldValue } from '../../records/fields.ts';
-import { fieldUsersOf, type PolicyReaders } from '../../records/kind-readers.ts';
+import { judgedFieldsOf, type PolicyReaders } from '../../records/kind-readers.ts';
 import { kindsRefusedByMasks } from '../../records/policy-check.ts';
 import { judgesOf, type ProposalData } from '../../records/proposals.ts';
 import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
+import { computedNamed } from '../../records/windows/computed-fields.ts';
 import type { Settings } from '../settings.ts';
 
 /** People edit a shorter list by hand, and may well empty it. */
@@ -71,7 +72,7 @@ function misfitOf(policy: PolicyReaders, kind: string, records: readonly Proposa
   if (records.length === 0) return undefined;
   const breaches = records.map(({ data }) => policy.schemas.get(kind)?.breachOf(data));
   if (!breaches.includes(undefined)) return `its schema refuses all recent ones: ${breaches[0]}`;
-  const read = fieldUsersOf({ ...policy, windows: [] }, kind).flatMap(({ fields }) => fields);
+  const read = judgedFieldsOf(policy, kind);
   const set = policy.windows.find((each) => each.kind === kind);
   // A rule may ask whether a record has a field that clients do not send yet.
   const isLacking = (path: string): boolean =>
@@ -79,7 +80,10 @@ function misfitOf(policy: PolicyReaders, kind: string, records: readonly Proposa
     records.every((item) => fieldValue(item, path) === undefined);
   for (const { name, by } of set?.windows ?? []) {
     if (!read.some(({ path, isOptional }) => path === name && !isOptional)) continue;
-    const absent = by.concat(set?.time ?? []).find(isLacking);
+    const absent = by
+      .flatMap((path) => computedNamed(set, path)?.reads.flatMap((each) => (each.isOptional ? [] : each.path)) ?? path)
+      .concat(set?.time ?? [])
+      .find(isLacking);
     if (absent !== undefined) return `the window ${name} needs ${absent}, which no recent one has`;
   }
   return undefined;

@@ -42,7 +42,7 @@ export async function loadPolicy(
   const windows = (settings.windows && (await checks.run('windows', () => readWindowSets(settings.windows!)))) ?? [];
   const schemas = await checks.run('fields of records', () => openSchemas(settings, secrets));
   const rules =
-    (settings.rules ?? settings.lists) &&
+    (settings.rules ?? settings.lists ?? windows.find(({ lists }) => lists)) &&
     (await checks.run('rules and lists', () => openRules(settings, decide, windows, schemas)));
   checks.warn('RULES_DOUBTFUL', 'rules', rules?.notes);
   const parts = { windows, rulebook: rules?.rulebook ?? Rulebook.EMPTY, schemas: schemas ?? new Map() };

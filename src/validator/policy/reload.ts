@@ -24,6 +24,7 @@ import { loadPolicy, otherKindsOf } from './policy.ts';
 import { requireApprovals, requireWholeLists } from './policy-change.ts';
 import { reloadReviews } from './review-models.ts';
 import { rulesText } from './rules.ts';
+import { compareVotes } from './vote-changes.ts';
 
 /** The refusals that `--force` overrides. */
 const FORCIBLE = [
@@ -73,6 +74,7 @@ export async function reload(
       ...trySchemas(schemas, agent.policy.schemas ?? {}, recent([])),
       ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
     ];
+    const changedVotes = await compareVotes(agent, service.reasons.recentAsJudged(TRIAL_RECORDS));
     const loaded = await agent.changeModels({
       add: models,
       shadows: shadowModels,
@@ -85,7 +87,8 @@ export async function reload(
         const { modules } = agent.policy;
         policy.checkWith(added, modules);
         for (const shadow of shadows) requireOpenInputs([shadow], policy);
-        if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
+        if (!isForced)
+          requireWindows(agent.policy.windows ?? [], windows, [...added, ...agent.forestReaders()], rulebook);
         warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
         if (!isForced) {
           requireWholeLists(agent.policy, rulebook, settings);
@@ -98,6 +101,7 @@ export async function reload(
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
       warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
+    const changes = await changedVotes();
     const trial = { atStart: review, recent: recent(windows), isForced, policy };
     const reviews = await reloadReviews(reviewers, settings, trial);
     warnings.push(...reviews.notes);
@@ -109,6 +113,7 @@ export async function reload(
       thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
     const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
     const warning = [
+      ...changes,
       ...checks.problems.map(({ message }) => message),
       ...warnings,
       ...doubtsOf(agent.models()),

@@ -8,6 +8,7 @@ import { judgesOf } from '../../records/proposals.ts';
 import type { EntryList } from '../../records/rules/entry-list.ts';
 import { OTHERWISE, type PolicyRule, Rulebook } from '../../records/rules/rulebook.ts';
 import type { Schemas } from '../../records/schema.ts';
+import { bindLists } from '../../records/windows/computed-fields.ts';
 import { readWindowSets, type WindowSet } from '../../records/windows/window-set.ts';
 import type { Settings } from '../settings.ts';
 import { loadList, withPseudonyms } from './lists.ts';
@@ -36,15 +37,21 @@ export async function openRules(
     (kind) =>
       `${kind} is decided by pooled score. If a rule cannot be computed for one record, the others in its block lose this validator's vote too.`,
   );
+  const windows = sets ?? (await readWindowSets(settings.windows ?? []));
+  const expressions = [
+    ...rules.map(({ when }) => when),
+    ...windows.flatMap((set) => set.fields?.map(({ text }) => text) ?? []),
+    ...windows.flatMap((set) => set.windows.flatMap(({ where }) => where?.text ?? [])),
+  ];
   const lists = new Map<string, EntryList>();
   for (const [name, setting] of Object.entries(settings.lists ?? {})) {
     const lookup = new RegExp(String.raw`(?:(\w+)|"([^"]*)"\])?\s*\bin\s+${name}\b`, 'g');
-    const uses = rules.flatMap(({ when }) => [...when.matchAll(lookup)]);
+    const uses = expressions.flatMap((text) => [...text.matchAll(lookup)]);
     if (uses.length === 0) notes.push(`No rule uses the list ${name}.`);
     const fields = uses.flatMap(([, plain, quoted]) => plain ?? quoted ?? []);
     lists.set(name, await loadList(name, setting, [name, ...fields], notes));
   }
-  const windows = sets ?? (await readWindowSets(settings.windows ?? []));
+  for (const set of windows) bindLists(set, lists);
   const rulebook = await Rulebook.of(rules, lists, windows, { schemas, listsFor: withPseudonyms(lists) });
   return { rulebook, notes: [...notes, ...rulebook.warnings] };
 }
