@@ -277,7 +277,7 @@ topics:
       WINDOWS_DAMAGED: The stored windows, or the files of their imports, are damaged. | Check the disk, and follow the message. Then import your history again.
       WINDOWS_FORMAT: A later release has written the windows. | Start that release.
       WINDOWS_IMPORTED: Rows of this period were imported in another way, so they could count twice. | Import them in the same way as before.
-      WINDOWS_INVALID: The file of windows is wrong, or a window is longer than records are kept. | Correct the window that the message names.
+      WINDOWS_INVALID: The file of windows is wrong, or a window is longer than records are kept. | Correct the window or computed field that the message names.
       WINDOWS_KIND: A window is read for another kind than its own. | Correct `kind` in the file of windows.
       WINDOWS_NONE: The node has no windows, or none for this kind. | Check the kind and the setting `windows`.
       WINDOWS_NOT_COMPACTED: Old buckets could not be removed. The node tries again. | If it lasts, check the disk and its free space.
@@ -625,7 +625,7 @@ topics:
       CERTIFICATE_SIGNER: The signers are repeated or out of order. | Do not act on the answer. Get it again.
       MODEL_ARGUMENT: An argument of `save_model` is wrong, or does not fit the others. | Correct it as the message says.
       MODEL_CLASSES: It is unclear which class a validator must reject. | Give `reject`.
-      MODEL_COLUMN: A column of the model matches no field of the records, or several. | Give the same rows in the same order, and name the columns after their fields.
+      MODEL_COLUMN: A column of the model matches no field of the records, or several. | Give the same rows in the same order, and name the columns after their fields. Write other columns as computed fields.
       MODEL_LIBRARY: The libraries for ONNX are missing. | Install those that the message names.
       MODEL_SCORES: The saved model would score otherwise than in Python. | Give this model's unrounded scores, or prepare the columns in float64.
       MODEL_UNSUPPORTED: The model cannot be saved, because of its type, objective or size, or because its score is constant. | Train a binary classifier as the message says.

@@ -1,7 +1,8 @@
-# All names, accounts and limits are invented. The windows are in windows.json.
+# All names, accounts and limits are invented. The windows and computed fields are in windows.json.
 schemas: {payment: home:payment.schema.json}
 lists:
   sanctioned: {file: home:sanctions.csv, column: account}
+  exchanges: [X-1, X-2]
 rules:
   payment:
     # A veto, because the other members could outvote a rejection.
@@ -31,6 +32,10 @@ rules:
       when: amount % 500 == 0 && round_7d >= 3
       verdict: reject
       reason: Three payments of this week have large round amounts.
+    - name: exchanges
+      when: to_exchange && exchanges_7d >= 3
+      verdict: reject
+      reason: This is the third payment to a listed exchange within a week.
 
     # These windows count earlier payments by their outcome, so a second try gains nothing.
     - name: daily-limit
@@ -38,6 +43,10 @@ rules:
       # Only a veto is checked again when people approve an open case.
       verdict: veto
       reason: The payment exceeds the daily limit.
+    - name: cash-per-day
+      when: is_cash && cash_today + amount > 500
+      verdict: reject
+      reason: The cash of this calendar day would exceed its limit.
     - name: new-payee
       when: to_payee_28d == 0 && amount > 1000
       verdict: reject

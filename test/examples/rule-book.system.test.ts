@@ -22,7 +22,7 @@ test('each rule of the book stops one payment and passes a similar one, at four 
   const approvals = (some) => some.map(({ decision }) => decision === 'APPROVED');
   expect(approvals(decided)).toEqual(approvals(rows('rehearsed.csv')));
   const rules = parse(readFileSync(example('rules.yaml'), 'utf8')).rules.payment.filter(({ name }) => name);
-  expect(rules).toHaveLength(12);
+  expect(rules).toHaveLength(14);
   for (const { name, verdict, reason } of rules) {
     expect(decided.find(({ key }) => key === `${name}/passes`).act, name).toBe('YES');
     const stopped = decided.find(({ key }) => key === `${name}/stopped`);
