@@ -3,10 +3,11 @@
 import re
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 
-from .dummies import dummy, dummy_table
+from .dummies import dummy, dummy_table, is_one_hot
 from .features import Array, Column, Feature, Field, same
 from .lookups import bins_or_lookup, lookup
 from .scaling import numeric_feature
@@ -33,13 +34,48 @@ def explain(columns: list[Column], fields: list[Field]) -> list[Feature | None]:
     for place, field in zip(places, still, strict=True) if len(places) == len(still) else []:
         features[place] = lookup(columns[place], field, columns[place].values[:1])
     features = _with_twins_noted(features, columns, fields)
-    tables = {field: dummy_table(field, features) for field in {each.field for each in features if each and each.key}}
+    marked = {each.field for each in features if each and each.key}
+    guessed = {field for field in marked if not is_one_hot(field, features, columns)}
+    features = [
+        _with_partner(each, column, still) if each and (each.field in guessed or not each.field.is_text) else each
+        for each, column in zip(features, columns, strict=True)
+    ]
+    tables = {field: dummy_table(field, features, columns) for field in marked}
     return [replace(each, table=tables[each.field]) if each and each.key else each for each in features]
 
 
 def _with_rival(feature: Feature, column: Column, rival: str) -> Feature:
     doubt = f"The card makes {column.name} from {feature.field.name}, but {rival} fits all rows too."
     return replace(feature, doubt=f"{doubt} Put the right field's name into the column's name.")
+
+
+def _with_partner(feature: Feature, column: Column, still: list[Field]) -> Feature:
+    """The constant of a feature may be the value of a field that never changes in the rows, as in `country != home`."""
+    field = feature.field
+    for other in still:
+        if other.name == field.name or other.is_text != field.is_text or not _has_constant(feature, other.keys[0]):
+            continue
+        if column.has_name and not column.is_named_after(field) and (field.is_text or column.is_named_after(other)):
+            return replace(feature, partner=other.name)
+        if column.name != field.name:
+            doubt = (
+                f"The card makes {column.name} from {field.name} alone, because {other.name} is the same in all rows."
+            )
+            return replace(feature, doubt=f"{doubt} If the column depends on it, give rows in which it differs.")
+    return feature
+
+
+def _has_constant(feature: Feature, value: Any) -> bool:
+    if feature.field.is_text:
+        # Of two categories, a dummy may mark either.
+        return bool(value == feature.key or (len(feature.field.keys) == 2 and value in feature.field.keys))
+    if abs(value) in (0, 1):
+        return False
+    table: dict[str, Any] = next(iter((feature.table or {}).values()), {})
+    if len(table.get("ends", [])) == 2:
+        return bool(table["ends"][0] <= value <= table["keys"][1])
+    constants = np.abs([float(each) for each in re.findall(r", (-?\d[\d.e+-]*)(?=[,)])", feature.text)])
+    return bool(np.isclose(constants, abs(value)).any() or np.isclose(constants, 1 / abs(value)).any())
 
 
 def _with_twins_noted(

@@ -9,7 +9,7 @@ import pandas as pd
 
 from .._errors import PqError
 from .columns import explain
-from .export import Export, library_of
+from .export import TREE_LIBRARIES, Export, library_of
 from .features import Array, Column, Feature, Field, number_text
 from .onnx_export import onnx_exports
 from .trees import lightgbm_exports, trained_categories, xgboost_exports
@@ -30,6 +30,7 @@ class Conversion:
     # The class whose probabilities the scores are.
     scored_class: int
     difference: float
+    library: str
 
 
 def convert(
@@ -37,12 +38,15 @@ def convert(
 ) -> Conversion:
     """`table`: the columns that the model takes. It and the fields may have further rows after those with scores."""
     library = library_of(model)
-    is_trees = library in ("lightgbm", "xgboost")
+    is_trees = library in TREE_LIBRARIES
     columns = _columns(table, names, trained_categories(model) if is_trees else None)
     features = explain(columns, fields)
     texts = [not is_trees and column.categories is not None for column in columns]
     features = [_text(columns[place], each) if texts[place] else each for place, each in enumerate(features)]
     lacking = [place for place, feature in enumerate(features) if feature is None]
+    if any(columns[place].is_float16 and np.ptp(columns[place].values) != 0 for place in lacking):
+        message = "Some columns are float16, whose rounding no validator repeats: train in float32 or float64."
+        raise PqError("MODEL_COLUMN", message)
     _require_explained([columns[place] for place in lacking if texts[place] or np.ptp(columns[place].values) != 0])
     values = [(each.column() if each else columns[place].values)[: len(scores)] for place, each in enumerate(features)]
     if library == "lightgbm":
@@ -77,7 +81,7 @@ def convert(
             _require_explained([columns[place]])
     read = [feature for place, feature in enumerate(features) if feature and place in export.used]
     entries = _entries(columns, features, is_trees, export.has_categories) | export.entries
-    return Conversion(export, entries, read, side, errors.max())
+    return Conversion(export, entries, read, side, errors.max(), library)
 
 
 def _columns(table: Any, names: list[str] | None, trained: list[list[Any]] | None) -> list[Column]:
@@ -96,7 +100,8 @@ def _columns(table: Any, names: list[str] | None, trained: list[list[Any]] | Non
             categories = cells.dropna().unique().tolist()
         if categories is not None:
             cells = pd.Series(pd.Index(categories).get_indexer(pd.Index(cells.astype(object)))).replace(-1, np.nan)
-        columns.append(Column(name, cells.to_numpy(float, na_value=np.nan), categories, cells.dtype == np.float32))
+        values = cells.to_numpy(float, na_value=np.nan)
+        columns.append(Column(name, values, categories, cells.dtype == np.float32, cells.dtype == np.float16))
     return columns
 
 
@@ -120,8 +125,9 @@ def _require_explained(columns: list[Column]) -> None:
         "They never change. Give rows in which they do, or give features as a data frame with names."
         if all(np.ptp(column.values) == 0 for column in columns)
         else "Records and features must have the same rows in the same order. A card can repeat codes, filled gaps, "
-        "dummies, logarithms, powers, bounds, bins and scaling of one field. For anything else, let clients send the "
-        "value and add it to records, or train without it."
+        "dummies, logarithms, powers, bounds, bins and scaling of one field. For anything else, such as a ratio or "
+        'an hour, write its expression under "fields" in the file of windows. Then train on the table that '
+        "pq model features --windows FILE prints, and give that table as records."
     )
     raise PqError("MODEL_COLUMN", f"No field of the records gives these columns: {names}. {advice}")
 

@@ -54,10 +54,23 @@ def _dummy_key(column: Column, field: Field) -> Any:
     return float(match[1]) if re.fullmatch(r"-?\d+(\.\d+)?", match[1]) else None
 
 
-def dummy_table(field: Field, features: list[Feature | None]) -> dict[str, Any]:
+def is_one_hot(field: Field, features: list[Feature | None], columns: list[Column]) -> bool:
+    """True if the dummies of a field are 0 for other categories. A column such as is_risky may mark more."""
+    own = [
+        (each.key, column)
+        for each, column in zip(features, columns, strict=True)
+        if each and each.key and each.field is field
+    ]
+    # An encoder makes one for each category, and may drop the first.
+    is_complete = len(own) >= max(2, len(field.keys) - 1)
+    return UNKNOWN in field.keys or is_complete or all(column.names(key) for key, column in own)
+
+
+def dummy_table(field: Field, features: list[Feature | None], columns: list[Column]) -> dict[str, Any]:
     own = [feature for feature in features if feature and feature.field is field]
     # If a dummy marks the gaps, an unknown word may be a gap that only `read_csv` has recognised.
     is_open = UNKNOWN in field.keys or not any(field.gaps.any() and each.gap > each.values.min() for each in own)
+    is_open = is_open and is_one_hot(field, features, columns)
     seen = set() if is_open and len(field.keys) > len(own) + MAX_TEXT_KEYS else set(field.keys) - {UNKNOWN}
     keys = sorted(seen | {feature.key for feature in own if feature.key})
     return {f"dummies of {field.name}": {"keys": keys, **({"otherwise": 0} if is_open else {})}}

@@ -6,6 +6,9 @@ from typing import Any
 
 from .features import Array
 
+# A validator reads the files of these libraries as they are.
+TREE_LIBRARIES = ("lightgbm", "xgboost")
+
 
 @dataclass(frozen=True)
 class Export:

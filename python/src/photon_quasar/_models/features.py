@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from decimal import Decimal
 from typing import Any
 
 import numpy as np
@@ -24,6 +25,8 @@ class Field:
             cells = cells.astype(object).mask(cells.astype(str) == "")
         self.name = name
         self.was_text = was_text
+        self.is_float16 = cells.dtype == np.float16
+        self.is_decimal = cells.dtype == object and any(isinstance(cell, Decimal) for cell in cells)
         self.is_text = pd.api.types.infer_dtype(cells.dropna()) not in numeric
         if self.is_text:
             cells = cells.map(str, na_action="ignore")
@@ -56,9 +59,18 @@ class Column:
     values: Array
     categories: list[Any] | None
     is_float32: bool
+    is_float16: bool = False
 
     def is_named_after(self, field: Field) -> bool:
-        return _words(field.name) in _words(self.name)
+        return self.names(field.name)
+
+    def names(self, text: str) -> bool:
+        return _words(text) in _words(self.name)
+
+    @property
+    def has_name(self) -> bool:
+        """False for a column of an array, and for one that scikit-learn has numbered."""
+        return not re.fullmatch(r"#\d+|(.*__)?x\d+", self.name)
 
 
 @dataclass(frozen=True)
@@ -78,6 +90,8 @@ class Feature:
     doubt: str | None = None
     # Another field that has the same values in all rows, and may be the right one.
     twin: str | None = None
+    # A field that never changes in the rows, and with which the column may compare this one.
+    partner: str | None = None
 
     def apply(self, name: str, *constants: float) -> "Feature":
         text = f"{name}({', '.join([self.text, *map(number_text, constants)])})"

@@ -1,6 +1,7 @@
 """Finds the columns that give each category or each range of numbers a value."""
 
 import re
+import warnings
 from typing import Any
 
 import numpy as np
@@ -18,6 +19,8 @@ MIN_BIN_ROWS = 3
 MAX_NUMBER = 2**53
 # A table of times would know no new record.
 TIME = re.compile(r"\d{4}-\d\d|\d+[/.]\d+[/.]\d\d")
+# Three parts, a year and another part, or a word and a number.
+DATE_PARTS = re.compile(r"\d[-. ]\w+[-., ]+\d|\d{4}\W\w|\w\W+\d{4}|[a-z]{3}\W?\d|\d\W?[a-z]{3}", re.I)
 # The label that `pd.cut` and `pd.qcut` give a bin, such as (18, 25].
 INTERVAL = re.compile(r"([(\[])(-?[\d.]+|-inf), (-?[\d.]+|inf)([)\]])$")
 
@@ -41,6 +44,21 @@ def lookup(column: Column, field: Field, wanted: Array) -> Feature | None:
     return _with_table(
         column, field, wanted, {"keys": list(table), "values": list(map(_json, table.values())), **entry}
     )
+
+
+def has_dates(field: Field) -> bool:
+    """True for dates in any notation. A text such as 1-5 could be a date, but it is more often a range."""
+    keys = [key for key in field.keys[:MAX_TEXT_KEYS] if key != UNKNOWN] if field.is_text else []
+    if len(keys) < 2 or not all(DATE_PARTS.search(key) for key in keys):
+        return False
+    with warnings.catch_warnings():
+        # pandas warns of days that come before their months.
+        warnings.simplefilter("ignore")
+        # A month and a short year, such as Dec-11, are no date without a long year.
+        return all(
+            any(pd.notna(pd.to_datetime(text, errors="coerce")) for text in (key, f"{key} 2000", f"1-{key}"))
+            for key in keys
+        )
 
 
 def bins_or_lookup(column: Column, field: Field, wanted: Array) -> Feature | None:

@@ -17,6 +17,10 @@ from .sklearn_trees import trees_as_onnx
 
 OPSETS = {"": 18, "ai.onnx.ml": 3}
 MAX_GRAPH_BYTES = 64 * 2**20
+ADVICE = {
+    "CalibratedClassifierCV": "train it with ensemble=False, or save the plain model and run pq model calibrate",
+    "VotingClassifier": "save each of its models, and name all files in the setting models, which joins their scores",
+}
 
 
 def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator[Export]:
@@ -40,7 +44,8 @@ def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator
             if precision is np.float64:
                 return
             name = type(final_step(model)).__name__
-            message = f"This {name} has no export to ONNX: choose other options or another model. {str(error)[:500]}"
+            advice = ADVICE.get(name, "choose other options or another model")
+            message = f"This {name} has no export to ONNX: {advice}. {str(error)[:500]}"
             raise PqError("MODEL_UNSUPPORTED", message) from error
         if len(content) > MAX_GRAPH_BYTES:
             raise PqError(

@@ -9,6 +9,13 @@ import pandas as pd
 
 from .features import UNKNOWN
 
+# For each wrapper, the attribute with its fitted model.
+WRAPPERS = {
+    "FrozenEstimator": "estimator",
+    "FixedThresholdClassifier": "estimator_",
+    "TunedThresholdClassifierCV": "estimator_",
+}
+
 
 def splits(model: Any, features: Any) -> Iterator[tuple[Any, Any, list[str] | None]]:
     """The last step, the last two, and so on. Each comes with the columns that it takes, and their names if known."""
@@ -32,8 +39,22 @@ def final_step(model: Any) -> Any:
     return _steps(model)[-1]
 
 
+def with_final_step(model: Any, step: Any) -> Any:
+    from sklearn.pipeline import make_pipeline
+
+    *earlier, last = [*_steps(model)[:-1], *_steps(step)]
+    return make_pipeline(*earlier, last) if earlier else last
+
+
+def unwrapped(model: Any) -> Any:
+    """The model inside of the wrappers that change no score."""
+    while inner := WRAPPERS.get(type(model).__name__):
+        model = getattr(model, inner, model.estimator)
+    return model
+
+
 def _steps(model: Any) -> list[Any]:
-    model = getattr(model, "best_estimator_", model)
+    model = unwrapped(getattr(unwrapped(model), "best_estimator_", model))
     if hasattr(model, "steps"):
         return [inner for _, step in model.steps for inner in _steps(step)]
     if getattr(model, "_preprocessor", None) is not None:

@@ -3,6 +3,7 @@
 import re
 import warnings
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from os import PathLike
 from pathlib import Path
 from typing import Any
@@ -11,13 +12,15 @@ import numpy as np
 import pandas as pd
 
 from .._errors import PqError
+from .calibration import calibration_of, for_other_class, rounding_errors, uncalibrated
 from .classes import rejected_class
-from .conversion import EXACT, Conversion, convert
-from .export import library_of
+from .conversion import CLOSE, EXACT, Conversion, convert
+from .export import TREE_LIBRARIES, library_of
 from .features import Array, Field
 from .files import earlier_card, sample_of, write_files
-from .lookups import MAX_NOVELTY, MAX_NUMBER_KEYS
-from .pipelines import final_step, splits, with_all_categories
+from .lookups import MAX_NOVELTY, MAX_NUMBER_KEYS, has_dates
+from .pipelines import final_step, splits, unwrapped, with_all_categories
+from .retraining import stale_entries, stale_warning, threshold_warnings
 from .trees import booster_of, booster_scores
 
 FEW_ROWS = 100
@@ -53,39 +56,96 @@ def save_model(
         PqError: If a validator would not give Python's scores. No file is written then.
     """
     path = Path(path)
-    library = library_of(final_step(model))
-    is_trees = library in ("lightgbm", "xgboost")
-    if not is_trees and path.suffix == ".json":
-        raise PqError("MODEL_ARGUMENT", f"This model is saved as ONNX: name its file {path.with_suffix('.onnx')}.")
     if not re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind):
         raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
-    card = earlier_card(path) | {"kind": kind} | ({} if thresholds is None else _thresholds(thresholds))
+    earlier = earlier_card(path)
+    card = earlier | {"kind": kind} | ({} if thresholds is None else _thresholds(thresholds))
     records = pd.json_normalize(records) if isinstance(records, list) else _table(records)
-    features = _in_order(model, _table(features))
     records = pd.DataFrame(records).reset_index(drop=True)
-    if not 0 < len(records) == features.shape[0]:
-        message = f"records has {len(records)} rows, and features has {features.shape[0]}."
-        raise PqError("MODEL_ARGUMENT", f"{message} Give the same rows, such as records=raw.loc[X.index].")
     with warnings.catch_warnings():
         # The libraries warn of the rows and exports that are tried here.
         warnings.simplefilter("ignore")
-        p = _scores(model, features, scores)
-        records, features = with_all_categories(model, records, features)
-        fields = list(_fields(records))
-        found = _converted(model, features, fields, p, path.suffix)
-    classes = np.asarray(getattr(model, "classes_", [0, 1])).tolist()
+        found, p, calibration = _calibrated(unwrapped(model), records, _table(features), scores, path)
+    classes = np.asarray(getattr(unwrapped(model), "classes_", [0, 1])).tolist()
     rejected, card["_classes"] = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
     card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
-    read = list({feature.field.name: feature.field for feature in found.read}.values())
-    if not read:
-        raise PqError("MODEL_UNSUPPORTED", "The model gives all records the same score: train it on more rows.")
-    if unclear := next((feature for feature in found.read if feature.twin), None):
-        message = f"{unclear.field.name} and {unclear.twin} are equal in all rows, so the model may read either."
-        raise PqError("MODEL_COLUMN", f"{message} Name the columns after their fields, or drop one from records.")
-    sample = sample_of(read, p if rejected == found.scored_class else 1 - p, is_trees)
+    read = _read_fields(found)
+    p = p if rejected == found.scored_class else 1 - p
+    stale = stale_entries(path, found.export.content, earlier, card)
+    # The remark tells a calibration that Python's model had from one that was added to the card.
+    was_own = card.pop("_calibration", None) == "from Python"
+    card = {name: entry for name, entry in card.items() if name not in stale and (name != "calibration" or not was_own)}
+    notes = [stale_warning(name) for name in stale if name != "calibration" or not (was_own or calibration)]
+    errors = np.zeros(len(p))
+    if calibration is not None:
+        calibration = calibration if rejected == 1 else for_other_class(calibration)
+        card |= {"calibration": calibration, "_calibration": "from Python"}
+        errors = errors if found.library == "lightgbm" else rounding_errors(calibration, p)
+    if errors.max() > CLOSE:
+        notes.append(f"At the steps of its calibration, the saved model may differ from Python by {errors.max():.1g}.")
+    sample = sample_of(read, p, found.library in TREE_LIBRARIES, errors <= EXACT)
+    if thresholds is None:
+        notes += threshold_warnings(path, earlier, card, sample)
+    if "Threshold" in type(model).__name__ and "thresholds" not in card:
+        notes.append(f"A validator does not use the threshold of a {type(model).__name__}: give thresholds=.")
     write_files(path, found.export.content, card, sample)
-    for warning in dict.fromkeys(_warnings(found)):
+    for warning in dict.fromkeys([*notes, *_warnings(found)]):
         warnings.warn(warning, stacklevel=2)
+
+
+def _calibrated(
+    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path
+) -> tuple[Conversion, Array, dict[str, Any] | None]:
+    """As `_saved`, with the card's calibration of class 1 if the model has one. The scores are those before it."""
+    inner = uncalibrated(model)
+    if inner is None:
+        return *_saved(model, records, features, scores, path), None
+    try:
+        found, before = _saved(inner, records, features, None, path)
+        features = _in_order(inner, features)
+        after = _scores(model, features, None)
+        calibration = calibration_of(model, before, after)
+    except PqError:
+        # ONNX can hold some calibrated models of scikit-learn whole.
+        if library_of(final_step(inner)) != "sklearn":
+            raise
+        return *_saved(model, records, features, scores, path), None
+    given = _scores(model, features, scores)
+    for side, own, p in ((1, after, before), (0, 1 - after, 1 - before)):
+        if np.abs(given - own).max() <= CLOSE:
+            return replace(found, scored_class=side), p, calibration
+    raise PqError("MODEL_SCORES", "scores must be this model's unrounded probabilities for these rows.")
+
+
+def _saved(model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path) -> tuple[Conversion, Array]:
+    """The model as a validator gets it, and Python's scores."""
+    if library_of(final_step(model)) not in TREE_LIBRARIES and path.suffix == ".json":
+        raise PqError("MODEL_ARGUMENT", f"This model is saved as ONNX: name its file {path.with_suffix('.onnx')}.")
+    features = _in_order(model, features)
+    if not 0 < len(records) == features.shape[0]:
+        message = f"records has {len(records)} rows, and features has {features.shape[0]}."
+        raise PqError("MODEL_ARGUMENT", f"{message} Give the same rows, such as records=raw.loc[X.index].")
+    p = _scores(model, features, scores)
+    records, features = with_all_categories(model, records, features)
+    return _converted(model, features, list(_fields(records)), p, path.suffix), p
+
+
+def _read_fields(found: Conversion) -> list[Field]:
+    """Raises `PqError` if the rows do not show which fields the model reads."""
+    if not found.read:
+        raise PqError("MODEL_UNSUPPORTED", "The model gives all records the same score: train it on more rows.")
+    for feature in found.read:
+        name = feature.field.name
+        if feature.twin:
+            message = f"{name} and {feature.twin} are equal in all rows, so the model may read either."
+            raise PqError("MODEL_COLUMN", f"{message} Name the columns after their fields, or drop one from records.")
+        if feature.partner:
+            raise PqError(
+                "MODEL_COLUMN",
+                f"A column may compare {name} with {feature.partner}, which is the same in all rows. If it does, write "
+                f'its expression under "fields" in the file of windows. If not, drop {feature.partner} from records.',
+            )
+    return list({feature.field.name: feature.field for feature in found.read}.values())
 
 
 def _thresholds(given: Any) -> dict[str, Any]:
@@ -170,6 +230,18 @@ def _warnings(found: Conversion) -> Iterator[str]:
             yield "So few rows may not show how the columns were prepared, and scores can be wrong. Give all rows."
         if field.was_text:
             yield f"{field.name} is text in the records. Clients must send it as a number, or the model abstains."
+        if field.is_decimal:
+            yield (
+                f'{field.name} is a Decimal, which the client sends as text. Give it "format": "decimal" in the '
+                "schema, or send it as a float. Otherwise the model abstains."
+            )
+        if field.is_float16:
+            yield f"{field.name} is float16 in the records, so clients' exact values can get other scores. Use float32."
+        if (feature.table or feature.categories) and has_dates(field):
+            yield (
+                f"The model knows {field.name} only by the dates of the given rows, so it cannot judge a later date "
+                'rightly. Compute the weekday or the month under "fields" in the file of windows, and train on that.'
+            )
         if field.novelty > MAX_NOVELTY and any(
             table.keys() <= {"keys", "values"} for table in (feature.table or {}).values()
         ):
