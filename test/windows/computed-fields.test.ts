@@ -6,7 +6,7 @@ import { schemaOf } from '../../src/records/schema.ts';
 import { Unusable } from '../../src/records/values.ts';
 import { restoreFields } from '../../src/records/windows/computed-fields.ts';
 import { seriesFor } from '../../src/records/windows/series.ts';
-import { requireWindows } from '../../src/records/windows/trial.ts';
+import { requireWindows, tryFields } from '../../src/records/windows/trial.ts';
 import { readWindowSets } from '../../src/records/windows/window-set.ts';
 import { withAnyWindows, withWindows } from '../../src/records/windows/window-values.ts';
 import { openRules } from '../../src/validator/policy/rules.ts';
@@ -196,6 +196,19 @@ describe('loading', () => {
       const { windows, rulebook } = await after;
       expect(() => requireWindows(before, windows, [], rulebook)).toThrow(/computed field x is gone/);
     }
+  });
+
+  test('a reload refuses a counted field that no recent record can give, and warns of others', async () => {
+    const tried = async (x, more?, isKnown = false) => {
+      const { set, windows } = await policyOf({ x }, more);
+      const recent = [withAnyWindows(recordData({ kind: 'pay', data: { amount: 5 } }), set)];
+      return tryFields(isKnown ? windows : [], windows, recent);
+    };
+    const summed = count({ value: 'sum(x)' });
+    expect(await tried('amount * 2', summed)).toEqual([]);
+    await expect(tried('amuont * 2', summed)).rejects.toMatchObject({ code: 'MODEL_UNREADABLE' });
+    expect(await tried('amuont * 2', summed, true)).toEqual([expect.stringContaining('amuont is missing')]);
+    expect(await tried('amuont * 2')).toHaveLength(1);
   });
 
   test('only the windows that read a changed expression get new counts', async () => {

@@ -1,8 +1,10 @@
 /** Checks a change of the windows before it is made. */
 import { PqError } from '../../errors.ts';
 import type { ReadingModel } from '../kind-readers.ts';
-import { ANY_KIND } from '../proposals.ts';
+import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import type { Rulebook } from '../rules/rulebook.ts';
+import { Unusable } from '../values.ts';
+import { computedNamed } from './computed-fields.ts';
 import { addedNamesOf, sourcesOf, type WindowSet } from './window-set.ts';
 
 /** Throws `MODEL_UNREADABLE` if a window or a computed field goes while something reads it. A client could then send that field itself. */
@@ -39,4 +41,28 @@ export function requireWindows(
       throw new PqError('MODEL_UNREADABLE', message, { name: reader.name });
     }
   }
+}
+
+/**
+ * Throws `MODEL_UNREADABLE` if a window reads a new expression that cannot be computed for any recent record. Returns warnings about other
+ * such fields. `recent`: records with the fields of `after`.
+ */
+export function tryFields(
+  before: readonly WindowSet[],
+  after: readonly WindowSet[],
+  recent: readonly ProposalData[],
+): string[] {
+  return after.flatMap(({ kind, fields = [], windows }) => {
+    const items = recent.filter((item) => item.kind === kind);
+    const earlier = before.find((set) => set.kind === kind);
+    return fields.flatMap(({ name, text }) => {
+      const values = items.map(({ data }) => data[name] as unknown);
+      if (items.length === 0 || !values.every((value) => value instanceof Unusable)) return [];
+      const message = `In all recent records of ${kind}, the field ${name} ${values[0]!.problem}.`;
+      const isCounted = windows.some(({ computed }) => computed?.[name] !== undefined);
+      if (isCounted && computedNamed(earlier, name)?.text !== text)
+        throw new PqError('MODEL_UNREADABLE', message, { name });
+      return message;
+    });
+  });
 }

@@ -14,7 +14,7 @@ import { requireOpenInputs } from '../../records/mask-check.ts';
 import { trySchemas } from '../../records/policy-check.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { tryRules } from '../../records/rules/trial.ts';
-import { requireWindows } from '../../records/windows/trial.ts';
+import { requireWindows, tryFields } from '../../records/windows/trial.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';
 import { withAnyWindows } from '../../records/windows/window-values.ts';
 import { Checks } from '../checks.ts';
@@ -72,6 +72,7 @@ export async function reload(
     const hadRules = agent.policy.rules !== undefined;
     const warnings = [
       ...trySchemas(schemas, agent.policy.schemas ?? {}, recent([])),
+      ...tryFields(isForced ? windows : (agent.policy.windows ?? []), windows, recent(windows)),
       ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
     ];
     const changedVotes = await compareVotes(agent, service.reasons.recentAsJudged(TRIAL_RECORDS));
