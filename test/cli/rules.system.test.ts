@@ -133,12 +133,12 @@ test('pq testnet decides by rules over windows as the rehearsal does', async () 
   write('last.csv', 'payee,time\n2,2020-01-05T10:00:00\n4711,2020-01-05T10:00:00\n');
   await pq('propose last.csv --kind card --out last-decided.csv');
   expect(decisionsIn('last-decided.csv')).toBe('REJECTED APPROVED');
-  rmSync(join(folder, 'rules.yaml'));
-  expect((await pq('testnet start')).output).toContain('rules.yaml is gone');
   write('windows.json', JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows }));
   await expect
     .poll(async () => (await pq('testnet status')).output, { timeout: 60_000 })
-    .toMatch(/POLICY_CHANGED: .*windows\.json.*pq testnet stop/s);
+    .toMatch(/POLICY_CHANGED: .*windows\.json.*pq model reload/s);
+  rmSync(join(folder, 'rules.yaml'));
+  expect((await pq('testnet start')).output).toContain('rules.yaml is gone');
 });
 
 test('a rehearsal and a test network warn of negative amounts in a sum', async () => {
