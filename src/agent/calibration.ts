@@ -74,41 +74,89 @@ export function parseCalibration(value: unknown): Calibration {
   );
 }
 
-const NEWTON_STEPS = 50;
+const NEWTON_STEPS = 100;
+/** A step of Newton's method is halved this many times at most. */
+const MAX_HALVINGS = 40;
+/** A smaller step ends the fit. */
+const LEAST_STEP = 1e-9;
+/** Stands for the slope 0, which no card may have. */
+const LEAST_SLOPE = 1e-12;
+/** Scores that differ by a smaller share of their size differ only by rounding. */
+const ROUNDING = 1e-9;
+/** Half of the 95 % quantile of χ² with one degree of freedom: the gain in log-likelihood that chance rarely gives. */
+const GAIN_BY_CHANCE = 1.92;
 
-/** a and b of σ(a · score + b) with the least log loss against Platt's smoothed targets, by Newton's method. */
-export function fitPlatt(scores: readonly number[], labels: readonly number[]): { a: number; b: number } {
+interface Platt {
+  readonly a: number;
+  readonly b: number;
+}
+
+/** The summed log loss of σ(a · score + b). */
+function logLoss({ a, b }: Platt, scores: readonly number[], targets: readonly number[]): number {
+  return scores.reduce((sum, score, i) => {
+    const z = a * score + b;
+    return sum + Math.max(z, 0) + Math.log1p(Math.exp(-Math.abs(z))) - z * targets[i]!;
+  }, 0);
+}
+
+/** The fit that ignores the scores, and gives every record the share of bad ones. */
+function constantFit(labels: readonly number[]): Platt {
+  return { a: 0, b: logit((labels.filter((label) => label === 1).length + 1) / (labels.length + 2)) };
+}
+
+/**
+ * a and b of σ(a · score + b) with the least log loss against Platt's smoothed targets, by Newton's method with a line search (Lin, Lin and
+ * Weng 2007). No step raises the loss, so the result is never worse than a constant.
+ */
+export function fitPlatt(scores: readonly number[], labels: readonly number[]): Platt {
   const positives = labels.filter((label) => label === 1).length;
   const high = (positives + 1) / (positives + 2);
   const low = 1 / (labels.length - positives + 2);
-  let a = 1;
-  let b = 0;
+  const targets = labels.map((label) => (label === 1 ? high : low));
+  let fit = constantFit(labels);
   for (let step = 0; step < NEWTON_STEPS; step += 1) {
-    let [ga, gb, haa, hab, hbb] = [0, 0, 1e-9, 0, 1e-9];
-    for (const [i, score] of scores.entries()) {
-      const p = sigmoid(a * score + b);
-      const error = p - (labels[i] === 1 ? high : low);
-      const curvature = p * (1 - p);
-      ga += error * score;
-      gb += error;
-      haa += curvature * score * score;
-      hab += curvature * score;
-      hbb += curvature;
-    }
-    const determinant = haa * hbb - hab * hab;
-    a -= (hbb * ga - hab * gb) / determinant;
-    b -= (haa * gb - hab * ga) / determinant;
+    const { a, b } = newtonStep(fit, scores, targets);
+    if (Math.abs(a) + Math.abs(b) < LEAST_STEP) break;
+    const loss = logLoss(fit, scores, targets);
+    // A whole step can overshoot when a few scores are far from the rest.
+    const tries = Array.from({ length: MAX_HALVINGS }, (_, i) => ({ a: fit.a - a / 2 ** i, b: fit.b - b / 2 ** i }));
+    const better = tries.find((each) => logLoss(each, scores, targets) < loss);
+    if (better === undefined) break;
+    fit = better;
   }
-  return { a, b };
+  return fit;
 }
 
-/** Like {@link fitPlatt}, for scores of any size. Newton's method starts near the solution only if they have the size of log-odds. */
-export function fitScaledPlatt(scores: readonly number[], labels: readonly number[]): { a: number; b: number } {
+/** The gradient of the log loss, divided by its Hessian. */
+function newtonStep({ a, b }: Platt, scores: readonly number[], targets: readonly number[]): Platt {
+  let [ga, gb, haa, hab, hbb] = [0, 0, 1e-9, 0, 1e-9];
+  for (const [i, score] of scores.entries()) {
+    const p = sigmoid(a * score + b);
+    const error = p - targets[i]!;
+    const curvature = p * (1 - p);
+    ga += error * score;
+    gb += error;
+    haa += curvature * score * score;
+    hab += curvature * score;
+    hbb += curvature;
+  }
+  const determinant = haa * hbb - hab * hab;
+  return { a: (hbb * ga - hab * gb) / determinant, b: (haa * gb - hab * ga) / determinant };
+}
+
+/** Like {@link fitPlatt}, for scores of any size. */
+export function fitScaledPlatt(scores: readonly number[], labels: readonly number[]): Platt {
   const mean = scores.reduce((sum, score) => sum + score, 0) / scores.length;
-  const deviation = Math.sqrt(scores.reduce((sum, score) => sum + (score - mean) ** 2, 0) / scores.length) || 1;
+  const spread = Math.sqrt(scores.reduce((sum, score) => sum + (score - mean) ** 2, 0) / scores.length);
+  const deviation = spread > ROUNDING * Math.abs(mean) ? spread : Number.POSITIVE_INFINITY;
   const { a, b } = fitPlatt(
     scores.map((score) => (score - mean) / deviation),
     labels,
   );
-  return { a: a / deviation, b: b - (a * mean) / deviation };
+  return { a: a / deviation || LEAST_SLOPE, b: b - (a * mean) / deviation };
+}
+
+/** True if the fit predicts the labels better than their share alone does, by more than chance. */
+export function beatsGuessing(fit: Platt, scores: readonly number[], labels: readonly number[]): boolean {
+  return logLoss(constantFit(labels), scores, labels) - logLoss(fit, scores, labels) > GAIN_BY_CHANCE;
 }

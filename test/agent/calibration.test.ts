@@ -4,7 +4,9 @@ import { auc, brier, committeeRates, outcomeOf, voteRates } from '../../scripts/
 import {
   type Calibration,
   calibrate,
+  beatsGuessing,
   fitPlatt,
+  fitScaledPlatt,
   logit,
   parseCalibration,
   sigmoid,
@@ -77,6 +79,31 @@ describe('calibration', () => {
     expect(a).toBeCloseTo(0.7, 1);
     expect(b).toBeCloseTo(-0.4, 1);
     expect(logit(sigmoid(2))).toBeCloseTo(2, 9);
+  });
+
+  test.each([1e-6, 1, 1e6, -1])('converges on skewed scores of the size %d with 2 percent bad records', (size) => {
+    for (let seed = 1; seed <= 10; seed++) {
+      const random = generator(seed);
+      const labels = Array.from({ length: 2000 }, (_, i) => Number(i % 50 === 0));
+      const scores = labels.map((label) => size * Math.exp(3 * (random() + random() + label)));
+      const fit = fitScaledPlatt(scores, labels);
+      // At the least loss, the errors against Platt's targets add up to 0, also when they are weighted by the scores.
+      const errors = scores.map((score, i) => sigmoid(fit.a * score + fit.b) - (labels[i] ? 41 / 42 : 1 / 1962));
+      expect(errors.reduce((sum, error) => sum + error)).toBeCloseTo(0, 3);
+      expect(errors.reduce((sum, error, i) => sum + (error * scores[i]) / size, 0)).toBeCloseTo(0, 2);
+      expect(beatsGuessing(fit, scores, labels)).toBe(true);
+    }
+  });
+
+  test.each([
+    ['equal', () => 0.1],
+    ['unrelated to the labels', (i) => i % 7],
+  ])('of scores that are %s fits a card, gives the share of bad records, and does not beat guessing', (_, scoreOf) => {
+    const labels = Array.from({ length: 700 }, (_, i) => Number(i % 10 === 0));
+    const scores = labels.map((_, i) => scoreOf(i));
+    const fit = fitScaledPlatt(scores, labels);
+    expect(calibrate(parseCalibration({ method: 'platt', ...fit }), 'score', scores[0])).toBeCloseTo(0.1, 2);
+    expect(beatsGuessing(fit, scores, labels)).toBe(false);
   });
 });
 

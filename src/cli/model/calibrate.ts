@@ -1,4 +1,4 @@
-import { fitScaledPlatt, logit } from '../../agent/calibration.ts';
+import { beatsGuessing, fitScaledPlatt, logit } from '../../agent/calibration.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { type FileModel, openModel } from '../../agent/model-file.ts';
@@ -6,6 +6,7 @@ import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { treeFormOf } from '../../agent/trees/forms.ts';
+import { PqError } from '../../errors.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { KEPT, type Limits, STREAMED } from '../../tables/limits.ts';
 import { UsageError } from '../exit.ts';
@@ -21,10 +22,12 @@ const MIN_LABELLED = 20;
 /** A language model is of little use if its Brier score is above this share of the score that guessing gets. */
 const GUESSING_SHARE = 0.8;
 const OLD_THRESHOLDS = 'The model\'s "thresholds" fit its old scores: choose new ones with pq rehearse.';
+const NO_FIT =
+  'No calibration of these scores predicts the labels better than guessing, so every record would get about the same p. Check the labels and "output" in the card, give more records, or use another model.';
 
 type Outputs = Parameters<typeof inBatches>[1];
 
-/** Prints the `calibration` that a card needs, fitted by Platt's method. Throws `MODEL_LABELS` without enough labels. */
+/** Prints the `calibration` that a card needs, fitted by Platt's method. Throws `MODEL_LABELS` without enough labels, and `MODEL_NO_FIT`. */
 export async function calibrateModel(file: string, path: string, options: ScoreOptions): Promise<void> {
   const opened = file.endsWith('.json') || (await treeFormOf(file)) ? await openModel(file) : null;
   const [trees, jsonModel] = opened instanceof TreeModel ? [opened, null] : [null, opened];
@@ -56,7 +59,9 @@ export async function calibrateModel(file: string, path: string, options: ScoreO
     const message = `There are ${rejected} records to reject and ${labels.length - rejected} to approve that the model gives a number for; a calibration needs ${MIN_LABELLED} of each, labelled in the column "${options.label}".`;
     throw new UsageError('MODEL_LABELS', message, { rejected, approved: labels.length - rejected });
   }
-  process.stdout.write(`"calibration": ${JSON.stringify({ method: 'platt', ...fitScaledPlatt(scores, labels) })}\n`);
+  const fit = fitScaledPlatt(scores, labels);
+  if (!beatsGuessing(fit, scores, labels)) throw new PqError('MODEL_NO_FIT', NO_FIT, { records: labels.length });
+  process.stdout.write(`"calibration": ${JSON.stringify({ method: 'platt', ...fit })}\n`);
   process.stderr.write(`Fitted on ${labels.length} records. Put it into ${file}.json.\n`);
   if (model.thresholds !== undefined) printRemarks([OLD_THRESHOLDS]);
 }
