@@ -15,6 +15,7 @@ import { ANY_KIND } from '../../records/proposals.ts';
 import { type Amounts, amountsOf } from './amounts.ts';
 import type { Judged } from './answers.ts';
 import { decide, type Rule } from './count.ts';
+import { independentMembers } from './independence.ts';
 import type { Periods } from './periods.ts';
 import type { RuleFigures } from './rules.ts';
 
@@ -56,6 +57,8 @@ export interface Rehearsal {
   readonly time?: { readonly from: string | number; readonly earlier: number };
   readonly rule: Rule;
   readonly members: readonly (Outcomes & { readonly name: string; readonly thresholds: Thresholds | null })[];
+  /** The number of members with unrelated errors that these are worth, 1 … their number. Null if no member's errors vary. */
+  readonly independentMembers: number | null;
   /** With `--rules`. */
   readonly rules?: readonly RuleFigures[];
   readonly quorum: RuleOutcomes;
@@ -95,6 +98,7 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
       thresholds: thresholdsOf(member, budget) ?? null,
       ...measure(opinions[i]!.verdicts, judged),
     })),
+    independentMembers: independentMembers(opinions, isBad),
     quorum: ruleOutcomes('quorum', committee, opinions, judged),
     pooled: ruleOutcomes('pooled', committee, opinions, judged),
     unchanged: outcomesAt(null),

@@ -34,6 +34,12 @@ function titleOf({ kind, records, bad, time }: Rehearsal): string {
   return `${plural(records, 'record')}${kind === ANY_KIND ? '' : ` of kind ${kind}`}${time ? ` from ${time.from} on` : ''}, ${bad} of them bad (${percent(bad / records)})`;
 }
 
+function independenceText(members: number, independent: number): string {
+  const count = Number(independent.toFixed(1));
+  const errors = count === members ? 'err on different records' : 'err together';
+  return `These ${members} members ${errors}, and count as ${count.toFixed(1)} independent ones.`;
+}
+
 /** Shows nothing without `--amount`. */
 function showAmounts(terminal: Terminal, heading: string, rows: readonly Row[]): void {
   const cells = rows.flatMap(({ name, amounts: a }) =>
@@ -57,6 +63,8 @@ export function showRehearsal(terminal: Terminal, figures: Rehearsal, hasModels 
     terminal.line(
       `Bad records that one member alone rejects, and that the network approves: ${quorum.overruled} by quorum, ${pooled.overruled} by pooled score.`,
     );
+  if (members.length > 1 && figures.independentMembers !== null)
+    terminal.line(independenceText(members.length, figures.independentMembers));
   if (budgets.length === 0) {
     const advice = 'Leave out --keep-thresholds to see budgets that stop more.';
     if (letsMostThrough(figures[rule]) && hasModels)
