@@ -151,6 +151,16 @@ describe('a file that is refused', () => {
     expect(await refusal(write(withOperator(opType, domain)))).toEqual(code('MODEL_OPERATOR'));
   });
 
+  test('uses several refused operators, which are all named, beside the fused ones of transformers', async () => {
+    const bytes = changed(torchMlp('Sigmoid'), ({ graph }) => {
+      for (const name of ['Attention', 'FusedMatMul', 'BiasGelu', 'Thing', 'SkipLayerNormalization', 'Thing'])
+        graph.node.push(node(name, ['input'], [`after ${graph.node.length}`], {}, 'com.microsoft'));
+    });
+    await expect(loadOnnx(write(bytes))).rejects.toThrow(
+      'with --allow-operator com.microsoft.FusedMatMul --allow-operator com.microsoft.Thing if',
+    );
+  });
+
   test('hides an operator in a subgraph of one that the operator allowed', async () => {
     const bytes = changed(torchMlp('Sigmoid'), ({ graph }) => {
       const body = structuredClone(BODY);

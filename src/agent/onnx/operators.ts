@@ -25,6 +25,8 @@ const ALLOWED = new Set([
   ...words(ML_OPERATORS).map((name) => `ai.onnx.ml.${name}`),
   // scikit-learn's text models are exported with this operator. It matches its patterns in linear time.
   'com.microsoft.Tokenizer',
+  // The optimiser of ONNX Runtime fuses the layers of transformers into these.
+  ...words('Attention BiasGelu SkipLayerNormalization').map((name) => `com.microsoft.${name}`),
 ]);
 
 /** The name of an ONNX operator in messages and in `allowOperators`, such as `Add`, `ai.onnx.ml.ZipMap`, `com.example.Thing`. */

@@ -107,6 +107,17 @@ function tensorsOf({ initializer, sparseInitializer, node }: GraphProto): Tensor
   ].filter((tensor) => tensor !== undefined);
 }
 
+/** The most operators that one message names. */
+const MAX_NAMED_OPERATORS = 20;
+
+function operatorsRefused(nodes: ReadonlyMap<string, string>): PqError {
+  const operators = [...nodes.keys()].slice(0, MAX_NAMED_OPERATORS);
+  const [noun, verb, pronoun] = nodes.size === 1 ? ['operator', 'is', 'it'] : ['operators', 'are', 'them'];
+  const flags = operators.map((name) => `--allow-operator ${name}`).join(' ');
+  const message = `The model uses the ${noun} ${operators.join(', ')}, which ${verb} not allowed: export it without, or allow ${pronoun} with ${flags} if you trust the file.`;
+  return new PqError('MODEL_OPERATOR', message, { operator: operators[0], node: nodes.get(operators[0]!), operators });
+}
+
 export interface Contents {
   /** Names of the operators, sorted. */
   readonly operators: readonly string[];
@@ -135,6 +146,8 @@ export function checkModel(model: ModelProto & { graph: GraphProto }, allowOpera
     );
   }
   const operators = new Set<string>();
+  /** The first node of each refused operator. */
+  const refused = new Map<string, string>();
   const graphs: GraphProto[] = [model.graph];
   let nodes = 0;
   for (let next = 0; next < graphs.length; next += 1) {
@@ -149,19 +162,11 @@ export function checkModel(model: ModelProto & { graph: GraphProto }, allowOpera
     }
     for (const node of graph.node) {
       const name = operatorName(node.domain, node.opType);
-      if (!isAllowed(name, allowOperators)) {
-        throw new PqError(
-          'MODEL_OPERATOR',
-          `The model uses the operator ${name}, which is not allowed: export it without, or allow it with --allow-operator ${name} if you trust the file.`,
-          {
-            operator: name,
-            node: node.name,
-          },
-        );
-      }
+      if (!isAllowed(name, allowOperators) && !refused.has(name)) refused.set(name, node.name);
       operators.add(name);
       for (const { g, graphs: more } of node.attribute) graphs.push(...more, ...(g === undefined ? [] : [g]));
     }
   }
+  if (refused.size > 0) throw operatorsRefused(refused);
   return { operators: [...operators].sort(), tensors: graphs.flatMap(tensorsOf) };
 }
