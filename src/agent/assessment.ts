@@ -13,7 +13,7 @@ export const GAP = {
   NONE: 0,
   /** The model has no opinion, perhaps because a field is absent. Other models may approve, but modules alone may not. */
   SILENT: 1,
-  /** The model cannot read a value. Nobody may approve, or a client could avoid a model by the way it writes a value. */
+  /** The model cannot read a value, or only a part of it. Nobody may approve, or a client could avoid a model by the way it writes a value. */
   UNREADABLE: 2,
   /** The model was late, or failed. Nobody may approve, and the vote must not count for a pooled score. */
   FAILED: 3,
@@ -65,8 +65,8 @@ export async function assess(model: Model, items: readonly ProposalData[], budge
     if (direct?.pool === undefined && direct?.reportsWork !== true) budget.onWork?.(Number.POSITIVE_INFINITY);
     const p = await (direct?.scoreInBudget?.(items, own) ?? scoreInQueue(model, items, own));
     if (p === null) return null;
-    if (p.every(isProbability)) return { p };
-    const gaps = Uint8Array.from(items, (item, i) => gapOf(model, item, p[i]!));
+    const gaps = new Uint8Array(items.length).map((_, i) => gapOf(model, items[i]!, p[i]!));
+    if (p.every(isProbability) && !gaps.includes(GAP.UNREADABLE)) return { p };
     const failed = gaps.indexOf(GAP.FAILED);
     if (failed >= 0 && !hasReason) {
       const error = new PqError('MODEL_OUTPUT', `The model gave ${p[failed]}, which is no probability.`);
@@ -101,7 +101,7 @@ const isProbability = (value: number): boolean => value >= 0 && value <= 1;
 const NO_ANSWER = Number.POSITIVE_INFINITY;
 
 function gapOf(model: Model, item: ProposalData, p: number): number {
-  if (isProbability(p)) return GAP.NONE;
+  if (isProbability(p)) return model.isPartial?.(item) === true ? GAP.UNREADABLE : GAP.NONE;
   if (!Number.isNaN(p)) return GAP.FAILED;
   const unread = model.reader?.missing(item);
   if (unread === undefined) return GAP.SILENT;

@@ -9,6 +9,7 @@ import { ANY_KIND, type ProposalData } from '../records/proposals.ts';
 import { decodeText } from '../text.ts';
 import { type Calibration, calibrate, parseCalibration } from './calibration.ts';
 import type { Extractor } from './features/extractor.ts';
+import { readsInPart } from './features/long-text.ts';
 import { NumericInput } from './features/numeric-input.ts';
 import { MAX_CARD_BYTES, MAX_NEURAL_WEIGHTS, NEURAL_ROWS } from './limits.ts';
 import type { Model } from './model.ts';
@@ -151,6 +152,11 @@ export class NeuralModel implements Model {
       }
       return p;
     });
+  }
+
+  /** @internal */
+  isPartial(item: ProposalData): boolean {
+    return readsInPart(this.extractor, this.#numeric.reader, item);
   }
 
   problem(): string | null {

@@ -8,14 +8,14 @@ import { PqError } from '../errors.ts';
 import { cannotJudgeText, type Field } from '../records/fields.ts';
 import { ANY_KIND, LazyData } from '../records/proposals.ts';
 import { readingFor } from '../tables/field-reading.ts';
-import { type TableRow, valueIn, without } from '../tables/row.ts';
+import { type Column, type TableOptions, type TableRow, valueIn, without } from '../tables/row.ts';
 import { type Calibration, calibrate } from './calibration.ts';
 import { samplePathOf } from './card-paths.ts';
 import { GapFinder } from './features/gap-finder.ts';
 import type { Model } from './model.ts';
 import { scoresAgree } from './score-agreement.ts';
 
-const SCORE_COLUMN = 'python_p';
+export const SCORE_COLUMN = 'python_p';
 /** A load scores this many rows. It scores a later row only if that is the first to lack some field. */
 const MAX_SCORED_ROWS = 1000;
 /** Time for these rows, milliseconds. A text model can need half a second for one. */
@@ -26,6 +26,8 @@ export interface Sample {
   readonly rows: number;
   /** The fields that the model could do without, but that no row lacks. Python's score without them is not known. */
   readonly required: readonly string[];
+  /** True if the scores agree only with the fixed padding of the model's tokenizer. */
+  readonly isPadded?: true;
 }
 
 type Sampled = Required<Pick<Model, 'kind' | 'reader' | 'score'>>;
@@ -34,10 +36,9 @@ type Sampled = Required<Pick<Model, 'kind' | 'reader' | 'score'>>;
 export async function checkSample(file: string, model: Sampled, calibration: Calibration): Promise<Sample | null> {
   const path = samplePathOf(file);
   if (!existsSync(path)) return null;
-  const { rows, column, required } = await readSample(path, model.reader.fields).catch((error: unknown) => {
-    const reason = (error as { code?: string }).code ?? String(error);
-    throw refusal(path, `cannot be read as a table (${reason})`);
-  });
+  const { fields } = model.reader;
+  const refuse = (problem: string): PqError => refusal(path, problem);
+  const { rows, column, required } = await readSample(path, fields, readingFor(fields).expects, refuse);
   const kind = model.kind === ANY_KIND ? 'record' : model.kind;
   const items = rows.map((row) => {
     const data = without(row.data, column);
@@ -57,16 +58,24 @@ export async function checkSample(file: string, model: Sampled, calibration: Cal
   return { rows: rows.length, required };
 }
 
-async function readSample(
+/** The rows to score, and the `column` with their scores. Throws the result of `refuse` if the file is no table. */
+export async function readSample(
   path: string,
   fields: readonly Field[],
-): Promise<{ rows: TableRow[]; column: string; required: string[] }> {
+  expects: NonNullable<TableOptions['expects']>,
+  refuse: (problem: string) => PqError,
+): Promise<{ rows: TableRow[]; columns: readonly Column[]; column: string; required: string[] }> {
   const { openTable } = await import('../tables/table.ts');
-  const table = await openTable(path, { expects: readingFor(fields).expects });
-  const gaps = new GapFinder(fields);
-  const rows: TableRow[] = [];
-  for await (const row of table.rows()) if (gaps.add(row.data) || rows.length < MAX_SCORED_ROWS) rows.push(row);
-  return { rows, column: table.has(SCORE_COLUMN) ? SCORE_COLUMN : table.columns.at(-1)!.name, required: gaps.unseen };
+  try {
+    const table = await openTable(path, { expects });
+    const gaps = new GapFinder(fields);
+    const rows: TableRow[] = [];
+    for await (const row of table.rows()) if (gaps.add(row.data) || rows.length < MAX_SCORED_ROWS) rows.push(row);
+    const column = table.has(SCORE_COLUMN) ? SCORE_COLUMN : table.columns.at(-1)!.name;
+    return { rows, columns: table.columns, column, required: gaps.unseen };
+  } catch (error) {
+    throw refuse(`cannot be read as a table (${(error as { code?: string }).code ?? String(error)})`);
+  }
 }
 
 function refusal(path: string, problem: string, row?: TableRow): PqError {

@@ -7,6 +7,7 @@ import { decodeText } from '../text.ts';
 import { type Calibration, calibrate, parseCalibration } from './calibration.ts';
 import { exampleOr } from './example-file.ts';
 import type { Extractor } from './features/extractor.ts';
+import { readsInPart } from './features/long-text.ts';
 import { NumericInput, numbersOf } from './features/numeric-input.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import type { Model } from './model.ts';
@@ -141,6 +142,11 @@ export class SimpleModel implements Model {
     return this.#numeric.reader.score(items, async (rows) =>
       Float64Array.from(rows, (values) => this.#scoreOf(this.#numeric.rowOf(values))),
     );
+  }
+
+  /** @internal */
+  isPartial(item: ProposalData): boolean {
+    return readsInPart(this.extractor, this.#numeric.reader, item);
   }
 
   problem(): string | null {

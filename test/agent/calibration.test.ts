@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { auc, brier, committeeRates, outcomeOf, voteRates } from '../../scripts/origin-metrics.ts';
 import {
+  beatsGuessing,
   type Calibration,
   calibrate,
-  beatsGuessing,
   fitPlatt,
   fitScaledPlatt,
   logit,

@@ -404,9 +404,9 @@ describe('the tokens of a text', () => {
     expect(await tokensOf('rent', { width: 5 })).toEqual({ ids: [CLS, RENT, SEP, 0, 0], mask: [1, 1, 1, 0, 0] });
   });
 
-  test('are padded to the length of the tokenizer, and not to the length at which they are cut', async () => {
+  test('are not padded to the fixed length of the tokenizer', async () => {
     const settings = { tokenizer: { padding: { strategy: { Fixed: 4 } } }, config: { model_max_length: 8 } };
-    expect((await tokensOf('rent', settings)).ids).toEqual([CLS, RENT, SEP, 0]);
+    expect((await tokensOf('rent', settings)).ids).toEqual([CLS, RENT, SEP]);
     expect((await tokensOf('rent for gift', settings)).ids).toEqual([CLS, RENT, FOR, GIFT, SEP]);
   });
 

@@ -2,6 +2,7 @@
 import { PqError } from '../../errors.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
 import type { Extractor } from './extractor.ts';
+import { partialIf } from './long-text.ts';
 
 /** Largest value of `head`, and of `tail`. */
 const MAX_BYTES = 16_384;
@@ -40,6 +41,7 @@ export function bytesExtractor(parameters: unknown): Extractor {
   return {
     fields: [{ path: field, wants: 'text', isOptional: false }],
     tensors: [{ type: 'int32', width }],
+    ...partialIf((text) => Buffer.byteLength(text) > width, parameters),
     extract: ([text], row, out) => {
       const target = out[0] as Int32Array;
       const bytes = Buffer.from(text as string);

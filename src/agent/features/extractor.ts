@@ -31,6 +31,8 @@ export interface Extractor {
   readonly extract: (values: Row, row: number, out: readonly FeatureArray[]) => boolean;
   /** Says why `extract` returns false. */
   readonly refusal?: Refusal;
+  /** True if the features leave out a part of these values. */
+  readonly isPartial?: (values: Row) => boolean;
 }
 
 /** An input that a model takes. `width`: values of one row; null if the model leaves it open. */

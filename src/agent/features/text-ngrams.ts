@@ -2,6 +2,7 @@
 import { PqError } from '../../errors.ts';
 import { hashEnd, hashStart, hashStep } from '../../protocol/text-hash.ts';
 import type { Extractor } from './extractor.ts';
+import { partialIf } from './long-text.ts';
 
 const SIZES = { least: 16, most: 4096 };
 const MAX_LENGTH = 8;
@@ -43,6 +44,7 @@ export function textNgrams(parameters: unknown): Extractor {
   return {
     fields: [read],
     tensors: [{ type: 'float64', width: size }],
+    ...partialIf((text) => text.length > MAX_TEXT, parameters),
     extract: ([text], row, out) => {
       const marked = `<${(text as string).slice(0, MAX_TEXT)}>`;
       const found = new Set<number>();

@@ -5,6 +5,7 @@ import { isJsonObject } from '../../json.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
 import { decodeText } from '../../text.ts';
 import type { Extractor } from '../features/extractor.ts';
+import { partialIf } from '../features/long-text.ts';
 import { MAX_CARD_BYTES, MAX_TOKENIZER_BYTES, MAX_TOKENS } from '../limits.ts';
 import { type Card, parseModelJson } from './card.ts';
 import type { ModelFolder } from './folder.ts';
@@ -31,6 +32,10 @@ export interface TokenizerFiles {
   readonly config: string;
   /** The length at which a text is cut, with its special tokens; null if neither the card nor these files state it. */
   readonly maxTokens: number | null;
+  /** The length to which `tokenizer.json` pads every text. Python's `tokenizer(text)` ignores it, but `Tokenizer.encode` does not. */
+  readonly fixedLength: number | undefined;
+  /** True if rows are padded to `fixedLength`. */
+  readonly isPadded?: boolean;
 }
 
 interface TokenParameters {
@@ -44,13 +49,13 @@ const isLength = (value: unknown): value is number =>
 const recordOf = (value: unknown): Record<string, unknown> => (isJsonObject(value) ? value : {});
 
 function parse(parameters: unknown): TokenParameters {
-  const { field, tokenizer = 'tokenizer.json', maxTokens, ...others } = recordOf(parameters);
+  const { field, tokenizer = 'tokenizer.json', maxTokens, longText: _, ...others } = recordOf(parameters);
   const hasNames = typeof field === 'string' && field !== '' && typeof tokenizer === 'string';
   if (hasNames && (maxTokens === undefined || isLength(maxTokens)) && Object.keys(others).length === 0)
     return { field, tokenizer, maxTokens };
   throw new PqError(
     'MODEL_INPUT',
-    `"${TOKENS}" takes the "parameters" {"field": name or "${WHOLE_RECORD}", "tokenizer": file, "maxTokens": at most ${MAX_TOKENS}}. Only "field" is required.`,
+    `"${TOKENS}" takes the "parameters" {"field": name or "${WHOLE_RECORD}", "tokenizer": file, "maxTokens": at most ${MAX_TOKENS}, "longText": "cut"}. Only "field" is required.`,
     { parameters },
   );
 }
@@ -61,14 +66,15 @@ export async function readTokenizer(parameters: unknown, folder: ModelFolder): P
   const tokenizer = decodeText(await folder.require(name, MAX_TOKENIZER_BYTES), name);
   const configBytes = await folder.read(CONFIG, MAX_CARD_BYTES);
   const config = configBytes === null ? '{}' : decodeText(configBytes, CONFIG);
-  const { truncation } = recordOf(parseModelJson(tokenizer, name));
+  const { truncation, padding } = recordOf(parseModelJson(tokenizer, name));
   // tokenizer.json keeps the length of the last call before it was saved. Python's `truncation=True` does not use that one.
   const lengths = [
     maxTokens,
     recordOf(parseModelJson(config, CONFIG)).model_max_length,
     recordOf(truncation).max_length,
   ];
-  return { tokenizer, config, maxTokens: lengths.find(isLength) ?? null };
+  const fixedLength = [recordOf(recordOf(padding).strategy).Fixed].find(isLength);
+  return { tokenizer, config, maxTokens: lengths.find(isLength) ?? null, fixedLength };
 }
 
 /**
@@ -140,7 +146,7 @@ class TextEncoding {
       const cutEnd = isLeft(truncation.direction, config.truncation_side) ? 'left' : 'right';
       this.#cuts = maxTokens === null && graphWidth === null ? null : cutEnd;
       this.#room = limit - this.#withSpecialTokens([]).tokens.length;
-      const fixed = [graphWidth, recordOf(padding.strategy).Fixed].find(isLength);
+      const fixed = [graphWidth, files.isPadded && files.fixedLength].find(isLength);
       const id = padding.pad_id ?? this.#tokenizer.token_to_id(String(config.pad_token)) ?? 0;
       this.#padding = fixed
         ? { id: Number(id), length: fixed, isLeft: isLeft(padding.direction, config.padding_side) }
@@ -155,6 +161,10 @@ class TextEncoding {
       const message = `A row must have room for a text beside its special tokens, and at most ${MAX_TOKENS} tokens: change "maxTokens", or export the model with rows of any length.`;
       throw new PqError('MODEL_INPUT', message, { maxTokens, graphWidth });
     }
+  }
+
+  isTooLong(text: string): boolean {
+    return this.#tokenizer.tokenize(this.#prepare(text)).length > this.#room;
   }
 
   /** One row for each input; null if the text is too long and no file says where to cut it. */
@@ -200,6 +210,7 @@ export function tokensExtractor(files: TokenizerFiles, parameters: unknown, inpu
   return {
     fields: [{ path: parsed.field, wants: 'text', isOptional: false }],
     tensors: names.map(() => ({ type: 'int32', width })),
+    ...partialIf((text) => encoding.isTooLong(text), parameters),
     extract: ([text], row, out) => {
       const encoded = encoding.encode(text as string);
       if (encoded === null) return false;

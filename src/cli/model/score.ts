@@ -3,6 +3,7 @@
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { GapFinder } from '../../agent/features/gap-finder.ts';
+import { LONG_TEXT_ADVICE } from '../../agent/features/long-text.ts';
 import type { Model } from '../../agent/model.ts';
 import { printDoubts, uncomparedNotes } from '../../agent/model-doubt.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
@@ -67,6 +68,9 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
   const gaps = new GapFinder(isCompared && !sample ? reader.fields : []);
   const advice = new Set<string>();
   const unexplained = new Occurrences();
+  /** The problem of the model's server at the first of these records. */
+  let cause: string | null = null;
+  const cut = new Occurrences();
   const expected = options.expect === undefined ? null : new ExpectedScores(options.expect);
   const search =
     options.expect !== undefined && model instanceof TreeModel ? new CardSearch(model, options.expect) : null;
@@ -78,7 +82,10 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
       const { item, line, label, labelProblem } = record;
       const isRead = record.problems.length === 0;
       const p = isRead ? scores.next().value! : Number.NaN;
-      const verdict = verdictText(p, threshold);
+      const isCut = !Number.isNaN(p) && 'isPartial' in model && model.isPartial(item);
+      const byScore = verdictText(p, threshold);
+      const verdict = isCut && byScore === 'APPROVE' ? 'ABSTAIN' : byScore;
+      if (isCut) cut.add(line);
       const cells = contributions?.cellsOf(Number.isNaN(p) ? null : item) ?? [];
       lines.push([line, Number.isNaN(p) ? '' : p.toFixed(6), verdict, ...cells].join());
       verdicts.add(verdict, label);
@@ -93,6 +100,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
       fields.add(item, line, !isRead || !Number.isNaN(p));
       if (isRead && Number.isNaN(p) && reader.missing(item).length === 0) unexplained.add(line);
     }
+    if (unexplained.count > 0 && 'isDown' in model) cause ??= model.problem();
     await printLines(lines);
     lines = [];
   }
@@ -104,6 +112,10 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     ...columnNotes(table, [reader.fields], options),
     ...(await checkCells(table, [reader.fields.filter(({ categories }) => categories)], options, false)),
     ...unexplained.lines('for which the model gave no number'),
+    ...(cause === null ? [] : [`The model ${cause}.`]),
+    ...cut
+      .lines("with a text that was cut to the model's length")
+      .map((text) => `${text}. Such a record can be rejected, but not approved. ${LONG_TEXT_ADVICE}`),
     ...verdicts.byLabel(),
     ...(expected?.isMet ? gapNotes(gaps.unseen) : []),
     ...(expected?.isMet === false && sample === null ? [IF_PREPARED] : []),
