@@ -21,6 +21,7 @@ import { table } from '../src/cli/ui/table.ts';
 import { recordData } from '../src/node/drive/described.ts';
 import type { ProposalData } from '../src/records/proposals.ts';
 import { underChangingLoad } from './models/changing-load.ts';
+import { servedBesideOnnx } from './models/served.ts';
 import { treeRecords, writeBothForms } from './models/trees.ts';
 
 const { values: options } = parseArgs({
@@ -125,6 +126,7 @@ for (const [name, open] of Object.entries(models)) {
   for (const batch of BATCHES) rows.push(await measure(name, model, batch));
 }
 for (const trees of 'TreeModel'.includes(options.filter) ? [100, 2000] : []) rows.push(...(await besideExport(trees)));
+if ('served model'.includes(options.filter)) rows.push(...(await servedBesideOnnx(BATCHES, 2 * ROW_MS, pools)));
 if (options.llm !== undefined && 'LLMModel'.includes(options.filter)) {
   const model = new LLMModel({
     url: options.llm,

@@ -213,9 +213,9 @@ topics:
       MODEL_CARD: The card, or a model's JSON file, is malformed or does not fit the model. | Correct the field that the message names, or save the model again.
       MODEL_CARD_GONE: The model had a card before this reload, and has none now. | Put the card back.
       MODEL_CHILD: The process that runs the models failed or did not answer. | Check the machine's memory and load, and try again.
-      MODEL_ENDPOINT: The server of a language model is unreachable, or gives no usable reply. | Check the server, and the URL and key in the model's file.
+      MODEL_ENDPOINT: The server of a model is unreachable, gives no usable reply, or now runs another language model. | Check the server, and the URL and key in the model's file. Calibrate a new language model.
       MODEL_EXTERNAL_DATA: The model's data file is outside its folder, or does not match it. | Copy the model and its data from one export into one folder.
-      MODEL_FEATURE: A feature is malformed or lacks its table, or the model has no list of features that fits. | Correct the card. A language model has no features.
+      MODEL_FEATURE: A feature is malformed or lacks its table, or the model has no list of features that fits. | Correct the card. A language model or a served one has no features.
       MODEL_FILE_MISSING: The model, or a file that it needs, does not exist. | Check the path, and copy all files of the model.
       MODEL_FUNCTIONS: The ONNX model defines its own functions. | Inline them with `onnx.inliner`, and save it again.
       MODEL_HASH: The file is not the one that its card describes, or changed after it was loaded. | Copy the model and its card together, and reload.
@@ -241,7 +241,7 @@ topics:
       MODEL_PROBE: On trial rows, the model was too slow, gave no numbers, or depended on the batch. | If the machine was busy, try again. Otherwise export a smaller or corrected model.
       MODEL_RUN: The model failed while it scored. | Read the reason in the message, and run `pq model check`.
       MODEL_RUNTIME: ONNX Runtime is missing, or `PQ_ONNX_RUNTIME` has an unknown value. | Install the package again. Set the variable to `wasm`, or unset it.
-      MODEL_SAMPLE: The model's scores differ from its sample, or the sample cannot be read. | Write the model, card and sample with `save_model` in Python, and copy all three.
+      MODEL_SAMPLE: The model's scores differ from its sample, or the sample cannot be read. | Write the model, card and sample with `save_model`, `save_card` or `save_served_model` in Python, and copy all files.
       MODEL_SHARED: The file is no model that members can train together. | Write one with `pq learn --out FILE`.
       MODEL_SILENT: In a rehearsal, a member's models do not judge both good and bad records. | Find the cause with `pq model score`.
       MODEL_TOO_BIG: The model or one of its files exceeds a limit. | Check that it is the right file, or make the model smaller.

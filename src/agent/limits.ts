@@ -32,6 +32,11 @@ export const MAX_NEURAL_WEIGHTS = 65_536;
 export const NEURAL_ROWS = 128;
 /** Concurrent calls to one language model. */
 export const MAX_LLM_CALLS = 64;
+/** A served model: its concurrent calls, the rows of one call, its fields, and the bytes of one answer. */
+export const SERVED_CALLS = 4;
+export const MAX_SERVED_BATCH = 4096;
+export const MAX_SERVED_FIELDS = 4096;
+export const MAX_SERVED_ANSWER_BYTES = 4 * 1024 * 1024;
 /** Characters of a record's JSON text that a language model reads. It abstains on longer records. */
 export const MAX_RECORD_CHARACTERS = 8000;
 /** Runs of one owner that may wait for a child. Further runs are late at once. */

@@ -8,12 +8,13 @@ import { NeuralModel } from './neural-model.ts';
 import { parseModelJson } from './onnx/card.ts';
 import { OnnxModel, type OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
+import { ServedModel } from './served/served-model.ts';
 import { SimpleModel } from './simple-model.ts';
 import { TreeModel } from './tree-model.ts';
 import { treeFormOf } from './trees/forms.ts';
 
 /** Any model that can be stored in a file. */
-export type FileModel = OnnxModel | TreeModel | SimpleModel | NeuralModel | LLMModel;
+export type FileModel = OnnxModel | TreeModel | SimpleModel | NeuralModel | LLMModel | ServedModel;
 
 export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
   /**
@@ -25,7 +26,7 @@ export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
 
 /**
  * Opens a model's file. Files of LightGBM and XGBoost, and forests, are known by their content. The "type" in another `.json` file is `simple`
- * (default), `neural` or `llm`. Any other file is ONNX. Throws `MODEL_TYPE`, and the errors of the model.
+ * (default), `neural`, `llm` or `served`. Any other file is ONNX. Throws `MODEL_TYPE`, and the errors of the model.
  */
 export async function openModel(path: string, { pool, ...options }: OpenModelOptions = {}): Promise<FileModel> {
   const file = exampleOr(path);
@@ -37,7 +38,7 @@ export async function openModel(path: string, { pool, ...options }: OpenModelOpt
   }
   const value = parseModelJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
   const { type = 'simple' } = (value ?? {}) as { readonly type?: unknown };
-  const kinds = { simple: SimpleModel, neural: NeuralModel, llm: LLMModel } as const;
+  const kinds = { simple: SimpleModel, neural: NeuralModel, llm: LLMModel, served: ServedModel } as const;
   const found = Object.hasOwn(kinds, String(type)) ? kinds[type as keyof typeof kinds] : undefined;
   if (found !== undefined) {
     return found.open(file).catch((error: unknown) => {
@@ -45,6 +46,6 @@ export async function openModel(path: string, { pool, ...options }: OpenModelOpt
       throw new PqError(error.code, `${file}: ${error.message}`, error.data, error);
     });
   }
-  const message = `${file} holds a model of type ${JSON.stringify(type)}: there are "simple", "neural" and "llm". A forest must begin with its type.`;
+  const message = `${file} holds a model of type ${JSON.stringify(type)}: there are "simple", "neural", "llm" and "served". A forest must begin with its type.`;
   throw new PqError('MODEL_TYPE', message, { file, type });
 }

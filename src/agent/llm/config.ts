@@ -2,6 +2,7 @@
 import { PqError } from '../../errors.ts';
 import type { Calibration } from '../calibration.ts';
 import { MAX_LLM_CALLS } from '../limits.ts';
+import { isHttpUrl } from '../model-server.ts';
 import type { Thresholds } from '../thresholds.ts';
 import type { Endpoint } from './endpoint.ts';
 
@@ -22,10 +23,13 @@ export interface LLMModelConfig extends Endpoint {
 export const DEFAULT_CALLS = 4;
 const FIELDS: readonly string[] = [
   ...['type', 'url', 'model', 'question', 'kind', 'calls', 'keyVariable', 'keyHeader', 'body', 'answer'],
-  ...['calibration', 'thresholds', 'metrics'],
+  ...['calibration', 'thresholds', 'metrics', 'answeredBy'],
 ];
 /** Whoever wrote a model's file chose the endpoint, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_LLM_KEY\w*$/;
+/** A server with more or longer names does not name its model in them. */
+const MAX_NAMES = 16;
+const MAX_NAME_LENGTH = 1024;
 const HEADER_NAME = /^[A-Za-z][\w-]*$/;
 
 /** Throws `MODEL_CARD` with the field that is wrong. */
@@ -34,8 +38,7 @@ export function checkConfig(config: LLMModelConfig): void {
   const refuse = (field: string, wanted: string): never => {
     throw new PqError('MODEL_CARD', `"${field}" of an LLMModel must be ${wanted}.`, { field });
   };
-  if (typeof url !== 'string' || !/^https?:\/\/\S+$/.test(url) || !URL.canParse(url))
-    refuse('url', 'that of the endpoint, such as http://127.0.0.1:8080/v1');
+  if (!isHttpUrl(url)) refuse('url', 'that of the endpoint, such as http://127.0.0.1:8080/v1');
   if (typeof model !== 'string' || model === '') refuse('model', 'the name that the endpoint knows the model by');
   if (typeof question !== 'string' || question.trim() === '')
     refuse('question', 'a question that "yes" answers if a record should be rejected');
@@ -48,6 +51,14 @@ export function checkConfig(config: LLMModelConfig): void {
   if (typeof body !== 'object' || body === null || Array.isArray(body) || 'messages' in body || body.stream)
     refuse('body', 'an object with fields of the request, other than "messages" and "stream"');
   if (answer !== 'logprobs' && answer !== 'text') refuse('answer', '"logprobs" or "text"');
+  if (config.answeredBy !== undefined && !areNames(config.answeredBy))
+    refuse('answeredBy', `a list of 1 to ${MAX_NAMES} names, as pq model calibrate writes it`);
+}
+
+/** True for a list that `answeredBy` can hold. */
+export function areNames(names: unknown): names is string[] {
+  const isName = (name: unknown): boolean => typeof name === 'string' && name.length <= MAX_NAME_LENGTH;
+  return Array.isArray(names) && names.length > 0 && names.length <= MAX_NAMES && names.every(isName);
 }
 
 /** Continues a sentence that begins with the model; null if all fields are known. */

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { readBounded } from '../../disk/read-bounded.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
-import { type Budget, errorText, failureText, withinDeadline } from '../../records/budget.ts';
+import { type Budget, errorText, failureText, OPERATOR, withinDeadline } from '../../records/budget.ts';
 import { FieldReader, type Row, type Unread, WHOLE_RECORD } from '../../records/fields.ts';
 import { ANY_KIND, type ProposalData } from '../../records/proposals.ts';
 import { decodeText } from '../../text.ts';
@@ -14,8 +14,8 @@ import type { Model } from '../model.ts';
 import { brierOfCard, parseCard, parseModelJson } from '../onnx/card.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
-import { checkConfig, DEFAULT_CALLS, type LLMModelConfig, unknownFieldsText } from './config.ts';
-import { askYesOrNo } from './endpoint.ts';
+import { areNames, checkConfig, DEFAULT_CALLS, type LLMModelConfig, unknownFieldsText } from './config.ts';
+import { askYesOrNo, type OnName } from './endpoint.ts';
 import { promptOf } from './prompt.ts';
 import { ServerWatch } from './server-watch.ts';
 
@@ -90,10 +90,11 @@ export class LLMModel implements Model {
 
   /** Hash of the configuration without the address, because the same model may run elsewhere. */
   get sha256(): string {
-    const { model, question, kind, calibration, body, answer } = this.#config;
+    const { model, question, kind, calibration, body, answer, answeredBy } = this.#config;
     const form = body === undefined && answer === undefined ? [] : [body, answer];
+    const names = answeredBy === undefined ? [] : [answeredBy];
     return createHash('sha256')
-      .update(JSON.stringify([model, question, kind, calibration, ...form]))
+      .update(JSON.stringify([model, question, kind, calibration, ...form, ...names]))
       .digest('hex');
   }
 
@@ -179,14 +180,15 @@ export class LLMModel implements Model {
 
   /**
    * Asks about every labelled record, and fits the calibration. Every language model needs one, because its "yes" is not a
-   * probability of fraud. The model uses the calibration from now on; {@link save} stores it. Throws `MODEL_LABELS` with fewer
+   * probability of fraud. The model uses the calibration from now on, and only for answers under the same name; {@link save} stores it. Throws `MODEL_LABELS` with fewer
    * than 20 answers for a label, `MODEL_ENDPOINT`.
    */
   async calibrate(records: readonly LabelledRecord[]): Promise<CalibrationCounts> {
     const labelled = records.map(labelledItem).filter(({ item }) => this.kind === ANY_KIND || item.kind === this.kind);
+    const names = new Set<unknown>();
     const outputs = await this.#scoreRows(
       labelled.map(({ item }) => item),
-      (rows) => this.#outputsWithin(rows, OFFLINE_CALL_MS * rows.length),
+      (rows) => this.#outputsWithin(rows, OFFLINE_CALL_MS * rows.length, OPERATOR, (name) => names.add(name)),
     );
     const known = labelled.flatMap(({ reject }, i) => {
       const output = outputs?.[i] ?? Number.NaN;
@@ -208,7 +210,9 @@ export class LLMModel implements Model {
     const brier = squares.reduce((sum, square) => sum + square, 0) / squares.length;
     const calibration = { method: 'platt', ...plattOf(known) } as const;
     const metrics = { brier: Number(brier.toFixed(4)), heldOut: heldOut.length };
-    this.#config = { ...this.#config, calibration, metrics };
+    const { answeredBy: _, ...config } = this.#config;
+    const answeredBy = [...names].sort();
+    this.#config = { ...config, calibration, metrics, ...(areNames(answeredBy) && { answeredBy }) };
     return { fitted: known.length, unanswered, reason };
   }
 
@@ -230,9 +234,14 @@ export class LLMModel implements Model {
   }
 
   /** P(yes) for each row, or NaN. If the model answered nothing, throws the error of the endpoint, or returns null if it was only late. */
-  async #outputsWithin(rows: readonly Row[], totalMs: number, owner?: number): Promise<Float64Array | null> {
+  async #outputsWithin(
+    rows: readonly Row[],
+    totalMs: number,
+    owner?: number,
+    onName?: OnName,
+  ): Promise<Float64Array | null> {
     const times = { limitMs: Math.min(totalMs, OFFLINE_CALL_MS), totalMs, owner };
-    const { result: outcomes } = await withinDeadline(times, (budget) => this.#ask(rows, budget));
+    const { result: outcomes } = await withinDeadline(times, (budget) => this.#ask(rows, budget, onName));
     const errors = outcomes.map(({ failure, busy }) => failure?.error ?? busy).filter((error) => error !== undefined);
     const outputs = Float64Array.from(outcomes, ({ answer = Number.NaN }) => answer);
     if (outputs.some(Number.isFinite) || errors.some((error) => isPqError(error, 'MODEL_NO_ANSWER'))) return outputs;
@@ -240,8 +249,8 @@ export class LLMModel implements Model {
     return null;
   }
 
-  async #ask(rows: readonly Row[], budget: Budget): Promise<readonly Outcome<number>[]> {
-    const tasks = rows.map(([record]) => this.#taskOf(record as string));
+  async #ask(rows: readonly Row[], budget: Budget, onName?: OnName): Promise<readonly Outcome<number>[]> {
+    const tasks = rows.map(([record]) => this.#taskOf(record as string, onName));
     const outcomes = await this.#calls.each(tasks, budget);
     const missed = outcomes.find(({ answer }) => answer === undefined);
     this.#failure = missed === undefined ? null : missedText(missed, budget);
@@ -250,10 +259,10 @@ export class LLMModel implements Model {
     return outcomes;
   }
 
-  #taskOf(record: string): Task<number> {
-    const task: Task<number> = (context) => {
+  #taskOf(record: string, onName?: OnName): Task<number> {
+    const task: Task<number> = ({ signal, attempt }) => {
       this.#hasAskedSince = true;
-      return askYesOrNo(this.#config, promptOf(this.#config.question, record), context);
+      return askYesOrNo(this.#config, promptOf(this.#config.question, record), { signal, attempt, onName });
     };
     this.#records.set(task, record);
     return task;

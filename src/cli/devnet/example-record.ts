@@ -1,5 +1,6 @@
 /** The record that `pq testnet start` suggests. */
 
+import { ServedModel } from '../../agent/served/served-model.ts';
 import type { JsonObject, JsonRecord } from '../../app/record-format.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { fieldUsersOf } from '../../records/kind-readers.ts';
@@ -21,6 +22,8 @@ export function exampleRecord(policy: LaunchPolicy): { kind: string; data?: Json
 
   const kind = kinds.find((each) => each !== ANY_KIND) ?? DEFAULT_KIND;
   const judges = judgesOf(models, kind);
+  // A server may refuse invented categories.
+  if (judges.some((model) => model instanceof ServedModel)) return { kind };
   const set = windows.find((each) => each.kind === kind);
   const schema = schemas.get(kind)?.plain ?? schemas.get(kind);
   const fields = fieldUsersOf({ models, rulebook, windows, schemas }, kind)

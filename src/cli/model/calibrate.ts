@@ -1,18 +1,23 @@
-import { beatsGuessing, fitScaledPlatt, logit } from '../../agent/calibration.ts';
+import { beatsGuessing, fitScaledPlatt, logit, sigmoid } from '../../agent/calibration.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { type FileModel, openModel } from '../../agent/model-file.ts';
 import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
+import { ServedModel } from '../../agent/served/served-model.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { treeFormOf } from '../../agent/trees/forms.ts';
+import type { JsonObject } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { KEPT, type Limits, STREAMED } from '../../tables/limits.ts';
+import { listed } from '../../tables/problem.ts';
+import { forEachValue } from '../../tables/row.ts';
 import { UsageError } from '../exit.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
 import { requireColumns } from './columns.ts';
-import { batchesOf, inBatches } from './file.ts';
+import { batchesOf, inBatches, verdictText } from './file.ts';
 import { printRemarks } from './output.ts';
 import { type ModelRecord, soundRecords } from './records.ts';
 import type { ScoreOptions } from './score.ts';
@@ -30,15 +35,8 @@ type Outputs = Parameters<typeof inBatches>[1];
 /** Prints the `calibration` that a card needs, fitted by Platt's method. Throws `MODEL_LABELS` without enough labels, and `MODEL_NO_FIT`. */
 export async function calibrateModel(file: string, path: string, options: ScoreOptions): Promise<void> {
   const opened = file.endsWith('.json') || (await treeFormOf(file)) ? await openModel(file) : null;
-  const [trees, jsonModel] = opened instanceof TreeModel ? [opened, null] : [null, opened];
-  if (jsonModel instanceof LLMModel) return calibrateLanguageModel(jsonModel, file, path, options);
-  if (jsonModel !== null) {
-    const message = `${file} is no ONNX model: the weights of a .json model are fitted together with its bias.`;
-    throw new UsageError('MODEL_NOT_ONNX', message, { file });
-  }
-  const [model, outputsOf]: [FileModel, Outputs] = trees
-    ? [trees, (items) => trees.logOdds(items)]
-    : await uncalibrated(file, options);
+  if (opened instanceof LLMModel) return calibrateLanguageModel(opened, file, path, options);
+  const [model, outputsOf] = opened === null ? await uncalibrated(file, options) : [opened, logOddsOf(opened, file)];
   const scores: number[] = [];
   const labels: number[] = [];
   const fields = new FieldTally(model.reader);
@@ -62,8 +60,28 @@ export async function calibrateModel(file: string, path: string, options: ScoreO
   const fit = fitScaledPlatt(scores, labels);
   if (!beatsGuessing(fit, scores, labels)) throw new PqError('MODEL_NO_FIT', NO_FIT, { records: labels.length });
   process.stdout.write(`"calibration": ${JSON.stringify({ method: 'platt', ...fit })}\n`);
-  process.stderr.write(`Fitted on ${labels.length} records. Put it into ${file}.json.\n`);
+  process.stderr.write(
+    `Fitted on ${labels.length} records. Put it into ${model instanceof ServedModel ? file : `${file}.json`}.\n`,
+  );
+  const isApproved = (score: number): boolean =>
+    verdictText(sigmoid(fit.a * score + fit.b), DEFAULT_AGENT_CONFIG.confidenceThreshold) === 'APPROVE';
+  const missed = scores.filter((score, i) => labels[i] === 1 && isApproved(score)).length;
   if (model.thresholds !== undefined) printRemarks([OLD_THRESHOLDS]);
+  else if (2 * missed > rejected) printRemarks([defaultThresholdsText(missed, rejected)]);
+}
+
+/** Where bad records are rare, even a right p is small for most of them. */
+function defaultThresholdsText(missed: number, bad: number): string {
+  return `The default thresholds would then approve ${missed} of the ${bad} bad records: choose "thresholds" with pq rehearse.`;
+}
+
+/** The scores that the calibration of trees or of a served model would get. Throws `MODEL_NOT_ONNX` for other models. */
+function logOddsOf(model: FileModel, file: string): Outputs {
+  if (model instanceof TreeModel) return (items) => model.logOdds(items);
+  if (model instanceof ServedModel)
+    return async (items, deadlineMs) => (await model.outputs(items, deadlineMs))?.map(logit) ?? null;
+  const message = `${file} is no ONNX model: the weights of a .json model are fitted together with its bias.`;
+  throw new UsageError('MODEL_NOT_ONNX', message, { file });
 }
 
 /** An ONNX model, and the scores that its calibration would get. */
@@ -94,6 +112,9 @@ async function calibrateLanguageModel(
   const labelled = await Array.fromAsync(labelledRecords(model, path, options, KEPT), ({ item, label }) => {
     return { input: item, label: label ? 'reject' : 'approve' } as const;
   });
+  const read = new Set<string>();
+  for (const { input } of labelled) forEachValue(input.data as JsonObject, (name) => read.add(name));
+  printRemarks([`The model reads these columns, so live records must have the same: ${listed([...read])}.`]);
   const { fitted, unanswered, reason } = await model.calibrate(labelled);
   await model.save(file);
   if (unanswered > 0)

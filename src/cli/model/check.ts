@@ -6,6 +6,7 @@ import { uncomparedNotes } from '../../agent/model-doubt.ts';
 import { draftCard } from '../../agent/onnx/draft-card.ts';
 import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
+import { ServedModel } from '../../agent/served/served-model.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { treeFormOf } from '../../agent/trees/forms.ts';
 import { isPqError, PqError } from '../../errors.ts';
@@ -43,13 +44,13 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     const advice = `Save the card above as ${file}.json. Its fields, classes and scale are guesses: correct them, and compare with Python by "pq model score --expect".`;
     throw new PqError(error.code, `${error.message} ${advice}`, { ...error.data, card }, error);
   });
-  const data = exampleData(model.reader.fields, 'exampleCategories' in model ? model.exampleCategories : new Map());
-  const record = recordData({ kind: model.kind === ANY_KIND ? 'example' : model.kind, data });
-  const [p = Number.NaN] = await inBatches([record], (items, deadlineMs) => model.score(items, deadlineMs));
+  // A server may refuse invented categories, so its sample is the only trial.
+  if (model instanceof ServedModel) await model.requireServer();
+  const tried = model instanceof ServedModel ? undefined : await tryExample(model);
   if (json === true) {
     const reads = model.reader.fields.map(({ path, wants }) => ({ path, wants }));
     // JSON has no NaN: null says that the model abstains.
-    const example = { data, reject: Number.isNaN(p) ? null : p };
+    const example = tried && { data: tried.data, reject: Number.isNaN(tried.p) ? null : tried.p };
     const { kind, sha256 } = model;
     const { warnings = [], sample }: Model = model;
     return terminal.line(JSON.stringify({ file, kind, sha256, reads, example, warnings, sample }, null, 2));
@@ -89,8 +90,11 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
   if (thresholds !== undefined)
     say('votes', `approve below ${thresholds.approveBelow}, reject above ${thresholds.rejectAbove}`);
   const threshold = thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;
-  say('example', record.text);
-  say('', Number.isNaN(p) ? 'no number: ABSTAIN' : `P(reject) = ${p.toFixed(3)}: ${verdictText(p, threshold)}`);
+  if (tried !== undefined) {
+    const { text, p } = tried;
+    say('example', text);
+    say('', Number.isNaN(p) ? 'no number: ABSTAIN' : `P(reject) = ${p.toFixed(3)}: ${verdictText(p, threshold)}`);
+  }
   const problem = model.problem();
   if (problem !== null) say('warning', `The model ${problem}.`);
   if (model.kind === ANY_KIND || model.kind === PAYMENT.kind) {
@@ -100,6 +104,16 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
       : `they have no ${unread.map(fieldText).join(', no ')}`;
     say('payments', unread.length === 0 ? 'are judged too' : `are not judged: ${reason}`);
   }
+}
+
+/** An invented record, and its score. */
+async function tryExample(
+  model: Awaited<ReturnType<typeof openModelFile>>,
+): Promise<{ readonly data: object; readonly text: string; readonly p: number }> {
+  const data = exampleData(model.reader.fields, 'exampleCategories' in model ? model.exampleCategories : new Map());
+  const record = recordData({ kind: model.kind === ANY_KIND ? 'example' : model.kind, data });
+  const [p = Number.NaN] = await inBatches([record], (items, deadlineMs) => model.score(items, deadlineMs));
+  return { data, text: record.text, p };
 }
 
 function saysText({ head, rejected, file }: OnnxModel): string {

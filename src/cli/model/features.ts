@@ -5,6 +5,7 @@ import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/feature
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { listExtractor } from '../../agent/features/list.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
+import { ServedModel } from '../../agent/served/served-model.ts';
 import { LearnedModel, openModelFile } from '../../member/learning/learned-model.ts';
 import { FieldReader } from '../../records/fields.ts';
 import { readingFor } from '../../tables/field-reading.ts';
@@ -136,6 +137,8 @@ async function featuresOfModel(file: string, path: string, options: FeaturesOpti
   const model = await openModelFile(file, { allowOperators: options.allowOperator });
   if (model instanceof LLMModel)
     throw new UsageError('MODEL_FEATURE', `${file} is a language model: it reads records as text and has no features.`);
+  if (model instanceof ServedModel)
+    throw new UsageError('MODEL_FEATURE', `${file} is a served model: its server makes the features.`);
   if (model instanceof LearnedModel) {
     const message = `${file} was learned in a network and makes its features itself: name another model, or none.`;
     throw new UsageError('MODEL_LEARNED', message, { file });

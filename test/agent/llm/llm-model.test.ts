@@ -8,6 +8,7 @@ import type { LLMModelConfig } from '../../../src/agent/llm/config.ts';
 import { LLMModel } from '../../../src/agent/llm/llm-model.ts';
 import { openModel } from '../../../src/agent/model-file.ts';
 import { calibrateModel } from '../../../src/cli/model/calibrate.ts';
+import { scoreRecords } from '../../../src/cli/model/score.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { startEndpoint } from './endpoint.ts';
@@ -168,7 +169,46 @@ test('pq model calibrate prints how many records got no answer, and warns of a m
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => stderr.mockRestore());
   await calibrateModel(file, table, { allowOperator: [], label: 'label', threshold: 0.7 });
-  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(/4 of 44 .*429.*Fitted on 40 .*knows little/s);
+  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(
+    /the same: text\..*4 of 44 .*429.*Fitted on 40 .*knows little/s,
+  );
+});
+
+test('a calibrated language model takes no answer under another name, until it is calibrated again', async () => {
+  let name = 'model-f16.gguf';
+  const { url } = await startEndpoint((response) =>
+    response.end(JSON.stringify({ ...JSON.parse(ANSWER), model: name })),
+  );
+  const [model, uncalibrated] = [modelAt(url), modelAt(url)];
+  await model.calibrate(MESSAGES);
+  const file = join(temporaryDirectory(), 'llm.json');
+  await model.save(file);
+  const saved = await LLMModel.open(file);
+  expect((await saved.score([GOOD], 30_000))[0]).not.toBeNaN();
+  expect(saved.problem()).toBeNull();
+
+  for (name of [undefined, 'model-q4.gguf']) {
+    const refusal = { code: 'MODEL_ENDPOINT', message: expect.stringContaining('pq model calibrate') };
+    await expect(saved.score([GOOD], 30_000)).rejects.toMatchObject(refusal);
+    expect((await uncalibrated.score([GOOD], 30_000))[0]).not.toBeNaN();
+  }
+  await saved.calibrate(MESSAGES);
+  expect(saved.config).toEqual({ ...model.config, answeredBy: ['model-q4.gguf'] });
+  expect(saved.sha256).not.toBe(model.sha256);
+  expect((await saved.score([GOOD], 30_000))[0]).not.toBeNaN();
+});
+
+test('pq model score says why a language model gave no number', async () => {
+  const choice = { logprobs: { content: [{ top_logprobs: [{ token: 'Well', logprob: 0 }] }] } };
+  const { url } = await startEndpoint((response) => response.end(JSON.stringify({ choices: [choice] })));
+  const folder = temporaryDirectory();
+  const [file, table] = [join(folder, 'llm.json'), join(folder, 'notes.csv')];
+  await modelAt(url).save(file);
+  writeFileSync(table, 'text\nhello\n');
+  const [, stderr] = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, 'write').mockReturnValue(true));
+  onTestFinished(() => void vi.restoreAllMocks());
+  await scoreRecords(file, table, { allowOperator: [], label: 'label' });
+  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(/gave no number.*neither yes nor no.*"Well"/s);
 });
 
 const FOLDER = process.env.PQ_LLM_FOLDER;

@@ -1,0 +1,127 @@
+/** Gets scores from a server, and checks with a row of the sample in each call that the right model gave them. */
+import { isPqError, PqError } from '../../errors.ts';
+import type { Row } from '../../records/fields.ts';
+import { type Calibration, calibrate } from '../calibration.ts';
+import { ModelServer } from '../model-server.ts';
+import { scoresAgree } from '../score-agreement.ts';
+import { PROTOCOLS, type Protocol, probabilityIn, type Send } from './protocols.ts';
+import { isTelling, type Known, type ServedSample } from './served-sample.ts';
+import { type Caller, ServerCalls } from './server-calls.ts';
+import type { ServedSettings } from './settings.ts';
+
+/** The server's probability for a row, or the reason why it gave none. */
+export type Result = number | PqError;
+
+export class CheckedServer {
+  readonly server: ModelServer;
+  readonly #calls: ServerCalls;
+  readonly #settings: ServedSettings;
+  readonly #sample: ServedSample;
+  readonly #calibration: Calibration;
+  /** The rows of the sample that calls carry. */
+  readonly #controls: readonly Known[];
+  #turn = 0;
+  #protocol: Protocol;
+
+  constructor(settings: ServedSettings, sample: ServedSample, calibration: Calibration) {
+    this.server = new ModelServer(settings, 'The server');
+    this.#calls = new ServerCalls(this.server);
+    this.#settings = settings;
+    this.#sample = sample;
+    this.#calibration = calibration;
+    this.#controls = sample.known.filter(isTelling);
+    this.#protocol = this.#newProtocol();
+  }
+
+  /** A new deployment may describe its inputs differently. */
+  forgetDescription(): void {
+    this.#protocol = this.#newProtocol();
+  }
+
+  /** Compares at most `batch` − 1 rows of the sample. Throws `MODEL_SAMPLE`, `MODEL_ENDPOINT`, `MODEL_INPUT`, `Overload`. */
+  async compare(known: readonly Known[], caller: Caller): Promise<void> {
+    const send = this.#calls.senderFor(caller);
+    const rows = known.map(({ row }) => row);
+    const isSingle = this.#settings.protocol === 'json';
+    // A server that is down then gets one call, and not one for each row.
+    if (isSingle) await this.#askWithControl([], send);
+    const p = await (isSingle ? this.#askEach(rows, send) : this.#askWithControl(rows, send));
+    for (const [i, each] of known.entries()) this.#requireAgreement(each, p[i]!);
+  }
+
+  /** Scores at most `batch` − 1 rows. Throws like {@link compare}, unless single rows are to blame. */
+  async score(rows: readonly Row[], caller: Caller): Promise<Result[]> {
+    const send = this.#calls.senderFor(caller);
+    if (this.#settings.protocol !== 'json') return this.#scoreOrHalve(rows, send, false);
+    const results = await this.#askEach(rows, send);
+    await this.#askWithControl([], send);
+    return results;
+  }
+
+  /** Halves a refused list until the rows to blame are found. `isWorking`: the server has just scored a row of the sample alone. */
+  async #scoreOrHalve(rows: readonly Row[], send: Send, isWorking: boolean): Promise<Result[]> {
+    const results = await this.#askWithControl(rows, send).catch(asRefusal);
+    if (Array.isArray(results)) return results;
+    if (!isWorking) await this.#askWithControl([], send);
+    if (rows.length === 1) return [results];
+    const halves = [rows.slice(0, rows.length >> 1), rows.slice(rows.length >> 1)];
+    return (await Promise.all(halves.map((half) => this.#scoreOrHalve(half, send, true)))).flat();
+  }
+
+  #askEach(rows: readonly Row[], send: Send): Promise<Result[]> {
+    return Promise.all(rows.map((row) => this.#ask([row], send).then(([p]) => p!, asRefusal)));
+  }
+
+  /** The sample's row comes last, so that a lost or moved row shows. */
+  async #askWithControl(rows: readonly Row[], send: Send): Promise<number[]> {
+    const control = this.#controlFor(rows);
+    const p = await this.#ask([...rows, control.row], send);
+    this.#requireAgreement(control, p.pop()!);
+    return p;
+  }
+
+  /** The rows take turns. But pandas guesses another type for a column of nothing but gaps, so a row that fills such columns goes first. */
+  #controlFor(rows: readonly Row[]): Known {
+    const empty = [...this.#sample.fields.keys()].filter((i) => rows.every((row) => row[i] === undefined));
+    const next = (): Known => this.#controls[this.#turn++ % this.#controls.length]!;
+    for (let tried = 0; tried < this.#controls.length; tried += 1) {
+      const control = next();
+      if (empty.every((i) => control.row[i] !== undefined)) return control;
+    }
+    return next();
+  }
+
+  async #ask(rows: readonly Row[], send: Send): Promise<number[]> {
+    const { fields } = this.#sample;
+    const typed = (row: Row): Row =>
+      row.map((value, i) => (fields[i]!.isBoolean && value !== undefined ? value === 1 : value));
+    const results = await this.#protocol(fields.some(({ isBoolean }) => isBoolean) ? rows.map(typed) : rows, send);
+    if (results.length !== rows.length)
+      throw this.server.error(`gave ${results.length} results for ${rows.length} rows: check "protocol" and "output"`);
+    return results.map((result) => probabilityIn(result, this.#settings.rejectClasses));
+  }
+
+  /** As in other samples, Python's score may be that before or after the calibration. */
+  #requireAgreement({ p: expected, line }: Known, given: Result): void {
+    if (typeof given !== 'number') throw given;
+    if (scoresAgree(given, expected) || scoresAgree(calibrate(this.#calibration, 'probability', given), expected))
+      return;
+    const advice =
+      given > 0 && given < 1
+        ? 'Another model may run there, or "output" may name the wrong class. Write a new sample for a new model'
+        : 'It must give probabilities, not labels, and "output" must say where they are';
+    const result = Number.isNaN(given) ? 'no probability' : Number(given.toPrecision(6));
+    const cause = this.server.error(`gives ${result} for line ${line} of the sample, not ${expected}. ${advice}`);
+    throw new PqError('MODEL_SAMPLE', cause.message, { ...cause.data, line }, cause);
+  }
+
+  #newProtocol(): Protocol {
+    return PROTOCOLS[this.#settings.protocol]({ fields: this.#sample.fields, tensor: this.#settings.tensor });
+  }
+}
+
+/** Returns an error that a record may have caused, and throws any other. A record can also make a server drop the connection. */
+function asRefusal(error: unknown): PqError {
+  if (isPqError(error) && error.code !== 'MODEL_SAMPLE') return error;
+  throw error;
+}

@@ -1,0 +1,61 @@
+/** The settings of a served model, as its file holds them. */
+import { PqError } from '../../errors.ts';
+import { WHOLE_RECORD } from '../../records/fields.ts';
+import { MAX_SERVED_BATCH, MAX_SERVED_FIELDS } from '../limits.ts';
+import { type Access, isHttpUrl } from '../model-server.ts';
+import type { Card } from '../onnx/card.ts';
+import { SCORE_COLUMN } from '../sample.ts';
+import { unreadEntryWarnings } from '../unread-entries.ts';
+import { PROTOCOLS, type ProtocolName, protocolAt } from './protocols.ts';
+
+export interface ServedSettings extends Access {
+  readonly protocol: ProtocolName;
+  readonly input: readonly string[];
+  /** Fields whose digits are text. */
+  readonly text: readonly string[];
+  /** The most rows in one call, the sample's row included. */
+  readonly batch: number;
+  /** The output, column or field with the score. */
+  readonly tensor: string | undefined;
+  readonly rejectClasses: readonly number[];
+}
+
+const DEFAULT_BATCH = 256;
+const ENTRIES = ['url', 'protocol', 'text', 'batch', 'keyVariable'];
+/** Whoever wrote a model's file chose the server, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
+const KEY_VARIABLE = /^PQ_MODEL_KEY\w*$/;
+
+function refuse(field: string, wanted: string): never {
+  throw new PqError('MODEL_CARD', `"${field}" of a served model must be ${wanted}.`, { field });
+}
+
+/** Throws `MODEL_CARD` with the entry that is wrong. */
+export function settingsOf(card: Card): ServedSettings {
+  const { url, text = [], batch = DEFAULT_BATCH, keyVariable } = card.facts;
+  const { input, output: { tensor, task = 'classifier', scale = 'probability', rejectClasses = [1] } = {} } = card;
+  if (!isHttpUrl(url)) refuse('url', 'that of its server, such as http://127.0.0.1:5000/invocations');
+  const { protocol = protocolAt(url) } = card.facts;
+  if (typeof protocol !== 'string' || !Object.hasOwn(PROTOCOLS, protocol))
+    refuse('protocol', `one of ${Object.keys(PROTOCOLS).join(', ')}`);
+  if (!areFields(input)) refuse('input', `a list of 1 to ${MAX_SERVED_FIELDS} different fields, by name`);
+  if (!Array.isArray(text) || !text.every((name) => input.includes(name)))
+    refuse('text', 'a list of fields of "input"');
+  if (typeof batch !== 'number' || !Number.isInteger(batch) || batch < 2 || batch > MAX_SERVED_BATCH)
+    refuse('batch', `a number of 2 to ${MAX_SERVED_BATCH}`);
+  if (keyVariable !== undefined && !(typeof keyVariable === 'string' && KEY_VARIABLE.test(keyVariable)))
+    refuse('keyVariable', 'the name of an environment variable that begins with PQ_MODEL_KEY');
+  if (!rejectClasses.every((column) => /^\d+$/.test(String(column))))
+    refuse('output.rejectClasses', 'a list of column numbers from 0');
+  if (card.outputFacts !== undefined || task !== 'classifier' || scale !== 'probability')
+    refuse('output', 'an object with only "tensor" and "rejectClasses", because its server must give probabilities');
+  if (card.parameters !== undefined) refuse('parameters', 'left out, because its server makes the features');
+  const [unread] = unreadEntryWarnings(card, ENTRIES);
+  if (unread !== undefined) throw new PqError('MODEL_CARD', unread);
+  const columns = [...new Set(rejectClasses.map(Number))];
+  return { url, keyVariable, protocol: protocol as ProtocolName, input, text, batch, tensor, rejectClasses: columns };
+}
+
+function areFields(input: Card['input']): input is readonly string[] {
+  if (!Array.isArray(input) || input.length === 0 || input.length > MAX_SERVED_FIELDS) return false;
+  return new Set(input).size === input.length && !input.some((name) => ['', WHOLE_RECORD, SCORE_COLUMN].includes(name));
+}
