@@ -1,6 +1,7 @@
 """Joins the features of a model's columns with an export, and compares the result with Python on all rows."""
 
 import re
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -34,9 +35,18 @@ class Conversion:
 
 
 def convert(
-    model: Any, table: Any, names: list[str] | None, fields: list[Field], scores: Array, suffix: str
+    model: Any,
+    table: Any,
+    names: list[str] | None,
+    fields: list[Field],
+    scores: Array,
+    suffix: str,
+    exports_for: Callable[[list[Array]], Iterator[Export]] | None = None,
 ) -> Conversion:
-    """`table`: the columns that the model takes. It and the fields may have further rows after those with scores."""
+    """`table`: the columns that the model takes. It and the fields may have further rows after those with scores.
+
+    `exports_for` stands in for the model if its export exists.
+    """
     library = library_of(model)
     is_trees = library in TREE_LIBRARIES
     columns = _columns(table, names, trained_categories(model) if is_trees else None)
@@ -49,7 +59,9 @@ def convert(
         raise PqError("MODEL_COLUMN", message)
     _require_explained([columns[place] for place in lacking if texts[place] or np.ptp(columns[place].values) != 0])
     values = [(each.column() if each else columns[place].values)[: len(scores)] for place, each in enumerate(features)]
-    if library == "lightgbm":
+    if exports_for:
+        exports = exports_for(values)
+    elif library == "lightgbm":
         exports = lightgbm_exports(model)
     elif library == "xgboost":
         exports = xgboost_exports(model, suffix, hasattr(table, "toarray"))

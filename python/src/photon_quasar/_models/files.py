@@ -56,12 +56,20 @@ def write_files(path: Path, content: bytes, card: dict[str, Any], sample: bytes)
     """The earlier files stay until all new ones are whole."""
     if "sha256" in card:
         card = card | {"sha256": hashlib.sha256(content).hexdigest()}
+    # The sample comes first, so that a validator never finds the new model without one.
+    replace_files({f"{path}.sample.csv": sample, f"{path}.json": card_text(card), str(path): content})
+
+
+def card_text(card: dict[str, Any]) -> bytes:
     text = json.dumps(card, indent=2, ensure_ascii=False, default=lambda value: value.item()).encode() + b"\n"
     if len(text) > MAX_CARD_BYTES:
         raise PqError("MODEL_CARD", "The card would have more than 4 MiB: train without the fields that hold ids.")
-    # The sample comes first, so that a validator never finds the new model without one.
-    files = {f"{path}.sample.csv": sample, f"{path}.json": text, str(path): content}
-    path.parent.mkdir(parents=True, exist_ok=True)
+    return text
+
+
+def replace_files(files: dict[str, bytes]) -> None:
+    """Writes files of one folder, in this order."""
+    Path(next(iter(files))).parent.mkdir(parents=True, exist_ok=True)
     try:
         for name, data in files.items():
             Path(f"{name}.new").write_bytes(data)
