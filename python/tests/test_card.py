@@ -88,3 +88,17 @@ def test_a_wrong_call_has_a_code_and_keeps_the_earlier_files(change, code, table
         save_card(**call | change(call))
     assert refusal.value.code == code
     assert {file: file.read_bytes() for file in tmp_path.iterdir()} == before
+
+
+def test_a_new_export_loses_the_calibration_of_the_earlier_one(table, tmp_path):
+    raw, _ = table
+    path, card = tmp_path / "net.onnx", tmp_path / "net.onnx.json"
+    features = prepared(raw)
+    call = {"kind": "loan", "records": raw, "features": features}
+    save_card(path, **call, scores=1 / (1 + np.exp(-export(path, "one logit")(*features))))
+    card.write_text(json.dumps(json.loads(card.read_text()) | {"calibration": {"method": "platt", "a": 1, "b": -9}}))
+
+    with pytest.warns(UserWarning, match="earlier model") as caught:
+        save_card(path, **call, scores=softmax(export(path, "logits")(*features))[:, 0])
+    assert '"calibration"' in str(caught[0].message)
+    assert "calibration" not in json.loads(card.read_text())

@@ -77,6 +77,23 @@ def test_a_second_call_keeps_the_entries_of_the_user(tmp_path):
     }
 
 
+def test_a_calibration_goes_with_the_model_that_it_was_fitted_to(tmp_path):
+    path = tmp_path / "loans.json"
+    call = {"url": URL, "kind": "loan", "records": pd.DataFrame({"x": range(50)})}
+    p = np.linspace(0.01, 0.99, 50)
+    save_served_model(path, **call, scores=p, thresholds=(0.1, 0.6))
+    fitted = {"calibration": {"method": "platt", "a": 1, "b": 0.1}, "metrics": {"brier": 0.1}}
+    path.write_text(json.dumps(json.loads(path.read_text()) | fitted))
+
+    save_served_model(path, **call, scores=p)
+    assert json.loads(path.read_text()).items() >= fitted.items()
+
+    with pytest.warns(UserWarning, match="earlier model") as caught:
+        save_served_model(path, **call, scores=p / 20)
+    assert not json.loads(path.read_text()).keys() & fitted.keys()
+    assert "The kept thresholds approve about 100% of the rows" in str(caught[-1].message)
+
+
 @pytest.mark.parametrize(
     ("change", "code"),
     [

@@ -17,6 +17,7 @@ from .conversion import convert
 from .export import Export
 from .features import Array
 from .files import card_text, earlier_card, replace_files, sample_of
+from .retraining import without_stale_entries
 from .save import _fields, _table, _warnings
 
 TYPES = {
@@ -28,6 +29,8 @@ TYPES = {
     "tensor(bool)": np.bool_,
     "tensor(string)": object,
 }
+# These entries of an earlier card describe another export.
+DESCRIBED = ("sha256", "_classes", "_calibration")
 BATCH_ROWS = 4096
 # An output with more columns holds no classes.
 MAX_CLASSES = 64
@@ -57,7 +60,8 @@ def save_card(
         PqError: If a validator would not give Python's scores. No file is written then.
     """
     path = Path(path)
-    card = earlier_card(path) | stated_entries(kind, thresholds)
+    earlier = earlier_card(path)
+    card = earlier | stated_entries(kind, thresholds)
     table = records_table(records)
     p = probabilities(scores, len(table))
     graph = _Graph(path, _tables(features, len(table)))
@@ -71,11 +75,12 @@ def save_card(
     read = list({feature.field.name: feature.field for feature in found.read}.values())
     if not read:
         raise PqError("MODEL_UNSUPPORTED", "The model gives all records the same score: train it on more rows.")
-    # An earlier hash and earlier classes describe another export.
-    card = {name: entry for name, entry in card.items() if name not in ("sha256", "_classes")} | found.entries
+    card = {name: entry for name, entry in card.items() if name not in DESCRIBED} | found.entries
     card["output"] = graph.output_for(found.entries["output"], found.scored_class)
-    replace_files({f"{path}.sample.csv": sample_of(read, p, False), f"{path}.json": card_text(card)})
-    for warning in dict.fromkeys(_warnings(found)):
+    sample = sample_of(read, p, False)
+    card, notes = without_stale_entries(path, earlier, card, sample)
+    replace_files({f"{path}.sample.csv": sample, f"{path}.json": card_text(card)})
+    for warning in dict.fromkeys([*notes, *_warnings(found)]):
         warnings.warn(warning, stacklevel=2)
 
 

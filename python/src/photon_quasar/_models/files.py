@@ -33,10 +33,11 @@ def earlier_card(path: Path) -> dict[str, Any]:
     return {}
 
 
-def sample_of(fields: list[Field], scores: Array, is_trees: bool, is_usable: Array) -> bytes:
+def sample_of(fields: list[Field], scores: Array, is_trees: bool, is_usable: Array | None = None) -> bytes:
     """Usable rows from the lowest score to the highest, and the first gaps of each field."""
     rows = np.argsort(scores, kind="stable")
-    rows = rows[is_usable[rows]] if is_usable.any() else rows
+    if is_usable is not None and is_usable.any():
+        rows = rows[is_usable[rows]]
     if is_trees:
         # Trees abstain on a record without any of their fields.
         rows = rows[~np.all([field.gaps[rows] for field in fields], axis=0)]

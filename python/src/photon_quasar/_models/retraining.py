@@ -35,6 +35,20 @@ def stale_warning(name: str) -> str:
     return f'The card\'s "{name}" belonged to the earlier model, and is removed. If you need it, {FITTED[name]}.'
 
 
+def without_stale_entries(
+    path: Path, earlier: dict[str, Any], card: dict[str, Any], sample: bytes
+) -> tuple[dict[str, Any], list[str]]:
+    """The card and its warnings, where the earlier model is gone. Only an equal sample shows that it was the same."""
+    file = Path(f"{path}.sample.csv")
+    is_same = file.exists() and file.read_bytes() == sample
+    stale = [] if is_same else [name for name in FITTED if name in earlier]
+    kept = {name: entry for name, entry in card.items() if name not in stale}
+    notes = [stale_warning(name) for name in stale]
+    if card.get("thresholds") is earlier.get("thresholds"):
+        notes += threshold_warnings(path, earlier, kept, sample)
+    return kept, notes
+
+
 def threshold_warnings(path: Path, earlier: dict[str, Any], card: dict[str, Any], sample: bytes) -> Iterator[str]:
     """Each sample runs from its model's lowest score to its highest, so it shows the shares of the votes."""
     # Without an earlier sample, there is nothing to compare. A validator reports a card or sample that is damaged.

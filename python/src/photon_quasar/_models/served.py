@@ -3,6 +3,7 @@
 import datetime
 import json
 import re
+import warnings
 from collections.abc import Mapping
 from os import PathLike
 from pathlib import Path
@@ -16,6 +17,7 @@ from .._errors import PqError
 from .arguments import probabilities, records_table, stated_entries
 from .features import Array, Field
 from .files import GAPS_PER_FIELD, card_text, replace_files, sample_of
+from .retraining import without_stale_entries
 
 MIN_TELLING_ROWS = 20
 # A reader of tables may take such a text for a number, a boolean or a gap.
@@ -34,7 +36,7 @@ def save_served_model(
 ) -> None:
     """Writes a served model's file to PATH, and about 100 of the records to PATH.sample.csv. It calls no server.
 
-    A second call keeps the entries that you have added to the file.
+    A second call keeps the entries that you have added to the file, except those that were fitted to other scores.
 
     Args:
         path: Such as loans.json.
@@ -61,7 +63,8 @@ def save_served_model(
     fields = _fields(table.iloc[rows])
     if empty := [field.name for field in fields if field.gaps.all()]:
         raise PqError("MODEL_COLUMN", f"No record has a value for {', '.join(empty)}: give rows that have one.")
-    card = {"type": "served"} | _earlier_entries(path) | {"url": url} | stated_entries(kind, thresholds)
+    earlier = _earlier_entries(path)
+    card = {"type": "served"} | earlier | {"url": url} | stated_entries(kind, thresholds)
     card["input"] = [field.name for field in fields]
     texts = [field for field, (_, cells) in zip(fields, table.items(), strict=True) if not _is_boolean(cells)]
     if text := [field.name for field in texts if field.is_text and any(map(AMBIGUOUS.search, field.keys))]:
@@ -69,7 +72,11 @@ def save_served_model(
     if output is not None:
         card["output"] = dict(output)
     # A validator abstains on a record without any field, as trees do.
-    replace_files({f"{path}.sample.csv": sample_of(fields, p[rows], True), str(path): card_text(card)})
+    sample = sample_of(fields, p[rows], True)
+    card, notes = without_stale_entries(path, earlier, card, sample)
+    replace_files({f"{path}.sample.csv": sample, str(path): card_text(card)})
+    for note in notes:
+        warnings.warn(note, stacklevel=2)
 
 
 def _is_http(url: Any) -> bool:
