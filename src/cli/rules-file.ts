@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { RuleSettings } from '../validator/policy/rules.ts';
+import { filesNamedIn } from '../validator/setting-files.ts';
 import { parseSettings, picked, type Settings } from '../validator/settings.ts';
 import { UsageError } from './exit.ts';
 import { fromFile, fromYaml, withRulesFiles } from './operator/settings.ts';
@@ -27,10 +28,8 @@ export function readRulesFile(
     schemas = {},
     masks = {},
   } = parseSettings(withRulesFiles([{ name: 'rules', values: [value], source: '--rules' }]));
-  const absolute = Object.entries(lists).map(([name, list]) => {
-    if (typeof list === 'string') return [name, resolve(list)];
-    return [name, 'file' in list ? { ...list, file: resolve(list.file) } : list];
-  });
+  const named = { lists: structuredClone(lists) };
+  for (const { keys, path, holder } of filesNamedIn(named)) Reflect.set(holder, keys.at(-1)!, resolve(path));
   const files = Object.entries(schemas).map(([kind, file]) => [kind, resolve(file)]);
   const [chosen, other] = Object.keys(masks).filter((kind) => kind === (flags.kind ?? kind));
   if (flags.schema !== undefined && chosen !== undefined && other === undefined && !Object.hasOwn(schemas, chosen))
@@ -38,7 +37,7 @@ export function readRulesFile(
   const masked = Object.entries(masks).map(([kind, { secret, sharedSecret, ...fields }]) => [kind, fields]);
   return {
     rules,
-    lists: Object.fromEntries(absolute),
+    lists: named.lists,
     ...(files.length > 0 && { schemas: Object.fromEntries(files) }),
     ...(masked.length > 0 && { masks: Object.fromEntries(masked) }),
   };

@@ -25,6 +25,8 @@ export type Mode = Circle | 'open';
 
 export interface MaskFields extends Partial<Record<Mode, readonly string[]>> {
   readonly key?: Circle;
+  /** Shared fields whose pseudonyms are made from the id as it is, and not from its loose form. */
+  readonly exact?: readonly string[];
   /** The fields under one name have equal pseudonyms for equal ids. */
   readonly names?: Readonly<Record<string, readonly string[]>>;
 }
@@ -58,8 +60,9 @@ export class Mask {
   readonly keyCircle: Circle;
   /** Short public names of the secrets. */
   readonly ids: Readonly<Record<Circle, string>>;
-  /** These replace the id of the shared secret, so a member with other `names` breaks the schema and cannot miss a list. */
+  /** These replace the id of the shared secret, so a member with other `names` or `exact` breaks the schema and cannot miss a list. */
   readonly #idsOfNames: ReadonlyMap<string, string>;
+  readonly #exactNames: ReadonlySet<string>;
   readonly #names: ReadonlyMap<string, string>;
   readonly #keys: Readonly<Record<Circle | 'salt' | 'box', KeyObject>>;
   readonly #columns: readonly Column<'value'>[];
@@ -78,8 +81,12 @@ export class Mask {
     );
     this.keyCircle = fields.key ?? 'own';
     this.ids = { own: idOf(own), shared: idOf(shared) };
-    this.#idsOfNames = new Map(Object.keys(fields.names ?? {}).map((name) => [name, idOf(shared, `id ${name}`)]));
     this.#names = new Map(Object.entries(fields.names ?? {}).flatMap(([name, all]) => all.map((path) => [path, name])));
+    this.#exactNames = new Set(fields.exact?.map((path) => this.nameOf(path)));
+    this.#idsOfNames = new Map([
+      ...Object.keys(fields.names ?? {}).map((name) => [name, idOf(shared, `id ${name}`)] as const),
+      ...Array.from(this.#exactNames, (name) => [name, idOf(shared, `exact ${name}`)] as const),
+    ]);
     this.#keys = {
       own: derive(own, 'own'),
       shared: derive(shared, 'shared'),
@@ -93,6 +100,11 @@ export class Mask {
   /** Also true for a path inside of an open list. */
   isOpen(path: string): boolean {
     return this.modes.entries().some(([each, mode]) => mode === 'open' && `${path}.`.startsWith(`${each}.`));
+  }
+
+  /** True for a shared field whose pseudonym stands for all spellings of an id. */
+  isLoose(path: string): boolean {
+    return this.modes.get(path) === 'shared' && !this.#exactNames.has(this.nameOf(path));
   }
 
   /** Two fields have equal pseudonyms only if they have the same mode and the same name. */
@@ -111,8 +123,8 @@ export class Mask {
   }
 
   pseudonymKey(circle: Circle, path: string): PseudonymKey {
-    const isLoose = circle === 'shared' && path !== '';
     const name = this.nameOf(path);
+    const isLoose = circle === 'shared' && path !== '' && !this.#exactNames.has(name);
     const prefix = circle === 'own' ? 'own-' : `all-${this.idOf(circle, name)}-`;
     return { secret: this.#keys[circle], prefix, name, isLoose };
   }
@@ -213,7 +225,7 @@ export class Mask {
     if (!mayBeMasked) refuse(path, 'is a pseudonym already: send the plain value');
     return id.startsWith(prefix)
       ? id
-      : refuse(path, `has another name, mode or shared secret: it must begin with ${prefix}`);
+      : refuse(path, `has another name, mode, exact or shared secret: it must begin with ${prefix}`);
   }
 
   #mac(use: 'salt' | 'box', input: string | Uint8Array): Buffer {

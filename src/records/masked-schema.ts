@@ -35,7 +35,10 @@ export async function maskedSchemaOf(plain: RecordSchema, mask: Mask): Promise<R
   const breachOf: RecordSchema['breachOf'] = (data) =>
     masked
       .breachOf(data)
-      ?.replace(/must match pattern "\^\(all-(\w+)-.*/, 'is not masked with the shared secret $1, or has other names');
+      ?.replace(
+        /must match pattern "\^\(all-(\w+)-.*/,
+        'is not masked with the shared secret $1, or has other names or exact',
+      );
   const plainBreachOf: RecordSchema['breachOf'] = (data) =>
     plain.breachOf(data)?.replace(/^"(?:\\.|[^"\\])*"|^\S+/, (path) => withoutMapKeys(plain, path));
   return { ...masked, breachOf, mask, plain: { ...plain, breachOf: plainBreachOf } };

@@ -1,14 +1,15 @@
 /** Reads one column of a table as the entries of a list. */
 
 import { isPqError, UsageError } from '../errors.ts';
-import { ListPacker, type PackedList } from '../records/rules/entry-list.ts';
 import { MAX_LIST_BYTES, MAX_LIST_ENTRIES } from '../records/rules/limits.ts';
+import type { ListPacker } from '../records/rules/list-packer.ts';
 import { extentOf, type GridRow, headerIndex } from './grid.ts';
+import { ListLines } from './list-lines.ts';
 import { errorOf, listed, quoted } from './problem.ts';
 import { valueIn } from './row.ts';
 import { openTable, type Table } from './table.ts';
 
-interface ListFile {
+export interface ListFile {
   readonly file: string;
   /** A name, or a place from 1 on. */
   readonly column?: string | number | undefined;
@@ -34,16 +35,16 @@ const [ENTRIES, REST] = ['entries', 'rest'];
 
 /**
  * A single column may lack a header. A lost entry does more harm than an extra one, so the first row is an entry unless it is a known name.
- * Throws `CONFIG_LIST`, and the errors of reading a table.
+ * Returns remarks on the file. Throws `CONFIG_LIST`, and the errors of reading a table.
  */
-export async function readListFile(source: ListFile): Promise<{ packed: PackedList; notes: string[] }> {
+export async function readListFile(source: ListFile, packer: ListPacker): Promise<string[]> {
   const { file, sheet, names } = source;
   const column = source.column?.toString();
   const isKnown = (name: string): boolean => names.some((each) => each.toLowerCase() === name.toLowerCase());
   const isUsual = (name: string): boolean =>
     isKnown(name) || USUAL_HEADER.test(name.replace(/([a-z])([A-Z])/, '$1 $2'));
   const isHeader = (name: string): boolean => column !== undefined || isUsual(name);
-  const packer = new ListPacker();
+  const lines = new ListLines(column === undefined ? isKnown : (name) => name === column, column !== undefined);
   let isCsv = false;
   let firstEntry: string | undefined;
   /** The line at which the entries begin, if `column` is a place. */
@@ -65,10 +66,11 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
   let table: Table;
   try {
     const limits = { bytes: MAX_LIST_BYTES, rows: MAX_LIST_ENTRIES };
-    table = await openTable(file, { expects: () => 'text', limits, headless, ...(sheet && { sheet }) });
+    const prepareCsv = lines.cleaned.bind(lines);
+    table = await openTable(file, { expects: () => 'text', limits, headless, prepareCsv, ...(sheet && { sheet }) });
   } catch (error) {
     if (!isPqError(error, 'RECORD_NONE')) throw error;
-    if (isCsv) return { packed: packer.pack(), notes: ['It has only a header, so the list is empty.'] };
+    if (isCsv || lines.hasComments) return [`It has only ${isCsv ? 'a header' : 'comments'}, and no entries.`];
     // A file without a header may be a copy that has only begun.
     throw new UsageError(
       'CONFIG_LIST',
@@ -99,14 +101,14 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
   }
   if (placedFrom !== undefined && !isLastWhole && wholeRows === table.count - 1 && wholeRows >= MIN_PUBLISHED_ROWS)
     throw new UsageError('CONFIG_LIST', 'Only its last row lacks cells, so the file seems cut off: fetch it again.');
-  const notes = [...table.notes];
+  const notes = [...table.notes, ...packer.takeNotes()];
   if (lost.count > 0)
     notes.push(
       `In ${lost.count} of ${table.count} rows, the entry is empty or an error, first in line ${lost.firstLine}.`,
     );
-  if (firstEntry === undefined || /^\S*[\d@.]\S*$/.test(firstEntry)) return { packed: packer.pack(), notes };
+  if (firstEntry === undefined || /^\S*[\d@.:]\S*$/.test(firstEntry)) return notes;
   const note = `Its first row, ${quoted(firstEntry)}, counts as an entry. If it is a header, write {file: FILE, column: NAME}.`;
-  return { packed: packer.pack(), notes: [...notes, note] };
+  return [...notes, note];
 }
 
 /** A header may have a number as a name. A number in the first cell rather counts the rows, unless the next column goes on counting. */

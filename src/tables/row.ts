@@ -6,6 +6,7 @@ import type { RecordSchema } from '../records/schema.ts';
 import { converted } from '../records/values.ts';
 import type { ColumnProfile, ColumnType } from './column-type.ts';
 import type { LacksHeader } from './csv.ts';
+import type { Text } from './encoding.ts';
 import type { Limits } from './limits.ts';
 import type { DecimalMark } from './numbers.ts';
 import { quoted, type RowProblem } from './problem.ts';
@@ -73,6 +74,8 @@ export interface TableOptions {
   readonly limits?: Limits;
   /** For CSV that may come without a header: the names of its columns then. Its rows may leave out the last ones. */
   readonly headless?: { readonly names: readonly string[]; readonly applies: LacksHeader };
+  /** Changes the text of CSV before it is parsed. */
+  readonly prepareCsv?: (text: Text) => Text;
 }
 
 /** The options after `schema` has become `schemaFor`. */

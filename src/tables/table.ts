@@ -132,5 +132,5 @@ async function rowsOf(source: Source, options: TableOptions, notes: string[]): P
   const text = await textOf(source, notes);
   const items = await jsonItems(text);
   if (items !== null) return jsonRows(items, options, notes);
-  return gridRows(await csvGrid(text, notes, options.headless?.applies), options, notes);
+  return gridRows(await csvGrid(options.prepareCsv?.(text) ?? text, notes, options.headless?.applies), options, notes);
 }

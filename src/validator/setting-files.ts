@@ -6,8 +6,19 @@ export const IN_HOME = 'home:';
 
 /** The places of paths, as keys with spaces between them. */
 const PATH_KEYS =
-  /^(?:(?:models|shadowModels|windows|review \S+ models)(?: \d+)?|schemas \S+|masks \S+ (?:secret|sharedSecret)|lists \S+(?: file)?|epochs|checkpoint|learn|api(?:TokenFile|Cert|Key|ClientCa)|passwordFile|signerTls)$/;
+  /^(?:(?:models|shadowModels|windows|review \S+ models)(?: \d+)?|schemas \S+|masks \S+ (?:secret|sharedSecret)|lists \S+(?:(?: \d+)? file| file \d+)?|epochs|checkpoint|learn|api(?:TokenFile|Cert|Key|ClientCa)|passwordFile|signerTls)$/;
 const MAX_DEPTH = 4;
+const TABLE_NAME = /\.(?:[ct]sv|txt|jsonl?|ndjson|xlsx|parquet|(?:ip|net)set)(?:\.gz)?$/i;
+
+export function isTableName(text: string): boolean {
+  return TABLE_NAME.test(text);
+}
+
+/** True if the brackets of a list hold files, and not its entries. */
+export function holdsFiles(items: readonly unknown[]): boolean {
+  const isSource = (item: unknown): boolean => typeof item === 'object' && item !== null && 'file' in item;
+  return items.some(isSource) || (items.length > 0 && items.every((item) => isTableName(String(item))));
+}
 
 interface NamedFile {
   readonly keys: readonly string[];
@@ -17,9 +28,11 @@ interface NamedFile {
 }
 
 export function filesNamedIn(holder: object, above: readonly string[] = []): NamedFile[] {
+  const isOfFiles = above.length === 2 && above[0] === 'lists' && Array.isArray(holder) && holdsFiles(holder);
   return Object.entries(holder).flatMap(([key, value]: [string, unknown]) => {
     const keys = [...above, key];
-    if (typeof value === 'string') return PATH_KEYS.test(keys.join(' ')) ? { keys, path: value, holder } : [];
+    if (typeof value === 'string')
+      return isOfFiles || PATH_KEYS.test(keys.join(' ')) ? { keys, path: value, holder } : [];
     return typeof value === 'object' && value !== null && keys.length < MAX_DEPTH ? filesNamedIn(value, keys) : [];
   });
 }

@@ -156,6 +156,7 @@ export const SETTINGS = {
         open: read.listOf(read.text),
         own: read.listOf(read.text),
         shared: read.listOf(read.text),
+        exact: read.listOf(read.text),
         names: read.mapOf(read.listOf(read.text)),
         key: read.oneOf(['own', 'shared']),
         secret: read.text,

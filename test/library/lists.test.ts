@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { EntryList } from '../../src/records/rules/entry-list.ts';
+import { ListPacker } from '../../src/records/rules/list-packer.ts';
 import { readListFile } from '../../src/tables/list-file.ts';
 import { loadList } from '../../src/validator/policy/lists.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -13,8 +14,14 @@ function fileOf(content: string | Uint8Array): string {
   return file;
 }
 
+async function readFile(source) {
+  const packer = new ListPacker();
+  const notes = await readListFile(source, packer);
+  return { packed: packer.pack(), notes };
+}
+
 const read = (content: string | Uint8Array, column?: string) =>
-  readListFile({ file: fileOf(content), column, names: ['blocked', 'Empfänger'] });
+  readFile({ file: fileOf(content), column, names: ['blocked', 'Empfänger'] });
 
 test.each<[string, string | Uint8Array, string?]>([
   ['a usual header', 'Account Number\n007\nNA\nMüller\n'],
@@ -64,7 +71,7 @@ test('a thread reads a long list, in which every entry is found, and no other', 
 
 test('a list names its empty cells and the errors of a spreadsheet', async () => {
   const file = fileOf('payee,reason\nA,x\n,y\n#REF!,z\n');
-  const { notes } = await readListFile({ file, names: ['payee'] });
+  const { notes } = await readFile({ file, names: ['payee'] });
   expect(notes).toContainEqual(expect.stringMatching(/2 of 3 rows.*line 3/));
 });
 
@@ -94,7 +101,7 @@ test.each([
 
 test('a published list that ends within a row is refused', async () => {
   const whole = '7,"NAME",-0- ,-0- \r\n'.repeat(200);
-  const read = (text) => readListFile({ file: fileOf(text), column: 2, names: [] });
+  const read = (text) => readFile({ file: fileOf(text), column: 2, names: [] });
   await expect(read(whole)).resolves.toMatchObject({ notes: [] });
   await expect(read(`${whole}8,"OTHER",-0`)).rejects.toMatchObject({ code: 'CONFIG_LIST' });
 });

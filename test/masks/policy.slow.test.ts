@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { specOf } from '../../src/cli/learning/columns.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { Mask } from '../../src/records/mask.ts';
 import { policyAdvice } from '../../src/records/policy-check.ts';
 import { tryRules } from '../../src/records/rules/trial.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
@@ -45,7 +46,7 @@ async function policyOf(settings, models = [], genesis = undefined) {
   const policy = await loadPolicy({ schemas, masks, lists: { known }, ...settings }, genesis, undefined, 'throwaway');
   policy.checkWith(models);
   const masked = (data) => recordData(policy.schemas.get(kind).mask.apply({ kind, data }).record);
-  return { ...policy, masked };
+  return { ...policy, masked, warnings: policy.rulebook.warnings };
 }
 const ruled = (when, verdict) => ({ rules: { [kind]: [{ when, verdict }] } });
 const codeOf = (loading) =>
@@ -192,4 +193,79 @@ test.each([
   const settings = { windows: [written('fields.json', { kind, fields, windows })], ...ruled('net > 5', 'reject') };
   const model = { name: 'model', kind, reader: { fields: [{ path: 'x', wants: 'number' }] } };
   expect(await codeOf(policyOf(settings, [model]))).toBe(code);
+});
+
+const exact = { [kind]: { ...masks[kind], exact: ['payer', 'payee'] } };
+const spelt = (pattern) => ({
+  [kind]: written('spelt.json', { type: 'object', properties: { ...properties, payee: { type: 'string', pattern } } }),
+});
+const plain = (data) => recordData({ kind, data });
+
+test.each([
+  ['^[a-z]+@[a-z]+\\.[a-z]+$', 'billing@acme.example', 'billin@gacme.example'],
+  ['^[A-ZÄÖÜ]+$', 'MÜLLER', 'MULLER'],
+  ['^[A-ZÄÖÜ]+$', 'MULLER', 'MÜLLER'],
+  ['^[1-9][0-9]*-[0-9]+/[0-9]{4}$', '19-2000145/0800', '192-000145/0800'],
+])('under the pattern %s, an allow list with %s does not let %s pass', async (pattern, entry, lookAlike) => {
+  const settings = { schemas: spelt(pattern), lists: { known: [entry] } };
+  for (const [when, verdict] of [
+    ['!(payee in known)', 'veto'],
+    ['payee in known', 'approve'],
+  ]) {
+    const { rulebook, warnings, masked } = await policyOf({ ...settings, ...ruled(when, verdict) });
+    expect(rulebook.vetoOn(plain({ payee: lookAlike }))).toBeDefined();
+    expect(rulebook.vetoOn(plain({ payee: entry }))).toBeUndefined();
+    expect(rulebook.vetoOn(masked({ payee: entry }))).toBeUndefined();
+    expect(warnings).toEqual(verdict === 'veto' ? [] : [expect.stringContaining('exact: [payee]')]);
+  }
+  const mended = await policyOf({ ...settings, ...ruled('payee in known', 'approve'), masks: exact });
+  expect(mended.warnings).toEqual([]);
+  expect(mended.rulebook.judge(mended.masked({ payee: entry }))).toMatchObject({ verdict: 'approve' });
+  expect(mended.rulebook.judge(mended.masked({ payee: lookAlike }))).toBeUndefined();
+});
+
+test.each([
+  ['count', 'seen == 0 && amount > 1000', 'veto', true],
+  ['count', 'seen > 0', 'approve', true],
+  ['count', '!(seen > 0)', 'reject', true],
+  ['sum(amount)', 'amount - seen > 0', 'reject', true],
+  ['mean(amount)', 'seen > 5', 'reject', true],
+  ['distinct(payer)', 'seen > 5', 'reject', true],
+  ['count', 'has(seen) && seen > 5', 'reject', false],
+  ['sum(amount)', 'amount + seen >= 5 || seen + amount > 9', 'veto', false],
+  ['count', 'seen < 5', 'approve', false],
+])('a look-alike can gain by %s under %s with the verdict %s: %s', async (value, when, verdict, gains) => {
+  const windows = [written('windows.json', { kind, windows: { seen: { by: 'payee', over: '1h', value } } })];
+  const settings = { ...ruled(when, verdict), windows, lists: {} };
+  const warningsOf = async (more) => (await policyOf({ ...settings, ...more })).rulebook.warnings;
+  expect(await warningsOf({})).toEqual(gains ? [expect.stringMatching(/window seen.*exact: \[paye[er]\]/)] : []);
+  expect(await warningsOf({ masks: exact })).toEqual([]);
+  if (value === 'count') expect(await warningsOf({ schemas: spelt('^[0-9]{2}$') })).toEqual([]);
+});
+
+test('a veto finds in the plain value what no pseudonym can match, and another rule is warned of', async () => {
+  const lists = { known: ['198.51.100.0/24', 'BRINDLE, Tessa'] };
+  for (const more of [{}, { masks: exact }]) {
+    const { rulebook, warnings } = await policyOf({ ...ruled('payee in known', 'veto'), lists, ...more });
+    for (const payee of ['198.51.100.7', 'tessa brindle'])
+      expect(rulebook.vetoOn(plain({ payee }))).toEqual({ rule: expect.anything() });
+    expect(warnings).toEqual([]);
+  }
+  const { warnings } = await policyOf({ ...ruled('payee in known', 'reject'), lists });
+  expect(warnings).toEqual([expect.stringContaining('misses the ranges')]);
+});
+
+test.each([[['name']], [['customer']], [['payee']]])('a mask with exact: %j is refused', async (paths) => {
+  expect(await codeOf(policyOf({ masks: { [kind]: { ...masks[kind], exact: paths } } }))).toBe('CONFIG_MASK');
+});
+
+test('an exact field has pseudonyms with another prefix, and leaves those of other fields alone', () => {
+  const fields = { shared: ['payee', 'shop'] };
+  const secret = new Uint8Array(32).fill(1);
+  const [before, after] = [fields, { ...fields, exact: ['payee'] }].map((each) => new Mask(kind, each, secret));
+  expect(after.pseudonym('shared', 'shop', 'a-1')).toBe(before.pseudonym('shared', 'shop', 'A1'));
+  expect(after.pseudonym('shared', 'payee', 'a-1')).toBe('all-4157c13b-GmbL3ic1OK1UlAYob-kbuQ');
+  expect(after.pseudonym('shared', 'payee', 'a-1')).not.toBe(after.pseudonym('shared', 'payee', 'A1'));
+  const data = before.outer({ kind, data: { payee: 'A1' } }).data;
+  expect(() => after.outer({ kind, data }, true)).toThrow(/exact/);
 });

@@ -1,5 +1,6 @@
 /** The rows of a table as the members see them, if all rows are sent to the first member. */
 
+import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import type { RecordReader } from '../../records/reader.ts';
@@ -7,7 +8,7 @@ import type { RecordSchema } from '../../records/schema.ts';
 import type { Data } from '../../records/values.ts';
 import { emptyValueOf, type Outcome, type WindowSet } from '../../records/windows/window-set.ts';
 import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
-import { without } from '../../tables/row.ts';
+import { type TableRow, without } from '../../tables/row.ts';
 import { DEFAULT_KIND, type RowRecord } from '../model/records.ts';
 import type { Receiver, WindowedRow } from '../windows/windowed-table.ts';
 import type { RehearsedPolicy } from './policy.ts';
@@ -42,6 +43,18 @@ export class MembersView implements Receiver {
   schemaFor(stated: string | undefined): RecordSchema | undefined {
     const { kind = stated } = this.#policy;
     return (stated ?? kind) === kind ? this.#schema : undefined;
+  }
+
+  /** Validators count pseudonyms, which join the spellings of a shared id. */
+  counted(data: TableRow['data']): TableRow['data'] {
+    const { mask } = this.#policy;
+    try {
+      return mask === undefined ? data : { ...data, ...mask.outer({ kind: mask.kind, data }, true).data };
+    } catch (error) {
+      // The windows name the field that cannot be used.
+      if (isPqError(error, 'RECORD_VALUE')) return data;
+      throw error;
+    }
   }
 
   refuses(data: Data, values: readonly WindowValue[]): boolean {

@@ -1,6 +1,7 @@
 /** Checks the policy of a rehearsal as a validator would, and says what the rehearsal assumes about the network. */
 import type { Agent } from '../../agent/agent.ts';
 import { fieldUsersOf, KindReaders, type PolicyReaders } from '../../records/kind-readers.ts';
+import type { Mask } from '../../records/mask.ts';
 import { checkPolicy } from '../../records/policy-check.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { readSchema } from '../../records/schema.ts';
@@ -16,6 +17,8 @@ export interface RehearsedPolicy {
   readonly isAnyKind: boolean;
   /** They know the models of all members. */
   readonly readers: KindReaders;
+  /** The readers know only the plain schema of a masked kind. */
+  readonly mask: Mask | undefined;
   readonly notes: readonly string[];
 }
 
@@ -51,7 +54,7 @@ export async function rehearsedPolicy(
     requireKind(policy, set, rehearsed);
     notes.push(...assumptionsAbout(set));
   }
-  return { kind, isAnyKind: named === ANY_KIND, readers: new KindReaders(policy), notes };
+  return { kind, isAnyKind: named === ANY_KIND, readers: new KindReaders(policy), mask: stated?.mask, notes };
 }
 
 function onlyMaskedKind({ schemas }: Pick<PolicyReaders, 'schemas'>): string | undefined {

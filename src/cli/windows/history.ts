@@ -58,7 +58,7 @@ export async function openHistory(
     );
     const notes = [...table.notes];
     const label = table.has(main.label ?? '') ? main.label : labelColumnFor(table, set, options, notes);
-    const history = await historyOf(new PlacedRows(table, set, label, options, main.reader), counter, start);
+    const history = await historyOf(new PlacedRows(table, set, label, options, main), counter, start);
     return { ...history, notes: [...notes, ...history.notes].map(named) };
   } catch (error) {
     throw isPqError(error) ? new UsageError(error.code, named(error.message), error.data) : error;

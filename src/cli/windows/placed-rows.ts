@@ -40,18 +40,26 @@ export function unknownWindow({ line }: TableRow, cause: string): RowProblem {
   return { code: 'RECORD_VALUE', message, line, column: 0, field: null, cause };
 }
 
+/** How another part reads the rows. */
+interface RowView {
+  readonly reader: RecordReader;
+  readonly counted: (data: TableRow['data']) => TableRow['data'];
+}
+
 export class PlacedRows {
   readonly set: TimedSet;
   /** The column with the labels, if a window counts them. */
   readonly label: string | undefined;
   readonly reader: RecordReader;
+  readonly counted: RowView['counted'];
   readonly #table: Table;
   readonly #flags: LabelFlags;
 
-  constructor(table: Table, set: TimedSet, label: string | undefined, flags: LabelFlags, reader?: RecordReader) {
+  constructor(table: Table, set: TimedSet, label: string | undefined, flags: LabelFlags, view?: RowView) {
     this.set = set;
     this.label = label;
-    this.reader = reader ?? readerFor(table, set);
+    this.reader = view?.reader ?? readerFor(table, set);
+    this.counted = (data) => view?.counted(data) ?? data;
     this.#table = table;
     this.#flags = flags;
   }
@@ -71,7 +79,7 @@ export class PlacedRows {
         yield { row: { ...row, problems } };
         continue;
       }
-      const record = counter.place(counter.read(this.reader.of({ data })), nowMs, true);
+      const record = counter.place(counter.read(this.reader.of({ data: this.counted(data) })), nowMs, true);
       const reject = label && labelOf(valueIn(row, label), { line, column: labelColumn });
       if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
       if (Number.isNaN(record.timeMs)) {

@@ -33,6 +33,8 @@ export interface Receiver {
   readonly set: WindowSet | undefined;
   readonly reader: RecordReader;
   readonly hasSchema: boolean;
+  /** The data of a row as the windows get them. */
+  counted(data: TableRow['data']): TableRow['data'];
   /** A refused row never reaches the network, so no window counts it. */
   refuses(data: TableRow['data'], values: readonly WindowValue[]): boolean;
   /** The members' decision on a row that is not refused. Undefined if it stays undecided. */
@@ -113,7 +115,7 @@ async function openCounted(
     notes.push(
       `The window ${long.name} needs a network that was founded with pq genesis create --keep-records ${long.days}d or more.`,
     );
-  const rows = new PlacedRows(table, set, labelColumnFor(table, set, options, notes), options, receiver?.reader);
+  const rows = new PlacedRows(table, set, labelColumnFor(table, set, options, notes), options, receiver);
   const names = set.windows.map(({ name }) => name);
   const isReplaced = (name: string): boolean => names.includes(name.split('.')[0]!);
   for (const { name } of table.columns) if (isReplaced(name)) notes.push(`A window replaces the column ${name}.`);

@@ -1,9 +1,12 @@
 /** Tells whether a condition can be computed on a masked record. */
+
+import type { Mask } from '../mask.ts';
 import type { RecordSchema } from '../schema.ts';
 import type { Window } from '../windows/window-set.ts';
-import { secondSpellingOf } from './allow-list.ts';
 import type { EntryList } from './entry-list.ts';
+import { lookAlikeOf, secondSpellingOf } from './look-alikes.ts';
 import type { Rewriter } from './rewrite.ts';
+import type { RuleVerdict } from './rulebook.ts';
 import { callOf, type Expr } from './syntax.ts';
 
 /** The ways in which a condition uses fields. */
@@ -36,7 +39,7 @@ export function readsOf(root: Expr, { uses, fieldLookups, computed }: Rewriter):
 /** Says why a rule needs the plain record, in words that continue its name. Undefined if the masked record is enough. */
 export async function plainNeedOf(
   { tested, listed, computed }: Reads,
-  approves: boolean,
+  verdict: RuleVerdict,
   { mask, plain }: RecordSchema,
   windows: readonly Window[],
   lists: ReadonlyMap<string, EntryList>,
@@ -51,11 +54,23 @@ export async function plainNeedOf(
       : 'Read open fields and windows';
     return `reads ${hidden}, which the mask of ${mask!.kind} hides from the voters. ${remedy}, or write verdict: veto`;
   }
-  for (const { path, list, favours } of listed) {
-    if (!isShared(path) || favours === !approves) continue;
-    const way = await secondSpellingOf(plain!, path, lists.get(list)!);
+  for (const { path, list } of looseAllowLists(listed, verdict, mask!)) {
+    const entries = lists.get(list)!;
+    // A veto can use the plain record, so it does at any doubt. Another rule is then only warned of.
+    const way =
+      (await secondSpellingOf(plain!, path, entries)) ??
+      (verdict === 'veto' ? await lookAlikeOf(plain!, path, entries) : undefined);
     if (way !== undefined)
-      return `lets ${path} in ${list} help to approve, but the schema also allows an entry with ${way}, and both get one pseudonym. Make ${path} an integer with "minimum": 0, or give it a pattern or an enum that allows one spelling`;
+      return `lets ${path} in ${list} help to approve, but the schema also allows an entry with ${way}, and both get one pseudonym. ${exactAdvice(path)} Or make ${path} an integer with "minimum": 0, or give it a pattern or an enum that allows one spelling`;
   }
   return undefined;
+}
+
+/** The look-ups of loose pseudonyms whose match may help to approve. */
+export function looseAllowLists(listed: Reads['listed'], verdict: RuleVerdict, mask: Mask): Reads['listed'] {
+  return listed.filter(({ path, favours }) => mask.isLoose(path) && favours !== (verdict !== 'approve'));
+}
+
+export function exactAdvice(path: string): string {
+  return `Give the mask exact: [${path}], in a new kind if this one has records.`;
 }

@@ -2,7 +2,8 @@
 import { PSEUDONYM } from '../../app/masked-format.ts';
 import { type PseudonymKey, pseudonymOf } from '../mask.ts';
 import { converted, Unusable } from '../values.ts';
-import { finderIn, type Lookup, type SortedTexts, sortedTexts } from './entry-list.ts';
+import type { Lookup } from './entry-list.ts';
+import { type SortedTexts, sortedTexts, TextIndex } from './sorted-texts.ts';
 
 /** A thread can get it. */
 export interface PseudonymRequest {
@@ -24,16 +25,24 @@ export function pseudonymsOf({ lines, key }: PseudonymRequest): SortedTexts {
   );
 }
 
-/** A plain value gets the same answer as its pseudonym, so a veto and a rehearsal agree with the vote. */
+/** A plain value gets the same answer as its pseudonym, so a rehearsal agrees with the vote. */
 export function pseudonymLookup(pseudonyms: SortedTexts, key: PseudonymKey): Lookup {
-  const isListed = finderIn(pseudonyms);
+  const listed = new TextIndex(pseudonyms);
   return {
     hasName: () => false,
     has(value) {
       const id = converted(value, 'id') as string | Unusable | undefined;
       if (typeof id !== 'string') return id ?? false;
-      if (!PSEUDONYM.test(id)) return isListed(pseudonymOf(key, id));
-      return id.startsWith(key.prefix) ? isListed(id) : FOREIGN;
+      if (!PSEUDONYM.test(id)) return listed.has(pseudonymOf(key, id));
+      return id.startsWith(key.prefix) ? listed.has(id) : FOREIGN;
     },
+  };
+}
+
+/** The owner of a record has its plain value. So its veto also stops the spellings and ranges that no pseudonym can match. */
+export function orPlain(pseudonyms: Lookup, plain: Lookup): Lookup {
+  return {
+    hasName: () => false,
+    has: (value) => pseudonyms.has(value) || (!PSEUDONYM.test(String(value)) && plain.has(value)),
   };
 }

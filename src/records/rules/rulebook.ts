@@ -14,9 +14,10 @@ import type { Schemas } from '../schema.ts';
 import type { WindowSet } from '../windows/window-set.ts';
 import { forRules } from '../windows/window-values.ts';
 import type { Compiler, Condition } from './conditions.ts';
-import type { EntryList } from './entry-list.ts';
+import type { EntryList, ListMatch } from './entry-list.ts';
 import type { Inputs } from './inputs.ts';
 import { MAX_RECORD_STEPS, MAX_RULE_STEPS } from './limits.ts';
+import { type MaskedDoubts, maskedDoubtsOf } from './masked-doubts.ts';
 import { plainNeedOf, type Reads } from './masked-reads.ts';
 import type { Lists } from './rewrite.ts';
 
@@ -42,6 +43,7 @@ export interface PolicyList {
   readonly name: string;
   readonly entries: number;
   readonly sha256: string;
+  readonly match?: ListMatch;
 }
 
 /** The answer of the rules on one record. A node stores it as JSON. */
@@ -66,13 +68,15 @@ interface CompiledRule extends PolicyRule {
   readonly condition: Condition | undefined;
   /** True for a veto that cannot be computed on a masked record. It applies only to this member's own records, and casts no vote. */
   readonly needsPlain?: boolean;
+  /** Only in a masked kind. */
+  readonly doubts?: MaskedDoubts;
 }
 
 /** The parts that the rules of masked kinds need. */
 export interface Masking {
   readonly schemas: Schemas;
   /** Lists in which these look-ups also find pseudonyms. */
-  readonly listsFor: (mask: Mask, listed: Reads['listed']) => Promise<Lists>;
+  readonly listsFor: (mask: Mask, listed: Reads['listed'], isVeto: boolean) => Promise<Lists>;
 }
 
 /** The rules of a kind that decide on its veto. `otherwise` depends on all others. */
@@ -87,7 +91,7 @@ export class Rulebook {
   readonly lists: readonly PolicyList[];
   /** For each kind that has a veto, the fields on which its vetoes depend. */
   readonly vetoes: ReadonlyMap<string, ReadonlySet<string>>;
-  /** Warnings about limits that their windows cannot reach. */
+  /** Warnings about limits that their windows cannot reach, and about look-alike ids. */
   readonly warnings: readonly string[];
   readonly #lists: ReadonlyMap<string, EntryList>;
   readonly #compilers: ReadonlyMap<string, Compiler>;
@@ -100,7 +104,8 @@ export class Rulebook {
   ) {
     this.#lists = lists;
     this.#compilers = compilers;
-    this.warnings = rules.flatMap(({ name, condition }) => [
+    this.warnings = rules.flatMap(({ name, condition, doubts }) => [
+      ...(doubts?.warnings ?? []),
       ...Array.from(
         new Set(condition?.unreachable),
         (problem) =>
@@ -112,8 +117,13 @@ export class Rulebook {
           `The rule ${name} has a comparison that cannot fire: the window ${window.name} includes the record itself, so ${window.field} never exceeds it. Give the window "only": "approved".`,
       ),
     ]);
-    this.rules = rules.map(({ condition, needsPlain, ...rule }) => rule);
-    this.lists = Array.from(lists, ([name, { size, sha256 }]) => ({ name, entries: size, sha256 }));
+    this.rules = rules.map(({ condition, needsPlain, doubts, ...rule }) => rule);
+    this.lists = Array.from(lists, ([name, { size, sha256, match }]) => ({
+      name,
+      entries: size,
+      sha256,
+      ...(match && { match }),
+    }));
     this.#byKind = Map.groupBy(rules, ({ kind }) => kind);
     this.vetoes = new Map(
       [...this.#byKind].flatMap(([kind, own]) => {
@@ -121,7 +131,8 @@ export class Rulebook {
         const names = deciding.flatMap(
           ({ condition }) => condition?.fields.map(({ path }) => path.split('.')[0]!) ?? [],
         );
-        return deciding.length === 0 ? [] : [[kind, new Set(names)] as const];
+        const guarded = own.flatMap(({ doubts }) => doubts?.guards.map(({ path }) => path.split('.')[0]!) ?? []);
+        return deciding.length + guarded.length === 0 ? [] : [[kind, new Set([...names, ...guarded])] as const];
       }),
     );
   }
@@ -149,12 +160,13 @@ export class Rulebook {
       else {
         // A program is bound to its lists, so a first compilation finds out which ones it needs.
         const { reads } = new Compiler(lists, windows, { definitions }).compile(name, when);
-        const need = await plainNeedOf(reads, verdict === 'approve', schema, windows, lists);
+        const need = await plainNeedOf(reads, verdict, schema, windows, lists);
         const needsPlain = need !== undefined;
         if (needsPlain && verdict !== 'veto')
           throw new PqError('MASK_READ', `The rule ${name} ${need}.`, { kind, rule: name });
-        const own = needsPlain ? lists : await masking!.listsFor(schema.mask, reads.listed);
-        compiled.push({ ...rule, condition: compiler.compile(name, when, own), needsPlain });
+        const own = needsPlain ? undefined : await masking!.listsFor(schema.mask, reads.listed, verdict === 'veto');
+        const doubts = await maskedDoubtsOf(rule, reads, schema, windows, lists, own);
+        compiled.push({ ...rule, condition: compiler.compile(name, when, own ?? lists), needsPlain, doubts });
       }
       // A validator goes on voting during a reload.
       await nextTurn();
@@ -240,6 +252,16 @@ export class Rulebook {
     for (const { name, problem } of failed) {
       const rule = vetoes.find((each) => each.name === name || (each.when === OTHERWISE && fired.length === 0));
       if (rule !== undefined) return { rule, problem };
+    }
+    return this.#lookAlikeIn(item);
+  }
+
+  #lookAlikeIn(item: ProposalData): ReturnType<Rulebook['vetoOn']> {
+    for (const rule of this.#byKind.get(item.kind)!) {
+      for (const guard of rule.doubts?.guards ?? []) {
+        const problem = item.data[MASK_FIELD] === undefined ? guard.problemIn(item.data) : undefined;
+        if (problem !== undefined) return { rule, problem };
+      }
     }
     return undefined;
   }

@@ -1,19 +1,17 @@
 /** Loads the lists of the setting `lists`. */
 
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { PqError } from '../../errors.ts';
 import type { PseudonymKey } from '../../records/mask.ts';
-import {
-  EntryList,
-  ListPacker,
-  type Lookup,
-  type PackedList,
-  type SortedTexts,
-} from '../../records/rules/entry-list.ts';
-import { type PseudonymRequest, pseudonymLookup, pseudonymsOf } from '../../records/rules/pseudonym-list.ts';
+import { EntryList, type ListMatch, type Lookup, type PackedList } from '../../records/rules/entry-list.ts';
+import { ListPacker } from '../../records/rules/list-packer.ts';
+import { orPlain, type PseudonymRequest, pseudonymLookup, pseudonymsOf } from '../../records/rules/pseudonym-list.ts';
 import type { Masking } from '../../records/rules/rulebook.ts';
-import type { ListSetting } from './rule-settings.ts';
+import type { SortedTexts } from '../../records/rules/sorted-texts.ts';
+import { IN_HOME, isTableName } from '../setting-files.ts';
+import { type ListSetting, type ListSource, sourcesOfList } from './rule-settings.ts';
 
 const THREAD = new URL(
   import.meta.url.endsWith('.ts') ? '../../list-thread.ts' : '../../list-thread.js',
@@ -23,15 +21,26 @@ const THREAD = new URL(
 const READ_MS = 240_000;
 /** The pseudonyms of so few entries take less time than the start of a thread. */
 const FEW_ENTRIES = 200;
+const AS_ENTRY = 'If that name is meant as an entry, write {entries: [NAME]}.';
+/** So many entries in brackets are compared with the files of the disk. */
+const MAX_CHECKED_ENTRIES = 100;
 
-export interface ListRequest extends Extract<ListSetting, { file: string }> {
-  /** Names that the column with the entries may have. */
-  readonly names: readonly string[];
+export interface ListRequest {
+  /** `names`: those that the column with the entries may have. */
+  readonly files: readonly (ListSource & { readonly names: readonly string[] })[];
+  readonly match: ListMatch | undefined;
 }
 
-export type ListAnswer =
-  | { readonly packed: PackedList; readonly notes: readonly string[] }
-  | { readonly problem: string };
+export interface ListAnswer {
+  readonly packed: PackedList;
+  /** For each file. */
+  readonly notes: readonly (readonly string[])[];
+}
+
+export interface ThreadProblem {
+  readonly problem: string;
+  readonly filesRead?: number;
+}
 
 /** `names`: see {@link ListRequest}. Adds the reader's choices to `notes`. Throws `CONFIG_LIST`. */
 export async function loadList(
@@ -40,23 +49,42 @@ export async function loadList(
   names: readonly string[],
   notes: string[],
 ): Promise<EntryList> {
-  if (typeof setting !== 'string' && !('file' in setting)) {
-    const packer = new ListPacker();
-    for (const [i, entry] of setting.entries()) packer.add(entry, `Entry ${i + 1} of the list ${name}`);
+  const { files, entries, match } = sourcesOfList(setting);
+  if (files.length === 0) {
+    if (Array.isArray(setting)) requireNoFile(name, entries, notes);
+    const packer = new ListPacker(match);
+    for (const [i, entry] of entries.entries()) packer.add(entry, `Entry ${i + 1} of the list ${name}`);
+    notes.push(...packer.takeNotes());
     return new EntryList(packer.pack());
   }
-  const { file, ...choices } = typeof setting === 'string' ? { file: setting } : setting;
-  const answer = await askThread<ListAnswer>({ ...choices, file: resolve(file), names });
-  if ('problem' in answer)
-    throw new PqError('CONFIG_LIST', `The list ${name} cannot be read from ${file}. ${answer.problem}`, { name, file });
-  notes.push(...answer.notes.map((note) => `The list ${name} (${file}): ${note}`));
+  const answer = await askThread<ListAnswer>({
+    files: files.map((each) => ({ ...each, file: resolve(each.file), names })),
+    match,
+  });
+  if ('problem' in answer) {
+    const { file } = files[answer.filesRead ?? 0] ?? files[0]!;
+    const advice = Array.isArray(setting) && !existsSync(file) ? ` ${AS_ENTRY}` : '';
+    const message = `The list ${name} cannot be read from ${file}. ${answer.problem}${advice}`;
+    throw new PqError('CONFIG_LIST', message, { name, file });
+  }
+  notes.push(...answer.notes.flatMap((own, i) => own.map((note) => `The list ${name} (${files[i]!.file}): ${note}`)));
   return new EntryList(answer.packed);
+}
+
+/** A veto would never fire on the entries of such a file. Throws `CONFIG_LIST`. */
+function requireNoFile(name: string, entries: readonly string[], notes: string[]): void {
+  const advice = `To read files, write {file: [FILE, FILE]}. ${AS_ENTRY}`;
+  const file = entries.slice(0, MAX_CHECKED_ENTRIES).find((entry) => existsSync(entry) && statSync(entry).isFile());
+  if (file !== undefined)
+    throw new PqError('CONFIG_LIST', `The list ${name} has the file ${file} as an entry. ${advice}`, { name, file });
+  const table = entries.find((entry) => isTableName(entry) || entry.startsWith(IN_HOME));
+  if (table !== undefined) notes.push(`The list ${name} has ${table} as an entry, and reads no such file. ${advice}`);
 }
 
 /** The pseudonyms of a list are made once for each name in a mask. The result throws `CONFIG_LIST`. */
 export function withPseudonyms(lists: ReadonlyMap<string, EntryList>): Masking['listsFor'] {
   const made = new Map<string, Lookup>();
-  return async (mask, listed) => {
+  return async (mask, listed, isVeto) => {
     const all = new Map<string, Lookup>(lists);
     for (const { path, list: name } of listed) {
       if (mask.modes.get(path) !== 'shared') continue;
@@ -64,7 +92,8 @@ export function withPseudonyms(lists: ReadonlyMap<string, EntryList>): Masking['
       const key = mask.pseudonymKey('shared', path);
       const id = `${mask.kind} ${name} ${key.name}`;
       if (!made.has(id)) made.set(id, await loadPseudonyms(name, list, key));
-      const byField = new Map(all.get(name)!.byField).set(path, made.get(id)!);
+      const stops = isVeto && listed.every((each) => each.path !== path || each.list !== name || each.favours);
+      const byField = new Map(all.get(name)!.byField).set(path, stops ? orPlain(made.get(id)!, list) : made.get(id)!);
       all.set(name, { has: (value) => list.has(value), hasName: (field) => list.hasName(field), byField });
     }
     return all;
@@ -78,10 +107,10 @@ async function loadPseudonyms(name: string, { size, lines }: EntryList, key: Pse
   return pseudonymLookup(answer, key);
 }
 
-function askThread<Answer>(request: ListRequest | PseudonymRequest): Promise<Answer | { readonly problem: string }> {
+function askThread<Answer>(request: ListRequest | PseudonymRequest): Promise<Answer | ThreadProblem> {
   // Some flags of this process, such as --input-type, do not work for a thread's file.
   const thread = new Worker(THREAD, { workerData: request, execArgv: [] });
-  const { promise, resolve: answer } = Promise.withResolvers<Answer | { readonly problem: string }>();
+  const { promise, resolve: answer } = Promise.withResolvers<Answer | ThreadProblem>();
   const timer = setTimeout(() => answer({ problem: `It took more than ${READ_MS / 1000} seconds.` }), READ_MS);
   thread.once('message', answer).on('error', ({ message }: Error) => answer({ problem: message }));
   return promise.finally(() => {

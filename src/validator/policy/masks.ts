@@ -54,7 +54,7 @@ export async function openMasks(
   return schemas;
 }
 
-function checkFields(kind: string, { open = [], own = [], shared = [], names = {} }: MaskFields): void {
+function checkFields(kind: string, { open = [], own = [], shared = [], exact = [], names = {} }: MaskFields): void {
   if (!isMaskedKind(kind)) refuse(`A kind with a mask needs a name such as masked.${kind}.`);
   for (const paths of [[...open, ...own, ...shared], Object.values(names).flat()]) {
     const twice = paths.find((path, i) => paths.indexOf(path) < i);
@@ -64,7 +64,14 @@ function checkFields(kind: string, { open = [], own = [], shared = [], names = {
     if (!/^\P{Cc}+$/u.test(name)) refuse(`Each key of names in the mask of ${kind} must be a word, such as account.`);
     if (![own, shared].some((circle) => paths.every((path) => circle.includes(path))))
       refuse(`In the mask of ${kind}, the fields with the name ${name} must all be in own, or all in shared.`);
+    // A shared field whose path is this name has the same pseudonyms.
+    const namesakes = shared.includes(name) && !Object.values(names).flat().includes(name) ? [...paths, name] : paths;
+    if (new Set(namesakes.map((path) => exact.includes(path))).size > 1)
+      refuse(`In the mask of ${kind}, the fields with the name ${name} must all be in exact, or none of them.`);
   }
+  const unshared = exact.find((path) => !shared.includes(path));
+  if (unshared !== undefined)
+    refuse(`The mask of ${kind} has ${unshared} in exact, which is only for fields that are in shared too.`);
 }
 
 /** Returns the secret in hex. No error quotes it, even if it stands in place of its file. */

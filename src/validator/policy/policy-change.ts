@@ -9,6 +9,7 @@ import { judgesOf, type ProposalData } from '../../records/proposals.ts';
 import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
 import { computedNamed } from '../../records/windows/computed-fields.ts';
 import type { Settings } from '../settings.ts';
+import { sourcesOfList } from './rule-settings.ts';
 
 /** People edit a shorter list by hand, and may well empty it. */
 const MIN_GUARDED_ENTRIES = 10;
@@ -16,8 +17,8 @@ const MIN_GUARDED_ENTRIES = 10;
 /** Throws `CONFIG_LIST_SHRUNK` if the file of a list has lost most of its entries, as after a failed download. */
 export function requireWholeLists(before: Policy, { lists }: Rulebook, settings: Settings): void {
   for (const { name, entries } of lists) {
-    const setting = settings.lists![name]!;
-    const isGuarded = typeof setting === 'string' || ('file' in setting && setting.mayShrink !== true);
+    const { files } = sourcesOfList(settings.lists![name]!);
+    const isGuarded = files.length > 0 && !files.some(({ mayShrink }) => mayShrink);
     const earlier = before.lists?.find((list) => list.name === name)?.entries ?? 0;
     if (!isGuarded || earlier < MIN_GUARDED_ENTRIES || 2 * entries >= earlier) continue;
     const message = `The list ${name} had ${earlier} entries, and its file has only ${entries}. Fetch the file again. For a list that may lose most entries, write {file: FILE, mayShrink: true}.`;

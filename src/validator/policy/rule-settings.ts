@@ -3,8 +3,10 @@
 import { RULING_KIND } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
+import { LIST_MATCHES, type ListMatch } from '../../records/rules/entry-list.ts';
 import { MAX_CONDITION_LENGTH, MAX_LISTS, MAX_REASON_LENGTH, MAX_RULES_PER_KIND } from '../../records/rules/limits.ts';
 import { OTHERWISE, type PolicyRule, RULE_VERDICTS, type RuleVerdict } from '../../records/rules/rulebook.ts';
+import { holdsFiles } from '../setting-files.ts';
 import * as read from '../setting-values.ts';
 
 /** One rule of the setting `rules`. `reason` is for people, and `name` replaces a name such as `card.2`. */
@@ -13,11 +15,22 @@ export type RuleSetting = (
   | { readonly otherwise: RuleVerdict }
 ) & { readonly reason?: string; readonly name?: string };
 
-/** One list of the setting `lists`: a file, a column of a file, or the entries themselves. */
+/** A table with entries of a list. `column`: a name, or a place from 1 on. */
+export interface ListSource {
+  readonly file: string;
+  readonly column?: string | number;
+  readonly sheet?: string;
+  readonly mayShrink?: boolean;
+  readonly match?: ListMatch;
+}
+
+/** One list of the setting `lists`: a file, a column of a file, several of these in brackets, or the entries themselves. */
 export type ListSetting =
   | string
-  | { readonly file: string; readonly column?: string | number; readonly sheet?: string; readonly mayShrink?: boolean }
-  | readonly string[];
+  | ListSource
+  | (Omit<ListSource, 'file'> & { readonly file: readonly string[] })
+  | { readonly entries: readonly string[]; readonly match?: ListMatch }
+  | readonly (string | ListSource)[];
 
 const FORM = '{when: "amount > 100", verdict: reject} or {otherwise: approve}';
 
@@ -64,17 +77,52 @@ export const readRules: read.Reader<Readonly<Record<string, readonly RuleSetting
   readKind,
 );
 
-const fileFields = read.fieldsOf({ file: read.text, column: read.text, sheet: read.text, mayShrink: read.onOrOff }, [
-  'file',
-]);
+const readMatch = read.oneOf(LIST_MATCHES);
+const tableReaders = { column: read.text, sheet: read.text, mayShrink: read.onOrOff, match: readMatch };
+const fileFields = read.fieldsOf({ file: read.text, ...tableReaders }, ['file']);
+const filesFields = read.fieldsOf({ file: read.listOf(read.text), ...tableReaders }, ['file']);
+const entriesFields = read.fieldsOf({ entries: readEntries, match: readMatch }, ['entries']);
 
-function readList(value: unknown, name: string): ListSetting {
-  if (!Array.isArray(value))
-    return typeof value === 'object' && value ? fileFields(value, name) : read.text(value, name);
+function readEntries(value: unknown, name: string): readonly string[] {
+  if (!Array.isArray(value)) refuse(name, 'takes texts in brackets');
   // YAML reads 004711 as the number 4711, and so would change the entry.
   const wrong = value.findIndex((entry) => typeof entry !== 'string');
   if (wrong >= 0) refuse(name, `takes texts: put entry ${wrong + 1} in quotes`);
-  return value as readonly string[];
+  return value;
+}
+
+function readSource(value: unknown, name: string): string | ListSource {
+  return typeof value === 'object' && value ? fileFields(value, name) : read.text(value, name);
+}
+
+function readList(value: unknown, name: string): ListSetting {
+  if (Array.isArray(value)) {
+    if (!holdsFiles(value)) return readEntries(value, name);
+    const sources = value.map((each, i) => readSource(each, `${name}.${i + 1}`));
+    if (new Set(sourcesOfList(sources).files.map(({ match }) => match)).size > 1)
+      refuse(name, 'takes the same match for all its files');
+    return sources;
+  }
+  const { entries, file } = Object(value);
+  if (typeof value === 'object' && entries !== undefined) return entriesFields(value, name);
+  if (Array.isArray(file) && file.length === 0) refuse(name, 'takes at least one file');
+  return Array.isArray(file) ? filesFields(value, name) : readSource(value, name);
+}
+
+/** A list has either files or entries. */
+export function sourcesOfList(setting: ListSetting): {
+  readonly files: readonly ListSource[];
+  readonly entries: readonly string[];
+  readonly match: ListMatch | undefined;
+} {
+  if (typeof setting === 'string') return { files: [{ file: setting }], entries: [], match: undefined };
+  if ('entries' in setting && !('length' in setting))
+    return { files: [], entries: setting.entries, match: setting.match };
+  if ('file' in setting)
+    return { files: [setting.file].flat().map((file) => ({ ...setting, file })), entries: [], match: setting.match };
+  if (!holdsFiles(setting)) return { files: [], entries: setting as readonly string[], match: undefined };
+  const files = setting.map((each) => (typeof each === 'string' ? { file: each } : each));
+  return { files, entries: [], match: files[0]!.match };
 }
 
 const listsByName = read.mapOf(

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { Compiler } from '../../../src/records/rules/conditions.ts';
-import { EntryList, ListPacker } from '../../../src/records/rules/entry-list.ts';
+import { EntryList } from '../../../src/records/rules/entry-list.ts';
 import { MAX_RECORD_STEPS, MAX_RULES_PER_KIND } from '../../../src/records/rules/limits.ts';
+import { ListPacker } from '../../../src/records/rules/list-packer.ts';
 import { parseWindowSet } from '../../../src/records/windows/window-set.ts';
 import { seeded } from '../../support/random.ts';
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
-import { EntryList, ListPacker } from '../../../src/records/rules/entry-list.ts';
+import { EntryList } from '../../../src/records/rules/entry-list.ts';
+import { ListPacker } from '../../../src/records/rules/list-packer.ts';
 import { Rulebook, type RuleVerdict } from '../../../src/records/rules/rulebook.ts';
 import { parseWindowSet } from '../../../src/records/windows/window-set.ts';
 

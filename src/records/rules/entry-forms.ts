@@ -1,0 +1,50 @@
+/** The forms in which a list compares host names, mail addresses and names. They are local to a member, and no pseudonym is made from them. */
+import { domainToASCII } from 'node:url';
+import { looseForm } from '../loose-form.ts';
+
+/** A host name. It may have a scheme or a mailbox before it, and a port or a path after it. */
+const HOSTED = /^([a-z]+:\/\/)?([^\s/@]*@)?([^\s/@:?#,]*\.(?:\p{L}[\p{L}\p{M}]+|xn--[a-z\d-]+))\.?([:/?#]\S*)?$/iu;
+/** Letters, with the signs of `O'Neil`, `Al-Amin` and `(Jr.)`. */
+const WORD = /^['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*$/u;
+/** Passports and payment systems write these letters as two (ICAO 9303). */
+const DIGRAPHS: Readonly<Record<string, string>> = { ä: 'ae', ö: 'oe', ü: 'ue', ø: 'oe', å: 'aa' };
+const WITH_DIGRAPH = /[äöüøå]/giu;
+
+export interface Hosted {
+  /** In small letters, with the host in Punycode. A dot, a hyphen, a zero or an accent makes another owner, so these stay. */
+  readonly form: string;
+  /** The same with a leading `*.`. Undefined for a mail address or a URL. */
+  readonly host: string | undefined;
+}
+
+/** Undefined unless the id is a host name, a mail address or a URL. */
+export function hostedOf(id: string): Hosted | undefined {
+  const [, scheme = '', mailbox = '', host, rest = ''] = (id.includes('.') && HOSTED.exec(id)) || [];
+  if (host === undefined) return undefined;
+  const ascii = /\P{ASCII}/u.test(host) ? domainToASCII(host) || host : host;
+  const whole = (scheme + mailbox + ascii + rest.replace(/[:/?#]$/, '')).toLowerCase();
+  // Publishers disagree on whether `*.name` covers the name itself. With this form, it stops that name and does not allow it.
+  return { form: whole.replace(/^\*?[.@]/, ''), host: scheme + mailbox + rest === '' ? whole : undefined };
+}
+
+/** The entries that cover a host: `*.b.example` and `*.example` for `a.b.example`. */
+export function wildcardsOver(host: string): string[] {
+  return Array.from(host.matchAll(/(?<=.)\./g), ({ index }) => `*${host.slice(index)}`);
+}
+
+/** The id, and its spelling with `oe` for `ö` if it has such letters. So `ö` matches `o` and `oe`, but these two do not match each other. */
+export function transliterationsOf(id: string): string[] {
+  const expanded = id.replace(WITH_DIGRAPH, (letter) => DIGRAPHS[letter.toLowerCase()]!);
+  return expanded === id ? [id] : [id, expanded];
+}
+
+/**
+ * The forms of a name of several words; none for any other id. One has the words sorted. The other joins them with the given name first,
+ * so that `AL-AMIN, Omar` is `Omar Al Amin` too.
+ */
+export function nameFormsOf(id: string): string[] {
+  const words = id.split(/[\s,]+/).filter((word) => word !== '');
+  if (words.length < 2 || !words.every((word) => WORD.test(word))) return [];
+  const comma = id.indexOf(',') + 1;
+  return [words.map(looseForm).sort().join(' '), looseForm(id.slice(comma) + id.slice(0, comma))];
+}
