@@ -9,6 +9,7 @@ import type { Data } from './values.ts';
 const MAX_PARTS = 100_000;
 /** A pattern is tried on these amounts. The index is the number of decimal places. */
 const AMOUNTS = Array.from({ length: 19 }, (_, places) => (1).toFixed(places));
+const BOUND = /^(?:m(?:in|ax)imum|exclusiveM(?:in|ax)imum|multipleOf)$/;
 const ALL_TYPES = ['number', 'integer', 'string', 'boolean', 'object', 'array', 'null'] as const;
 export type JsonType = (typeof ALL_TYPES)[number];
 
@@ -19,6 +20,8 @@ export interface DeclaredField {
   readonly format: string | undefined;
   /** Present for an amount that may come as text: the fewest digits that it needs behind its point. */
   readonly decimalPlaces?: number | undefined;
+  /** True for "a number within bounds, or any text". A text such as `90,000` escapes these bounds. */
+  readonly hasUnboundedText?: boolean | undefined;
   /** True if it may be a number below zero. */
   readonly mayBeNegative: boolean;
   /** True if the object around it must have it. */
@@ -66,6 +69,7 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
       types: typesOf(part),
       format: part.format as string | undefined,
       decimalPlaces: decimalPlacesOf(part),
+      hasUnboundedText: hasUnboundedText(part),
       mayBeNegative: mayBeNegative(part),
       isRequired: false,
       isClosed: part.additionalProperties === false && part.patternProperties === undefined,
@@ -144,6 +148,16 @@ function decimalPlacesOf(part: Data): number | undefined {
   return part.format === 'decimal' || [part.type].flat().includes('number') ? 0 : undefined;
 }
 
+function hasUnboundedText({ anyOf, oneOf }: Data): boolean {
+  const choices = [anyOf ?? oneOf].flat().filter(isJsonObject);
+  const [number, other] = choices.filter(({ type }) => type === 'number');
+  const isBounded = other === undefined && Object.keys(number ?? {}).some((keyword) => BOUND.test(keyword));
+  return (
+    isBounded &&
+    choices.some((each) => each.type === 'string' && !(each.enum ?? each.const ?? each.pattern ?? each.format))
+  );
+}
+
 function mayBeNegative(part: Data): boolean {
   const listed = (part.const === undefined ? part.enum : [part.const]) as unknown[] | undefined;
   const isBounded = [part.minimum, part.exclusiveMinimum].some((bound) => typeof bound === 'number' && bound >= 0);
@@ -160,6 +174,7 @@ function both(one: Shape, other: Shape): Shape {
     format: one.format ?? other.format,
     decimalPlaces: one.decimalPlaces ?? other.decimalPlaces,
     forbidsOthers: one.forbidsOthers || other.forbidsOthers,
+    hasUnboundedText: one.hasUnboundedText || other.hasUnboundedText,
     mayBeNegative: one.mayBeNegative && other.mayBeNegative,
     isRequired: false,
     isClosed: one.isClosed || other.isClosed,
@@ -181,6 +196,7 @@ function either(one: Shape, other: Shape): Shape {
     format: one.format ?? other.format,
     decimalPlaces: one.decimalPlaces ?? other.decimalPlaces,
     forbidsOthers: one.forbidsOthers || other.forbidsOthers,
+    hasUnboundedText: one.hasUnboundedText || other.hasUnboundedText,
     mayBeNegative: signed.some((each) => each.mayBeNegative),
     isRequired: false,
     isClosed: objects.length > 0 && objects.every(({ isClosed }) => isClosed),

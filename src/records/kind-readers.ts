@@ -1,6 +1,7 @@
 /** The reader of each kind under one policy. It knows every field that the policy wants, and the kind's schema. */
 import { BoundedMap } from '../bounded-map.ts';
 import type { RecordScanKernel } from '../kernels/record-scan.ts';
+import { namedValue } from '../protocol/named-value.ts';
 import { Column } from './column.ts';
 import type { FieldReader } from './fields.ts';
 import { type Field, WHOLE_RECORD } from './fields.ts';
@@ -11,6 +12,7 @@ import type { Rulebook } from './rules/rulebook.ts';
 import { type ReadCounts, type RecordEncoding, RecordScanner } from './scanner.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
 import { withoutUnread } from './unread-fields.ts';
+import { decimalOf } from './values.ts';
 import { withoutComputed } from './windows/computed-fields.ts';
 import { sourcesOf, type WindowSet } from './windows/window-set.ts';
 
@@ -154,7 +156,17 @@ export class KindReaders {
     if (scanner === undefined && (hasRoom || this.#namedKinds.has(kind))) {
       const schema = this.policy.schemas.get(kind);
       const requiredIds = schema === undefined ? [] : requiredIdsOf(schema, this.#wantedOf(kind));
-      scanner = new RecordScanner({ kind, reader: this.of(kind), schema, requiredIds, kernel, encoding, counts });
+      const amounts = schema === undefined ? [] : amountsOf(schema, this.#wantedOf(kind));
+      scanner = new RecordScanner({
+        kind,
+        reader: this.of(kind),
+        schema,
+        requiredIds,
+        amounts,
+        kernel,
+        encoding,
+        counts,
+      });
       this.#scanners.set(kind, scanner);
     }
     return scanner;
@@ -185,8 +197,15 @@ function requiredIdsOf({ fields }: RecordSchema, wanted: readonly Field[]): Colu
     .map((path) => new Column(path, 'id', { categories: [''] }));
 }
 
+/** The fields that may be a bounded number or any text, and that the policy reads as numbers. Their texts must be decimals. */
+function amountsOf({ fields }: RecordSchema, wanted: readonly Field[]): Column<'number'>[] {
+  const numbers = new Set(wanted.flatMap(({ path, wants }) => (wants === 'number' ? path : [])));
+  return [...numbers].filter((path) => fields.get(path)?.hasUnboundedText).map((path) => new Column(path, 'number'));
+}
+
 function checkOf(schema: RecordSchema, wanted: readonly Field[], readsAll: boolean): RecordCheck {
   const required = requiredIdsOf(schema, wanted);
+  const amounts = amountsOf(schema, wanted);
   const readPartOf = withoutUnread(
     schema.fields,
     wanted.map(({ path }) => path),
@@ -196,6 +215,14 @@ function checkOf(schema: RecordSchema, wanted: readonly Field[], readsAll: boole
       const value = column.find(data);
       return value !== undefined && column.cellOf(value) === undefined;
     });
-    return schema.breachOf(isOwn || readsAll ? data : readPartOf(data)) ?? (empty && `${empty.path} must not be empty`);
+    const worded = amounts.find(({ steps }) => {
+      const value = namedValue(data, steps);
+      return typeof value === 'string' && decimalOf(value) === undefined;
+    });
+    return (
+      schema.breachOf(isOwn || readsAll ? data : readPartOf(data)) ??
+      (empty && `${empty.path} must not be empty`) ??
+      (worded && `${worded.path} must be a number such as 1234.50, because the policy computes with it`)
+    );
   };
 }

@@ -33,6 +33,8 @@ export interface ScannerParts {
   readonly schema: RecordSchema | undefined;
   /** The ids that must not be empty. */
   readonly requiredIds: readonly Column[];
+  /** The fields whose texts must be decimals. */
+  readonly amounts?: readonly Column<'number'>[];
   readonly kernel: RecordScanKernel;
   readonly encoding: RecordEncoding;
   readonly counts: ReadCounts;
@@ -76,7 +78,7 @@ export class RecordScanner {
 
   #scan(bytes: Uint8Array, hasValidEnd: (dataEnd: number) => boolean): ScannedRecord | ParseCause {
     if (this.#block === undefined) return 'name';
-    const { kernel, encoding, requiredIds } = this.#parts;
+    const { kernel, encoding, requiredIds, amounts = [] } = this.#parts;
     const { layout } = this.#block;
     if (this.#at + layout.slots > BLOCK_SLOTS) this.#beginBlock(layout);
     const [block, at] = [this.#block, this.#at];
@@ -87,6 +89,7 @@ export class RecordScanner {
     const record = new ScannedRecord(block, at, bytes);
     if (this.#fits?.(record) === false) return 'schema';
     for (const column of requiredIds) if (record.value(column) === undefined) return 'schema';
+    for (const column of amounts) if (typeof record.value(column) !== 'number') return 'schema';
     this.#at += layout.slots;
     return record;
   }

@@ -10,6 +10,7 @@ import { namedValue } from '../protocol/named-value.ts';
 import { type JsonType, stepsOfPointer, typesText } from './declared-fields.ts';
 import type { RecordSchema } from './schema.ts';
 import { NUMBER_KEYWORDS, normalizeLimits } from './schema-numbers.ts';
+import { referredIn } from './schema-openapi.ts';
 import { linearPattern } from './schema-patterns.ts';
 import { timeOf } from './time.ts';
 import { type Data, decimalOf } from './values.ts';
@@ -124,7 +125,7 @@ function partCheck(ajv: Ajv, steps: readonly string[]): (value: unknown) => bool
 /** A copy that has only keywords which Ajv checks, or refuses. Adds to the `unchecked` formats. Throws `SCHEMA_INVALID`. */
 function checkedCopy(document: Data, unchecked: Set<string>): Data {
   const copy = structuredClone(document);
-  const open = new Set([copy, ...Object.values((copy.components as Data | undefined)?.schemas ?? {})]);
+  const open = new Set<unknown>([copy]);
   // The loop also visits the entries that are added while it runs.
   for (const each of open) {
     if (!isJsonObject(each)) continue;
@@ -148,6 +149,8 @@ function checkedCopy(document: Data, unchecked: Set<string>): Data {
       else if (PARTS.test(keyword)) for (const inner of [value].flat()) open.add(inner);
     }
     if (part.$ref !== undefined) part[COUNTED] = true;
+    // Only the components that are reached must be sound.
+    open.add(referredIn(copy, part.$ref));
     if (isJsonObject(part.properties)) part.properties = withTagsFirst(part.properties, copy);
   }
   return copy;

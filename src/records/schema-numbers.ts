@@ -7,10 +7,17 @@ import { type Data, plainText, scalarOf } from './values.ts';
 /** The relative error of a quotient of two decimals. Without it, 19.99 is no multiple of 0.01. */
 const LAST_BITS = 4 * Number.EPSILON;
 
+/** The error of a difference follows from its operands: 1234.56 − 1200 is 34.559999999999945. */
+const ROUNDING = 1e-9;
+/** A very small unit tolerates only this share of itself. */
+const MAX_UNIT_SHARE = 1e-4;
+
 function isMultiple(value: number, unit: number): boolean {
-  if (Number.isInteger(unit)) return value % unit === 0;
+  const tolerance = Math.min(ROUNDING, MAX_UNIT_SHARE * unit);
+  const rest = Math.abs(value % unit);
+  if (Math.min(rest, unit - rest) <= tolerance) return true;
   const quotient = value / unit;
-  return Math.abs(quotient - Math.round(quotient)) <= LAST_BITS * Math.abs(quotient);
+  return !Number.isInteger(unit) && Math.abs(quotient - Math.round(quotient)) <= LAST_BITS * Math.abs(quotient);
 }
 
 const LIMITS: Readonly<Record<string, readonly [words: string, holds: typeof isMultiple]>> = {
@@ -54,7 +61,7 @@ export function normalizeLimits(part: Record<string, unknown>): void {
   for (const text of choices.filter((choice) => choice?.type === 'string' && !(choice.enum ?? choice.const))) {
     const limits = Object.keys(LIMITS).filter((keyword) => keyword in number);
     for (const keyword of limits) text![keyword] ??= number[keyword];
-    // A text such as "90,000" would pass every limit. A pattern may ask for words in place of a number.
-    if (limits.length > 0 && fitsPattern(text!, '1')) text!.format ??= 'decimal';
+    // A text such as "90,000" would pass every limit. Without a pattern, words are meant too, unless the policy reads a number.
+    if (limits.length > 0 && text!.pattern !== undefined && fitsPattern(text!, '1')) text!.format ??= 'decimal';
   }
 }

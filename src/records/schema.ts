@@ -6,6 +6,7 @@ import { readJsonFile } from './json-file.ts';
 import { hashOfJson } from './json-hash.ts';
 import type { Mask } from './mask.ts';
 import type { SchemaCheck } from './reader.ts';
+import { asRequest } from './schema-openapi.ts';
 import type { Data } from './values.ts';
 
 const MAX_SCHEMA_BYTES = 1024 * 1024;
@@ -31,15 +32,16 @@ export interface RecordSchema {
 export type Schemas = ReadonlyMap<string, RecordSchema>;
 
 /** Compiles a parsed schema. Throws `SCHEMA_INVALID`. */
-export async function schemaOf(document: unknown): Promise<RecordSchema> {
+export async function schemaOf(written: unknown): Promise<RecordSchema> {
   const form =
     'It must describe the data of a record, such as {"type": "object", "properties": {"amount": {"type": "number"}}}. pq schema writes one from a table.';
-  if (!isJsonObject(document)) throw new PqError('SCHEMA_INVALID', form);
+  if (!isJsonObject(written)) throw new PqError('SCHEMA_INVALID', form);
+  const document = asRequest(written);
   const { compileSchema } = await import('./schema-check.ts');
   const checks = compileSchema(document);
   const fields = declaredFields(document);
   if (fields.size < 2 || !fields.get('')!.types.includes('object')) throw new PqError('SCHEMA_INVALID', form);
-  return { document, sha256: hashOfJson('sha256', document), fields, ...checks };
+  return { document, sha256: hashOfJson('sha256', written), fields, ...checks };
 }
 
 /** Throws `SCHEMA_INVALID`, `MODEL_FILE_MISSING`, `FILE_TEXT`. */

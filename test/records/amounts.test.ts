@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { firstSchema } from '../../src/cli/schema/first-schema.ts';
 import { Column } from '../../src/records/column.ts';
-import { KindReaders } from '../../src/records/kind-readers.ts';
+import { KindReaders, kindReaderOf } from '../../src/records/kind-readers.ts';
 import { checkPolicy } from '../../src/records/policy-check.ts';
 import { ARITHMETIC } from '../../src/records/rules/arithmetic.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
@@ -102,12 +102,37 @@ test('a first schema lets neither lost zeros nor a negative amount pass a limit'
   });
 });
 
-test.each(['90,000.00', 'NaN', '5000abc'])('the text %s does not pass the bounds of a decimal', async (amount) => {
-  const { breachOf } = await schemaOf({
-    properties: { amount: { anyOf: [{ type: 'number', minimum: 0 }, { type: 'string' }] } },
-  });
-  expect(breachOf({ amount })).toContain('amount');
-  expect(breachOf({ amount: '90000.00' })).toBeUndefined();
+test.each(['90,000.00', 'NaN', 'not stated', ''])(
+  'the text "%s" fits a bounded number or text, unless it must be a decimal',
+  async (amount) => {
+    const breachOf = async (text, wanted, value = amount) => {
+      const properties = {
+        amount: {
+          anyOf: [
+            { type: 'number', minimum: 0 },
+            { type: 'string', ...text },
+          ],
+        },
+      };
+      return kindReaderOf(wanted, await schemaOf({ properties })).of({ data: { amount: value } }).breach;
+    };
+    const asNumber = [{ path: 'amount', wants: 'number' }];
+    expect(await breachOf({}, [])).toBeUndefined();
+    expect(await breachOf({}, asNumber)).toContain('amount');
+    expect(await breachOf({ pattern: '^.*$' }, [])).toContain('amount');
+    expect(await breachOf({}, asNumber, '90000.00')).toBeUndefined();
+    expect(await breachOf({}, [], '-1')).toContain('amount');
+  },
+);
+
+test('every difference of two prices is a multiple of a cent, and a tenth of a cent is none', async () => {
+  const breachOf = async (multipleOf) => (await schemaOf({ properties: { amount: { multipleOf } } })).breachOf;
+  const inCents = await breachOf(0.01);
+  const differences = Array.from({ length: 2000 }, (_, i) => (123_456 + 7919 * i) / 100 - (120_001 + 7907 * i) / 100);
+  expect(differences.filter((amount) => inCents({ amount }) ?? inCents({ amount: -amount }))).toEqual([]);
+  expect(inCents({ amount: 34.561 })).toContain('multiple');
+  expect((await breachOf(5))({ amount: 16.1 - 1.1 })).toBeUndefined();
+  expect((await breachOf(1e-10))({ amount: 1.5e-10 })).toContain('multiple');
 });
 
 test('a declared amount is one group, however many zeros it ends with', () => {

@@ -155,3 +155,18 @@ test.each([
   const fits = (text) => linearPattern(pattern).test(text);
   expect([...taken, ...refused].filter(fits)).toEqual(taken);
 });
+
+test('OpenAPI requires no readOnly field, and ignores a component that nothing uses', async () => {
+  const refer = (name) => ({ $ref: `#/components/schemas/${name}` });
+  const schemas = {
+    Id: { type: 'integer', readOnly: true },
+    Base: { required: ['id'], properties: { id: refer('Id'), made: { readOnly: true }, amount: { type: 'number' } } },
+    Order: { allOf: [refer('Base'), { required: ['made', 'amount'] }] },
+    Unused: { $ref: 'common.yaml#/B' },
+  };
+  const { breachOf, fields } = await schemaOf({ ...refer('Order'), components: { schemas } });
+  expect([breachOf({ amount: 5 }), breachOf({ id: 1 })]).toEqual([undefined, 'amount is missing']);
+  expect(fields.get('id').isRequired).toBe(false);
+  await expect(schemaOf({ ...refer('Unused'), components: { schemas } })).rejects.toThrow('is not followed');
+  expect((await schemaOf({ required: ['id'], properties: { id: schemas.Id } })).breachOf({})).toBe('id is missing');
+});

@@ -51,7 +51,7 @@ export async function partSchemaOf(
 /** A copy that a part of a record can fit. It asks for no field, and has no condition that joins several fields. */
 function withoutRequired(document: Data): Data {
   const copy = structuredClone(document);
-  const open: unknown[] = [copy];
+  const open: unknown[] = [copy, ...Object.values((copy.components as Data | undefined)?.schemas ?? {})];
   // The loop also visits the entries that are added while it runs.
   for (const each of open) {
     if (!isJsonObject(each)) continue;
