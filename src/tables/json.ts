@@ -90,7 +90,8 @@ function refuse(what: string, line: number): never {
   throw errorOf(problemAt('RECORD_JSON', what, { line, column: 1 }));
 }
 
-function itemOf(text: string, line: number): JsonItem {
+/** The object in a text of JSON. */
+export function itemOf(text: string, line: number): JsonItem {
   const place = { line, column: 1 };
   try {
     const value = parse(text.trim());

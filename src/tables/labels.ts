@@ -37,6 +37,11 @@ const LABEL_NAMES = [
   'y',
 ];
 
+const SHORT_WORDS = new Map([
+  ['y', 'yes'],
+  ['n', 'no'],
+]);
+
 /** The column with the labels: the one that is named, or one with a usual name. Throws `RECORD_HEADER`. */
 export function labelColumnOf(table: Table, wanted: string | undefined): string | undefined {
   if (wanted !== undefined) {
@@ -80,7 +85,7 @@ export function labelReader(flags: LabelFlags): LabelReader {
     if (rejected.has(word) || approved.has(word)) return rejected.has(word);
     if (word === '' || isMissing(word)) return null;
     if (rejected.size > 0 !== approved.size > 0) return approved.size > 0;
-    const usual = rejected.size === 0 ? rejects(word) : null;
+    const usual = rejected.size === 0 ? rejects(SHORT_WORDS.get(word) ?? word) : null;
     const what = `${quoted(text)} is no known label: write 1 to reject and 0 to approve${advice}`;
     return usual ?? problemAt('RECORD_LABEL', what, place);
   };

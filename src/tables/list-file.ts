@@ -67,7 +67,14 @@ export async function readListFile(source: ListFile, packer: ListPacker): Promis
   try {
     const limits = { bytes: MAX_LIST_BYTES, rows: MAX_LIST_ENTRIES };
     const prepareCsv = lines.cleaned.bind(lines);
-    table = await openTable(file, { expects: () => 'text', limits, headless, prepareCsv, ...(sheet && { sheet }) });
+    table = await openTable(file, {
+      expects: () => 'text',
+      limits,
+      headless,
+      prepareCsv,
+      keepsDecisions: true,
+      ...(sheet && { sheet }),
+    });
   } catch (error) {
     if (!isPqError(error, 'RECORD_NONE')) throw error;
     if (isCsv || lines.hasComments) return [`It has only ${isCsv ? 'a header' : 'comments'}, and no entries.`];

@@ -62,5 +62,7 @@ function entryIn(line: string): string {
   if (!/\s/.test(line)) return line;
   const [, first] = WITH_REMARK.exec(line) ?? [];
   if (first !== undefined && (ipRangeOf(first) ?? hostedOf(first))) return first;
-  return HOSTS_LINE.exec(line)?.[1] ?? line;
+  const [, host] = HOSTS_LINE.exec(line) ?? [];
+  // A hosts file also has lines for this machine, such as localhost.
+  return host === undefined ? line : host.includes('.') ? host : '';
 }

@@ -74,6 +74,8 @@ export interface TableOptions {
   readonly limits?: Limits;
   /** For CSV that may come without a header: the names of its columns then. Its rows may leave out the last ones. */
   readonly headless?: { readonly names: readonly string[]; readonly applies: LacksHeader };
+  /** True to read the output of `pq decisions` as a table of decisions, and not as their records. */
+  readonly keepsDecisions?: boolean;
   /** Changes the text of CSV before it is parsed. */
   readonly prepareCsv?: (text: Text) => Text;
 }

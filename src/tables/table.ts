@@ -9,7 +9,9 @@ import type { DeclaredFields } from '../records/declared-fields.ts';
 import { readSchema } from '../records/schema.ts';
 import { binaryFormatOf } from '../text.ts';
 import { csvGrid } from './csv.ts';
+import { decidedRecords, decisionsInGrid, decisionsInJson } from './decision-export.ts';
 import { textOf } from './encoding.ts';
+import type { Grid } from './grid.ts';
 import { gridRows } from './grid-rows.ts';
 import { jsonItems } from './json.ts';
 import { jsonRows } from './json-rows.ts';
@@ -116,14 +118,20 @@ async function fittedRowsOf(source: Source, given: TableOptions, notes: string[]
 }
 
 async function rowsOf(source: Source, options: TableOptions, notes: string[]): Promise<Rows> {
+  const rowsIn = (grid: Grid): Promise<Rows> => {
+    const decisions = options.keepsDecisions ? undefined : decisionsInGrid(grid);
+    return decisions
+      ? jsonRows(decidedRecords(decisions, options, notes), options, notes)
+      : gridRows(grid, options, notes);
+  };
   const format = binaryFormatOf(source.head);
   if (format === 'zip') {
     const { xlsxGrid } = await import('./xlsx.ts');
-    return gridRows(await xlsxGrid(source, options, notes), options, notes);
+    return rowsIn(await xlsxGrid(source, options, notes));
   }
   if (format === 'Parquet') {
     const { parquetGrid } = await import('./parquet.ts');
-    return gridRows(await parquetGrid(source, options.limits ?? STREAMED), options, notes);
+    return rowsIn(await parquetGrid(source, options.limits ?? STREAMED));
   }
   if (format !== null) {
     const message = `The format of ${source.name} is ${format}: save the table as CSV in UTF-8, JSON, xlsx or Parquet.`;
@@ -131,6 +139,8 @@ async function rowsOf(source: Source, options: TableOptions, notes: string[]): P
   }
   const text = await textOf(source, notes);
   const items = await jsonItems(text);
-  if (items !== null) return jsonRows(items, options, notes);
-  return gridRows(await csvGrid(options.prepareCsv?.(text) ?? text, notes, options.headless?.applies), options, notes);
+  if (items === null)
+    return rowsIn(await csvGrid(options.prepareCsv?.(text) ?? text, notes, options.headless?.applies));
+  const decisions = options.keepsDecisions ? undefined : await decisionsInJson(items);
+  return jsonRows(decisions ? decidedRecords(decisions, options, notes) : items, options, notes);
 }

@@ -90,3 +90,52 @@ test('no calibration is fitted on a table without such a column', async () => {
     data: { fields: ['country'] },
   });
 });
+
+test.each([
+  [['risk', '9', '-9', '0'], []],
+  [['risk,label', '9,', '-9,', '0,'], []],
+  [['risk,label', '9,1', '-9,', '0,'], ['--keep-thresholds']],
+])('the rows %j are counted without labels', async (rows, flags) => {
+  const out = fileOf('');
+  const rules = fileOf('rules: {loan: [{when: risk > 5, verdict: veto}]}', 'rules.yaml');
+  const { text, figures } = await rehearse(rows, '--rules', rules, '--out', out, ...flags);
+  expect(figures).toMatchObject({ records: 3, refused: 1, network: { approved: 1, rejected: 0, undecided: 1 } });
+  expect(figures.rules).toEqual([{ name: 'loan.1', when: 'risk > 5', verdict: 'veto', fired: 1, failed: 0 }]);
+  expect(text).not.toContain('rightly');
+  expect(readFileSync(out, 'utf8')).toBe('line,label,decision\n2,,REFUSED\n3,,APPROVED\n4,,EXPIRED\n');
+});
+
+test('thresholds are not chosen without labels of both classes', async () => {
+  await expect(rehearse(['risk', '9'], '--false-alarms', '1')).rejects.toMatchObject({ code: 'RECORD_LABEL' });
+  await expect(rehearse(['risk,label', '9,1'])).rejects.toMatchObject({ code: 'MODEL_LABELS' });
+});
+
+test('Y and N are labels', async () => {
+  expect((await rehearse(['risk,label', '9,Y', '-9,n', '-9,N'])).figures).toMatchObject({ records: 3, bad: 1 });
+});
+
+test.each([
+  [[], 'APPROVED'],
+  [['payee'], 'REFUSED'],
+])('with exact: %j, a look-alike of a known payee is %s, as in a network', async (exact, decision) => {
+  const kind = 'masked.pay';
+  const json = (content) => fileOf(JSON.stringify(content));
+  const schema = json({
+    properties: { time: { type: 'string' }, payee: { type: 'string' }, amount: { type: 'number' } },
+  });
+  const rules = json({
+    schemas: { [kind]: schema },
+    masks: { [kind]: { open: ['amount', 'time'], shared: ['payee'], exact } },
+    rules: { [kind]: [{ when: 'paid == 0 && amount > 1000', verdict: 'veto' }, { otherwise: 'approve' }] },
+  });
+  const windows = json({
+    kind,
+    time: 'time',
+    windows: { paid: { by: 'payee', over: '9d', value: 'count', only: 'approved' } },
+  });
+  const rows = fileOf('time,payee,amount\n2026-06-02T09:00Z,a-b.example,50\n2026-06-03T09:00Z,ab.example,9000');
+  const out = fileOf('');
+  const text = await pq('rehearse', rows, '--rules', rules, '--windows', windows, '--out', out);
+  expect(readFileSync(out, 'utf8')).toContain(`3,,${decision}`);
+  expect(text.includes('exact: [payee]')).toBe(exact.length === 0);
+});

@@ -1,4 +1,4 @@
-/** `pq rehearse`: shows what a network would decide on a labelled table, before it goes live. */
+/** `pq rehearse`: shows what a network would decide on a table, before it goes live. */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
@@ -27,6 +27,7 @@ import { readGenesis } from '../network.ts';
 import { collect } from '../options.ts';
 import { type Judged, judgeTable, refusalsIn } from '../rehearsal/answers.ts';
 import type { Rule } from '../rehearsal/count.ts';
+import { countVotes, showCounts } from '../rehearsal/counts.ts';
 import { doubtsAbout } from '../rehearsal/doubts.ts';
 import type { MeasureOptions } from '../rehearsal/measures.ts';
 import { periodsOf } from '../rehearsal/periods.ts';
@@ -52,6 +53,9 @@ interface RehearseOptions extends TableFlags, WindowFlags, AlarmBudget, ColumnOp
   readonly out?: string;
 }
 
+/** These options have no meaning without labels. */
+const LABELLED_OPTIONS = ['falseAlarms', 'reviews', 'amount', 'svg'];
+
 const DECISIONS = {
   [VERDICT.APPROVE]: 'APPROVED',
   [VERDICT.REJECT]: 'REJECTED',
@@ -62,7 +66,7 @@ export function addRehearseCommand(program: Command): void {
   const command = program
     .command('rehearse')
     .description(
-      'find thresholds for a budget of false alarms, and show what a network would decide on labelled records',
+      'find thresholds for a budget of false alarms, and show what a network would decide; without labels, it only counts',
     )
     .argument('<records>', `records that the models were not trained on: ${TABLE_HELP}`)
     .option(
@@ -89,7 +93,7 @@ export function addRehearseCommand(program: Command): void {
     .action(run);
 }
 
-async function run(path: string, options: RehearseOptions): Promise<void> {
+async function run(path: string, options: RehearseOptions, command: Command): Promise<void> {
   const { svg, json, out, falseAlarms, reviews } = options;
   for (const file of [svg, json, out]) if (typeof file === 'string') requireFolderOf(file);
   const genesis = await genesisFor(options);
@@ -134,10 +138,11 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const committee = committeeOf(loadKernels(), genesis);
     const ruleFor = (kind: string): Rule =>
       options.pooled === true || genesis.application.decide?.[kind] === 'pooled' ? 'pooled' : 'quorum';
+    const needsLabels = LABELLED_OPTIONS.some((name) => command.getOptionValueSource(name) === 'cli');
     const all = await judgeTable(
       path,
       { members, committee, ruleFor },
-      { ...options, keepMs: keepMsOf({}, genesis) },
+      { ...options, needsLabels, keepMs: keepMsOf({}, genesis) },
       policy,
     );
     printRemarks(all.notes);
@@ -145,6 +150,14 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const isOnlyMask = hasModels && schemas.get(all.kind)?.mask !== undefined && !rulebook.judges(all.kind);
     const hasRules = options.rules !== undefined && !isOnlyMask;
     if (hasRules) requireRules(rulebook, all.kind, options.pooled === true);
+    if (!all.hasLabels) {
+      const counted = countVotes(all, { members, committee, rule: ruleFor(all.kind) });
+      const counts = { ...counted.figures, ...(hasRules && { rules: ruleFigures(all, rulebook) }) };
+      showCounts(terminalBeside(json), counts);
+      writeJson(json, counts);
+      if (out !== undefined) replaceFile(out, decisionsCsv(all, counted.decisions));
+      return;
+    }
     const periods = all.times && periodsOf(all, all.times);
     const { earlier = all, later: judged = all } = periods ?? {};
     const scoring = hasModels ? members : [];
@@ -198,11 +211,11 @@ function requireScores({ kind, isBad, answers }: Judged, members: readonly Membe
 }
 
 function decisionsCsv(judged: Judged, decisions: Uint8Array): string {
-  const { lines, isBad } = judged;
+  const { lines, hasLabels, isBad } = judged;
+  const labelAt = (i: number): string => (hasLabels ? (isBad[i] ? 'reject' : 'approve') : '');
   const refused = refusalsIn(judged);
   const rows = lines.map(
-    (line, i) =>
-      `${line},${isBad[i] ? 'reject' : 'approve'},${refused[i] ? 'REFUSED' : DECISIONS[decisions[i] as Verdict]}\n`,
+    (line, i) => `${line},${labelAt(i)},${refused[i] ? 'REFUSED' : DECISIONS[decisions[i] as Verdict]}\n`,
   );
   return `line,label,decision\n${rows.join('')}`;
 }

@@ -1,5 +1,5 @@
 /**
- * Lets the members' models judge a labelled table. This folder is `pq rehearse`: it shows what a network would decide, with the agents and
+ * Lets the members' models judge a table. This folder is `pq rehearse`: it shows what a network would decide, with the agents and
  * the tally of a validator, and without a network.
  */
 
@@ -11,12 +11,13 @@ import type { Answers } from '../../agent/vote.ts';
 import { type Field, fieldValue } from '../../records/fields.ts';
 import { judgesOf } from '../../records/proposals.ts';
 import { readingFor } from '../../tables/field-reading.ts';
-import { requireLabelColumn } from '../../tables/labels.ts';
+import { labelColumnOf, requireLabelColumn } from '../../tables/labels.ts';
+import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { checkCells } from '../model/cells.ts';
 import { type ColumnOptions, requireColumns } from '../model/columns.ts';
 import { batchesOf } from '../model/file.ts';
-import { DEFAULT_KIND, type RecordOptions, soundRecords } from '../model/records.ts';
+import { DEFAULT_KIND, DEFAULT_LABEL, type RecordOptions, recordsOf, soundRecords } from '../model/records.ts';
 import { Absences, requireVetoColumns, vetoFields } from '../model/rule-columns.ts';
 import type { TableFlags } from '../table-options.ts';
 import { plural } from '../ui/format.ts';
@@ -27,13 +28,15 @@ import { MembersView } from './members-view.ts';
 import { answersOf, type Network, outcomeIn } from './network.ts';
 import type { RehearsedPolicy } from './policy.ts';
 
-/** The labelled records of one kind, and the answers of each agent on them. */
+/** The records of one kind, and the answers of each agent on them. */
 export interface Judged extends Measures {
   readonly kind: string;
   /** True if neither the models nor the user named the kind. The thresholds are then for every kind. */
   readonly isAnyKind: boolean;
   /** The line of each record in the table. */
   readonly lines: readonly number[];
+  /** False unless the table has labels of both classes. Every row is then judged, and none counts as bad. */
+  readonly hasLabels: boolean;
   readonly isBad: readonly boolean[];
   readonly answers: ReadonlyMap<Agent, Answers>;
   /** Remarks on the table and the models, for people. */
@@ -48,7 +51,7 @@ export async function judgeTable(
     WindowFlags &
     Partial<RecordOptions> &
     ColumnOptions &
-    MeasureOptions & { readonly keepThresholds?: boolean },
+    MeasureOptions & { readonly keepThresholds?: boolean; readonly needsLabels?: boolean },
   policy: RehearsedPolicy,
 ): Promise<Judged> {
   const agents = [...new Set(network.members.map(({ agent }) => agent))];
@@ -74,9 +77,20 @@ export async function judgeTable(
   for (const name of [amount, time]) if (name !== undefined) table.require(name);
   const measures = new MeasureReader(options);
   const notes = [...table.notes];
-  const label = requireLabelColumn(table, options.label, notes);
+  const isOptional = !options.needsLabels && labelColumnOf(table, options.label) === undefined;
+  const label = isOptional ? DEFAULT_LABEL : requireLabelColumn(table, options.label, notes);
   view.label = label;
-  if (models.length > 0 && !options.keepThresholds && view.set?.windows.some(({ only }) => only !== undefined))
+  const classes = isOptional ? 0 : await classesIn(table, { ...options, label });
+  // A table with one class shows that its author wants thresholds for the models.
+  const hasLabels =
+    classes === 2 || options.needsLabels === true || (classes === 1 && models.length > 0 && !options.keepThresholds);
+  if (!hasLabels) notes.push(unlabelledNote(isOptional ? undefined : label));
+  if (
+    hasLabels &&
+    models.length > 0 &&
+    !options.keepThresholds &&
+    view.set?.windows.some(({ only }) => only !== undefined)
+  )
     notes.push(
       'Windows with "only" count the decisions under the thresholds in the models\' files. Put the chosen thresholds there, and check them with --keep-thresholds.',
     );
@@ -111,10 +125,10 @@ export async function judgeTable(
       lacking.push(...(await checkCells(table, judges.flat(), checked, true)));
     }
     unseen = unseen.filter((path) => batch.every(({ item }) => fieldValue(item, path) === undefined));
-    const records = batch.filter(({ item, label }) => label !== null && item.kind === kind);
+    const records = batch.filter(({ item, label }) => (label !== null || !hasLabels) && item.kind === kind);
     leftOut += batch.length - records.length;
     lines.push(...records.map(({ line }) => line));
-    isBad.push(...records.map(({ label }) => label === true));
+    isBad.push(...records.map(({ label }) => hasLabels && label === true));
     for (const record of records) {
       measures.add(record);
       if (!view.hasSchema) absences.add(record.row, ofVetoes, 'veto');
@@ -130,9 +144,12 @@ export async function judgeTable(
       thresholds.push(...items.map((_, i) => answers.assessment.thresholds?.[i]));
     }
   }
-  if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} without a label, or of another kind than ${kind}.`);
+  const lack = hasLabels ? 'without a label, or ' : '';
+  if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} ${lack}of another kind than ${kind}.`);
   const problems = agents.flatMap((agent) => agent.stats().problems);
-  requireBothLabels(isBad, label);
+  if (hasLabels) requireBothLabels(isBad, label);
+  else if (lines.length === 0)
+    throw new UsageError('RECORD_NONE', `${table.name} has no record of kind ${kind}: check --kind.`);
   notes.push(...new Set([...(lacking ?? []), ...problems]), ...absences.lines());
   if (unseen.length > 0) notes.push(`Rules read ${unseen.join(', ')}, which no record has: check the spelling.`);
   const measured = measures.finish(lines, notes);
@@ -140,7 +157,22 @@ export async function judgeTable(
     agent,
     { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps), thresholds }, sums },
   ]);
-  return { kind: kind!, isAnyKind, lines, isBad, answers: new Map(answers), notes, ...measured };
+  return { kind: kind!, isAnyKind, lines, hasLabels, isBad, answers: new Map(answers), notes, ...measured };
+}
+
+/** The number of classes among the labels. It reads only until it has seen both. */
+async function classesIn(table: Table, options: RecordOptions): Promise<number> {
+  const seen = new Set<boolean>();
+  for await (const { label } of recordsOf(table, options)) if (label !== null && seen.add(label).size === 2) break;
+  return seen.size;
+}
+
+function unlabelledNote(column: string | undefined): string {
+  const cause =
+    column === undefined
+      ? 'No column has a usual name for labels (--label)'
+      : `The column ${column} lacks good or bad records`;
+  return `${cause}, so the rehearsal only counts. It cannot say what is right, or choose thresholds.`;
 }
 
 /** No member votes on a refused record. The figures take it as rejected by all. */

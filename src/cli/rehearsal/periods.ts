@@ -32,7 +32,7 @@ export function periodsOf(judged: Judged, { values, areDates }: NonNullable<Judg
 }
 
 function partOf(judged: Judged, isIn: (index: number) => boolean): Judged {
-  const { kind, isAnyKind, notes, lines, isBad, amounts } = judged;
+  const { kind, isAnyKind, notes, lines, isBad, hasLabels, amounts } = judged;
   const keeps = (_: unknown, i: number): boolean => isIn(i);
   const answers = Array.from(judged.answers, ([agent, { assessment, sums }]): [Agent, Answers] => {
     const { p, gaps, thresholds } = assessment;
@@ -41,6 +41,7 @@ function partOf(judged: Judged, isIn: (index: number) => boolean): Judged {
   });
   return {
     ...{ kind, isAnyKind, notes, lines: lines.filter(keeps), isBad: isBad.filter(keeps), answers: new Map(answers) },
+    hasLabels,
     ...(amounts && { amounts: amounts.filter(keeps) }),
   };
 }

@@ -10,15 +10,18 @@ const MAX_SHOWN_CONDITION = 50;
 export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
   /** Records on which it fires, also if a stricter rule fires too. */
   readonly fired: number;
-  /** How often it fired rightly: on a good record if its verdict is `approve`, and otherwise on a bad one. */
-  readonly rightly: number;
+  /** How often it fired rightly: on a good record if its verdict is `approve`, and otherwise on a bad one. Absent without labels. */
+  readonly rightly?: number;
   /** Records for which it cannot be computed. */
   readonly failed: number;
   readonly firstFailure?: { readonly line: number; readonly problem: string };
 }
 
 /** All members have the same rules. The figures are those of the first member, which proposes the records. */
-export function ruleFigures({ kind: judgedKind, lines, isBad, answers }: Judged, { rules }: Rulebook): RuleFigures[] {
+export function ruleFigures(
+  { kind: judgedKind, lines, hasLabels, isBad, answers }: Judged,
+  { rules }: Rulebook,
+): RuleFigures[] {
   const { sums } = answers.values().next().value!;
   return rules.flatMap(({ kind, ...rule }) => {
     if (kind !== judgedKind) return [];
@@ -31,7 +34,7 @@ export function ruleFigures({ kind: judgedKind, lines, isBad, answers }: Judged,
     return {
       ...rule,
       fired: labels.length,
-      rightly,
+      ...(hasLabels && { rightly }),
       failed: failures.length,
       ...(failures[0] && { firstFailure: failures[0] }),
     };
@@ -43,11 +46,11 @@ export function showRules(terminal: Terminal, rules: readonly RuleFigures[], rec
     harmless(`${name}: ${shorten(when.replace(/\s+/g, ' '), MAX_SHOWN_CONDITION)}`),
     verdict,
     `${fired} (${percent(fired / records)})`,
-    fired === 0 ? '' : `${rightly} (${percent(rightly / fired)})`,
+    ...(rightly === undefined ? [] : [fired === 0 ? '' : `${rightly} (${percent(rightly / fired)})`]),
     String(failed),
   ]);
-  for (const line of fittingTable(['rule', 'verdict', 'fires', 'rightly', 'fails'], cells, terminal.width))
-    terminal.line(line);
+  const header = ['rule', 'verdict', 'fires', ...(rules[0]?.rightly === undefined ? [] : ['rightly']), 'fails'];
+  for (const line of fittingTable(header, cells, terminal.width)) terminal.line(line);
   for (const { name, failed, firstFailure: first } of rules) {
     if (first === undefined) continue;
     const text = `The rule ${name} fails on ${plural(failed, 'record')}, which no member approves. In line ${first.line}, ${first.problem}`;

@@ -57,7 +57,11 @@ export class LabelRows {
   static async open(file: string, options: RowOptions, say: (text: string) => void): Promise<LabelRows> {
     const read = labelReader(options);
     // Keys keep their spelling, such as 007, and no other column is computed with.
-    const table = await openTable(file, { ...(options.sheet && { sheet: options.sheet }), expects: () => 'text' });
+    const table = await openTable(file, {
+      ...(options.sheet && { sheet: options.sheet }),
+      expects: () => 'text',
+      keepsDecisions: true,
+    });
     const notes = [...table.notes];
     const rows = new LabelRows(table, options, read, notes);
     for (const note of notes) say(note);
