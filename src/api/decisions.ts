@@ -163,7 +163,9 @@ export class DecisionsService {
       ...waitOf(wait, signal),
     };
     const outcome = await this.#service().records.get(isByKey ? { kind, key } : id, options);
-    return proposalOf(namedFor(caller, outcome), request.rulings);
+    const answer = proposalOf(namedFor(caller, outcome), request.rulings);
+    const outvoted = outcome.accepted && caller.roles.includes('read') && this.#service().hasRejected(outcome.id);
+    return outvoted ? Object.assign(answer, { outvoted }) : answer;
   }
 
   async list(request: ListRequest, { caller }: CallContext): Promise<MessageInitShape<typeof ListResponseSchema>> {

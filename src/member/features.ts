@@ -71,6 +71,7 @@ export function createFeatures(core: FeatureHost): Features {
   const forests = createForests(core, () => learning.learner.withholds());
   const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged });
   const screening = new Screening({
+    onVetoed: (vetoed) => policies?.rules?.vetoed(vetoed),
     plainKinds: core.parts.plainKinds,
     clock: core.parts.clock,
     readers: () => core.parts.agent.readers,

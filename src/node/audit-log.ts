@@ -12,8 +12,10 @@ const FORMAT = 1;
 /** A file is full at this size, and each subject keeps so many files. */
 export const AUDIT_LIMITS = { fileBytes: 4 * 1024 * 1024, files: 8 };
 const NEWLINE = 10;
+/** Entries that wait for the disk share one sync, because a client can meet thousands of vetoes a second. One write fills this share of a file at most. */
+const MAX_WRITE_SHARE = 1 / 16;
 
-export const AUDIT_SUBJECTS = ['findings', 'labels', 'reloads', 'clients', 'approvals'] as const;
+export const AUDIT_SUBJECTS = ['findings', 'labels', 'reloads', 'clients', 'approvals', 'vetoes'] as const;
 export type AuditSubject = (typeof AUDIT_SUBJECTS)[number];
 
 /** `client`: a caller of the node; `by` is empty unless it is a named client. `user`: a user of this machine, who ran a command. */
@@ -52,6 +54,7 @@ export function processUser(): Actor {
 /** `log` gets an entry that cannot be written, so that it is not lost. `nowMs`: the system time. */
 export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, limits = AUDIT_LIMITS): Audit {
   let last = Promise.resolve();
+  const waiting = new Map<AuditSubject, { readonly lines: string[]; readonly written: Promise<void> }>();
   return ({ subject, action, via, by, details }) => {
     const line = JSON.stringify({
       format: FORMAT,
@@ -62,12 +65,23 @@ export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, 
       by,
       details,
     });
+    const batch = waiting.get(subject);
+    if (batch !== undefined && (batch.lines.length + 1) * line.length <= MAX_WRITE_SHARE * limits.fileBytes) {
+      batch.lines.push(line);
+      return batch.written;
+    }
+    const lines = [line];
     last = last
-      .then(() => append(home, subject, line, limits))
+      .then(() => {
+        if (waiting.get(subject)?.lines === lines) waiting.delete(subject);
+        return append(home, subject, lines.join('\n'), limits);
+      })
       .catch((error: Error) => {
-        const message = `The change is made, but the audit log lacks it: check the disk and the permissions of ${homePaths(home).audit} (${error.message}). The entry is ${line}`;
-        log({ level: 'warn', code: 'AUDIT_FAILED', message });
+        const problem = `The change is made, but the audit log lacks it: check the disk and the permissions of ${homePaths(home).audit} (${error.message}).`;
+        for (const each of lines)
+          log({ level: 'warn', code: 'AUDIT_FAILED', message: `${problem} The entry is ${each}` });
       });
+    waiting.set(subject, { lines, written: last });
     return last;
   };
 }

@@ -326,7 +326,7 @@ export class RecordService {
       // Otherwise a record that no node takes would tell taken keys from free ones.
       if (repeat.error.data.winner === undefined) {
         this.#requireJudged(record);
-        requireNo(this.#parts.screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal))));
+        requireNo(this.#parts.screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal)), sender.caller));
       }
       throw repeat.error;
     }
@@ -339,13 +339,13 @@ export class RecordService {
     if (key !== undefined) freshness.require('this key is free');
     requireNo(this.#parts.kindGate.refusalOf(record, sender.caller.host));
     this.#requireJudged(record);
-    if (key !== undefined) this.#requireTidyKeyFree(record, key, proposal);
+    if (key !== undefined) this.#requireTidyKeyFree(record, key, proposal, sender.caller);
     if (key !== undefined) pending.add(proposal, sender.caller.owner);
     return repeat;
   }
 
   /** Keys are agreed as they are written. But an export can turn `7001` into `7001.0`, and that payment must not be approved twice. */
-  #requireTidyKeyFree(record: JsonRecord, key: string, proposal: Proposal): void {
+  #requireTidyKeyFree(record: JsonRecord, key: string, proposal: Proposal, caller: Submitter): void {
     const { kernels, archivist, pending, screening, agent } = this.#parts;
     const mask = agent.readers.maskOf(record.kind);
     const written = mask?.open(record)?.key ?? key;
@@ -354,7 +354,7 @@ export class RecordService {
     const hash = recordKey(kernels, record.kind, mask?.keyOf(tidy) ?? tidy);
     const isApproved = archivist.keys.winner(hash) !== undefined;
     if (!isApproved && pending.under(hash).length === 0) return;
-    requireNo(screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal))));
+    requireNo(screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal)), caller));
     const spelling = mask
       ? 'differs only by blanks, unusual characters or a final .0 from another one'
       : `${JSON.stringify(key)} is another spelling of ${JSON.stringify(tidy)}`;

@@ -349,6 +349,11 @@ export class NodeService {
     return imported;
   }
 
+  /** True if this validator has recently voted to reject this record of its own clients. */
+  hasRejected(id: string): boolean {
+    return this.#parts.policies?.rejected.has(id) === true;
+  }
+
   /** The kinds for which this member has a rule with the verdict `veto`. */
   get vetoKinds(): string[] {
     return [...this.#parts.agent.readers.policy.rulebook.vetoes.keys()];

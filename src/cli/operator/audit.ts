@@ -22,7 +22,7 @@ interface AuditOptions {
 export function addAuditCommand(program: Command): void {
   program
     .command('audit')
-    .description('print who changed what at a validator, the oldest first')
+    .description('print who changed what at a validator, and what its vetoes refused, the oldest first')
     .requiredOption('--home <folder>', 'home of the validator, or a backup')
     .addOption(new Option('--subject <subject>', 'print only these changes').choices(AUDIT_SUBJECTS))
     .option('--json', 'print one line of JSON for each entry')

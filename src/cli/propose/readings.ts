@@ -167,6 +167,8 @@ function readingsIn(answer: unknown, url: string): Reading[] {
     if (typeof kind !== 'string' || !isFields(fields)) return refuse();
     // Earlier releases join the fields of a kind's models. Any optional one may then belong to a model that judges without it.
     const each: unknown = models ?? Object.values(Object.groupBy(fields, ({ isOptional }) => String(isOptional)));
+    // Rules alone judge this kind, so the models for other kinds must not stand in.
+    if (Array.isArray(each) && each.length === 0 && isFields(entry.rules)) return [{ kind, fields: [] }];
     return Array.isArray(each) && each.every(isFields)
       ? each.map((own) => ({ kind, fields: own, ...(Array.isArray(windows) && { windows }) }))
       : refuse();

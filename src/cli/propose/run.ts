@@ -25,7 +25,7 @@ const STATUS_MS = 250;
 
 /** By their places in the table, from 0. */
 type PlacedRows = ReadonlyMap<number, Row>;
-type RowResult = Pick<Row, 'cells' | 'earlier' | 'problem' | 'line'>;
+type RowResult = Pick<Row, 'cells' | 'earlier' | 'problem' | 'line'> & { readonly isOutvoted: boolean };
 
 export interface RunOptions {
   readonly terminal: Terminal;
@@ -72,15 +72,15 @@ export async function proposeAll(records: TableRecords, network: Network, option
   const [unsent, results] = [new Map<number, Row>(), new Map<number, RowResult>()];
   let written = 0;
   const write = async (ended: PlacedRows): Promise<void> => {
-    for (const [place, { cells, earlier, problem, line }] of ended)
-      results.set(place, { cells, earlier, problem, line });
+    for (const [place, { cells, earlier, problem, line, answer }] of ended)
+      results.set(place, { cells, earlier, problem, line, isOutvoted: answer?.json.outvoted === true });
     while (results.has(written)) {
       const rows: RowResult[] = [];
       for (; results.has(written) && rows.length < BATCH_RECORDS; results.delete(written++))
         rows.push(results.get(written)!);
       const [cells, before] = [rows.map((row) => row.cells), rows.map((row) => row.earlier)];
       output.write((await reasons?.add(cells, before)) ?? cells);
-      for (const row of cells) tally.add(row);
+      for (const row of rows) tally.add(row.cells, row.isOutvoted);
       for (const { problem, line } of rows) if (problem) problems.add(lineProblem(problem, line));
     }
   };
@@ -142,6 +142,7 @@ export async function proposeAll(records: TableRecords, network: Network, option
 /** Writes the answer with its record, as `pq verify` reads it. */
 function saveProof(folder: string, { record, plain, proposal, cells }: Row, answer: JsonProposal): void {
   const disclosure = plain && { record: plain.record, salt: toBase64(plain.salt) };
-  const whole = { ...answer, record, plain: disclosure, salt: toBase64(proposal!.salt), expireTime: cells.expireTime };
+  const { outvoted: _, ...said } = answer;
+  const whole = { ...said, record, plain: disclosure, salt: toBase64(proposal!.salt), expireTime: cells.expireTime };
   replaceFile(join(folder, `${proposal!.id}.json`), `${JSON.stringify(whole)}\n`, { isDurable: false });
 }

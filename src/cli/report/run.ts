@@ -170,7 +170,7 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, isO
     notFound > 0 && `Not found${kind === undefined ? '' : ` among the records of kind ${kind}`}: ${notFound}.`,
     notFound > 0 &&
       kind !== undefined &&
-      'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros, or added .0 or commas. Imported history gets its labels from pq windows import.',
+      'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros, or added .0 or commas. A record that a veto has refused takes no label: see pq audit --subject vetoes. Imported history gets its labels from pq windows import.',
     notTaken > 0 && `Not taken for other reasons: ${notTaken}.`,
     tally.otherMember > 0 &&
       (isOtherRefused

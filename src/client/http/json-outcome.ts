@@ -19,6 +19,7 @@ export interface JsonProposal {
   readonly votes?: readonly Partial<OutcomeVote>[];
   readonly proof?: string;
   readonly record?: JsonRecord;
+  readonly outvoted?: boolean;
   readonly plainKey?: string;
   readonly plain?: { readonly record: JsonRecord; readonly salt?: string };
   readonly salt?: string;

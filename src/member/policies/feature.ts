@@ -4,8 +4,14 @@ import type { Feature } from '../../node/feature.ts';
 import type { FeatureHost } from '../host.ts';
 import type { OutvotedParts } from './outvoted-rules.ts';
 import { Policies } from './policies.ts';
+import { RuleReports } from './rule-reports.ts';
 
-export function createPolicies({ parts, archivist: { reader }, application }: FeatureHost): Policies | undefined {
+export function createPolicies({
+  parts,
+  archivist: { reader },
+  application,
+  metrics,
+}: FeatureHost): Policies | undefined {
   const { policies, clock, log, store } = parts;
   const { keepBodiesMs = Number.POSITIVE_INFINITY } = application;
   const oldestMs = (): number => {
@@ -26,7 +32,9 @@ export function createPolicies({ parts, archivist: { reader }, application }: Fe
     }
   };
   const commit = (): number => store.lastCommitIndex;
-  return policies && new Policies({ ...policies, clock: stamping, log, oldestMs, commit, decisionOn });
+  if (policies === undefined) return undefined;
+  const rules = new RuleReports({ metrics, audit: parts.audit, policy: () => policies.agent.policy });
+  return new Policies({ ...policies, clock: stamping, log, oldestMs, commit, decisionOn, rules });
 }
 
 export function policiesFeature(policies: Policies, screening: Pick<Screening, 'hasVetoes' | 'vetoAgainst'>): Feature {

@@ -8,9 +8,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Agent } from '../../agent/agent.ts';
 import type { Model } from '../../agent/model.ts';
 import { modelKeyOf } from '../../agent/model-source.ts';
+import { VERDICT } from '../../agent/opinion.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../agent/reasons/reference.ts';
+import { BoundedMap } from '../../bounded-map.ts';
+import { toHex } from '../../bytes.ts';
 import type { Inventory } from '../../disk/inventory.ts';
 import { isPqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
@@ -25,6 +28,7 @@ import { readJson, writeJson } from '../../store/json-file.ts';
 import { KeptModels } from './kept-models.ts';
 import { type OutvotedParts, OutvotedRules, type Stop, stopOf } from './outvoted-rules.ts';
 import { Periods } from './periods.ts';
+import type { RuleReports } from './rule-reports.ts';
 import { VoteLog } from './vote-log.ts';
 
 /** Time between two rounds of syncing, deleting and closing, milliseconds. */
@@ -33,6 +37,8 @@ const UPKEEP_MS = 30_000;
 const MARGIN_MS = 3_600_000;
 /** A lasting failure is logged again after this time, milliseconds. */
 const WARN_AGAIN_MS = 600_000;
+/** So many rejected records are remembered in memory. */
+const MAX_REJECTED = 100_000;
 
 export interface PolicyFiles {
   readonly disk: ArchiveDisk;
@@ -55,12 +61,16 @@ export interface PolicyParts extends PolicyFiles, Pick<OutvotedParts, 'decisionO
   readonly commit: () => number;
   /** The time of the oldest decision whose record may still be kept; 0 if that is unknown. */
   readonly oldestMs: () => number;
+  readonly rules?: RuleReports;
 }
 
 export class Policies {
   readonly periods: Periods;
   readonly votes: VoteLog;
   readonly outvoted: OutvotedRules;
+  readonly rules: RuleReports | undefined;
+  /** The ids of own records that this validator has voted to reject, in hex. A decision omits a vote that came after it. */
+  readonly rejected = new BoundedMap<string, true>(MAX_REJECTED);
   readonly agent: PolicyParts['agent'];
   readonly #parts: PolicyParts;
   /** Keys of the models that have voted since the last upkeep. */
@@ -81,6 +91,7 @@ export class Policies {
     this.agent = parts.agent;
     this.periods = new Periods(parts.disk);
     this.votes = new VoteLog(parts.disk, parts.commit);
+    this.rules = parts.rules;
     this.outvoted = new OutvotedRules(parts);
   }
 
@@ -104,6 +115,7 @@ export class Policies {
     this.#cancel ??= clock.after(UPKEEP_MS, () => this.#upkeep());
     for (const model of this.#ownModels) this.#use(model);
     if (this.#noted === agent.policy.id) return;
+    this.rules?.notePolicy();
     try {
       this.periods.begin(agent.policy, clock.systemMs());
       this.#noted = agent.policy.id;
@@ -133,7 +145,11 @@ export class Policies {
     } catch (error) {
       this.#warn(error);
     }
-    if (basis?.policy.rules !== undefined) this.outvoted.voted(records, basis, isOwn);
+    if (isOwn)
+      for (const { id, verdict } of records) if (verdict === VERDICT.REJECT) this.rejected.set(toHex(id), true);
+    if (basis?.policy.rules === undefined) return;
+    this.outvoted.voted(records, basis, isOwn);
+    this.rules?.voted(records, basis);
   }
 
   /** Takes the arguments of {@link OutvotedRules.executed}. A record that cannot be read must not stop the node. */

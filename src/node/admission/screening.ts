@@ -7,11 +7,12 @@ import type { Payload } from '../../protocol/blocks/payload.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
-import { type ClientName, LABELS_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import { LABELS_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { KindReaders } from '../../records/kind-readers.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import type { Rulebook } from '../../records/rules/rulebook.ts';
 import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
+import type { Submitter } from '../access/scope.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
@@ -23,7 +24,21 @@ const TURN_MS = 5;
 /** Every valid record of a masked kind has these bytes. One search in a payload costs less than a look at each kind. */
 const MASKED_MARK = Buffer.from(MASKED_PREFIX);
 
+/** A client's record that vetoes have refused. */
+export interface Vetoed {
+  readonly client: Submitter;
+  readonly id: Uint8Array;
+  readonly kind: string;
+  /** As the network would get it, so a masked kind has a pseudonym here. */
+  readonly key: string | undefined;
+  /** The vetoes that have fired, or else the one that cannot be computed. */
+  readonly rules: readonly string[];
+  readonly hasFired: boolean;
+}
+
 export interface ScreeningParts {
+  /** The call with the record is answered when the promise resolves. It must not reject. */
+  readonly onVetoed?: (vetoed: Vetoed) => Promise<void> | undefined;
   readonly readers: () => KindReaders;
   readonly plainKinds?: ReadonlySet<string> | undefined;
   readonly reading: Pick<RecordReading, 'scan'>;
@@ -99,6 +114,8 @@ export class Screening {
   readonly #turns = new Map<number, Promise<void>>();
   /** Records that were taken before a restart, and do not count in the windows yet. */
   readonly #resumed: IdentifiedProposal[] = [];
+  /** Resolves when the newest vetoed record is noted. */
+  #noted: Promise<void> | undefined;
 
   constructor(parts: ScreeningParts) {
     this.#parts = parts;
@@ -111,7 +128,7 @@ export class Screening {
   screen(
     payload: Payload,
     places: readonly number[],
-    client: ClientName,
+    client: Submitter,
     refusals: Map<number, Refusal>,
   ): Promise<void> | undefined {
     const { schemas, rulebook } = this.#parts.readers().policy;
@@ -127,7 +144,7 @@ export class Screening {
       return schemas.has(kind) || rulebook.vetoes.has(kind) || (isLeapHeld && windows.setOf(kind) !== undefined);
     });
     if (guarded.length === 0) return undefined;
-    const work = (): Promise<void> => this.#screenEach(payload, guarded, refusals);
+    const work = (): Promise<void> => this.#screenEach(payload, guarded, client, refusals);
     const turn = (this.#turns.get(client.session)?.then(work, work) ?? work()).finally(() => {
       if (this.#turns.get(client.session) === turn) this.#turns.delete(client.session);
     });
@@ -198,8 +215,8 @@ export class Screening {
     for (const i of places) this.#parts.windows.release(kindAt(payload, i), payload.idOf(i));
   }
 
-  /** The refusal that a valid record would get now. It changes nothing. */
-  refusalOf(proposal: IdentifiedProposal, record = this.#read(proposal)): Refusal | undefined {
+  /** The refusal that a valid record gets now. It changes nothing, apart from reporting a veto. */
+  refusalOf(proposal: IdentifiedProposal, client: Submitter, record = this.#read(proposal)): Refusal | undefined {
     const { readers, windows, plainKinds } = this.#parts;
     const plain = readers().plainOf(record);
     if (plain === undefined && isMaskedKind(record.kind)) {
@@ -221,7 +238,13 @@ export class Screening {
       return temporary(vetoRefusal(veto));
     const later = veto && seen && windows.peekAfterStop(proposal, record);
     if (later && !this.#vetoOn(record, later.set, later.values, plain)) return AFTER_STOP;
-    return veto && vetoRefusal(veto);
+    if (veto === undefined) return undefined;
+    const hasFired = veto.problem === undefined;
+    const judged = withWindows(plain ?? record, seen?.set, seen?.values ?? []);
+    const rules = hasFired ? readers().policy.rulebook.firedVetoesOn(judged) : [veto.rule.name];
+    const { key } = recordIn(proposal.proposal);
+    this.#noted = this.#parts.onVetoed?.({ client, id: proposal.id, kind: record.kind, key, rules, hasFired });
+    return vetoRefusal(veto);
   }
 
   /** Vetoes read the plain form of a record that this member has masked. */
@@ -240,7 +263,12 @@ export class Screening {
     return set.windows.some(({ name }, i) => values[i] === 'unknown' && read?.has(name));
   }
 
-  async #screenEach(payload: Payload, places: readonly number[], refusals: Map<number, Refusal>): Promise<void> {
+  async #screenEach(
+    payload: Payload,
+    places: readonly number[],
+    client: Submitter,
+    refusals: Map<number, Refusal>,
+  ): Promise<void> {
     const { windows, windowMs, clock } = this.#parts;
     const kinds = [...new Set(places.map((i) => kindAt(payload, i)))];
     await windows.untilKnown(
@@ -251,6 +279,7 @@ export class Screening {
     const resumed = kinds.some((kind) => this.#needsWindows(kind)) ? this.#resumed.splice(0) : [];
     for (const proposal of resumed)
       if (this.#parts.isPending(proposal.id)) windows.hold(proposal, this.#read(proposal));
+    const notedBefore = this.#noted;
     let turnMs = clock.now();
     for (const i of places) {
       if (clock.now() > turnMs + TURN_MS) {
@@ -259,11 +288,12 @@ export class Screening {
       }
       const proposal = payload.at(i);
       const record = this.#read(proposal);
-      const refusal = windows.leapRefusalOf(record) ?? this.refusalOf(proposal, record);
+      const refusal = windows.leapRefusalOf(record) ?? this.refusalOf(proposal, client, record);
       if (refusal !== undefined) refusals.set(i, refusal);
       // Otherwise each record of one call would find the whole limit unused.
       else if (this.#needsWindows(record.kind)) windows.hold(proposal, record);
     }
+    if (this.#noted !== notedBefore) await this.#noted;
   }
 
   #read({ proposal }: IdentifiedProposal): ReadRecord {

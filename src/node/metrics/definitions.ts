@@ -163,6 +163,14 @@ export const METRICS = {
     undefined,
     ['client', 'code'],
   ),
+  rules_fired_total: counter(
+    'Records on which a rule has fired: at a vote, or as a veto that refused a record of a client.',
+    undefined,
+    ['rule'],
+  ),
+  rules_failed_total: counter('Records for which a rule could not be computed, at the same places.', undefined, [
+    'rule',
+  ]),
   proposals_waiting: gauge(
     'Proposals that wait for a place in a block. It does not count undecided ones in blocks.',
     ({ stats }) => stats.mempool,

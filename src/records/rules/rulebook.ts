@@ -242,9 +242,7 @@ export class Rulebook {
   /** A veto that fires on a record. If none does, a veto that cannot be computed, with its `problem`. Give an own record of a masked kind in its plain form. */
   vetoOn(item: ProposalData): { readonly rule: PolicyRule; readonly problem?: string } | undefined {
     if (!this.vetoes.has(item.kind)) return undefined;
-    const deciding = decidingVeto(this.#byKind.get(item.kind)!).filter(
-      ({ needsPlain }) => !needsPlain || item.data[MASK_FIELD] === undefined,
-    );
+    const deciding = this.#decidingOn(item);
     const { fired = [], failed = [] } = this.#outcomeOf(item, deciding) ?? {};
     const vetoes = deciding.filter(({ verdict }) => verdict === 'veto');
     const firing = vetoes.find(({ name }) => fired.includes(name));
@@ -254,6 +252,19 @@ export class Rulebook {
       if (rule !== undefined) return { rule, problem };
     }
     return this.#lookAlikeIn(item);
+  }
+
+  /** The names of all vetoes that fire on a record for which {@link vetoOn} has found one. */
+  firedVetoesOn(item: ProposalData): string[] {
+    const deciding = this.#decidingOn(item);
+    const { fired = [] } = this.#outcomeOf(item, deciding) ?? {};
+    return deciding.flatMap(({ name, verdict }) => (verdict === 'veto' && fired.includes(name) ? name : []));
+  }
+
+  #decidingOn(item: ProposalData): CompiledRule[] {
+    return decidingVeto(this.#byKind.get(item.kind)!).filter(
+      ({ needsPlain }) => !needsPlain || item.data[MASK_FIELD] === undefined,
+    );
   }
 
   #lookAlikeIn(item: ProposalData): ReturnType<Rulebook['vetoOn']> {
