@@ -1,8 +1,8 @@
 schemas: {masked.card: home:card.schema.json}
 masks:
   masked.card: {open: [amount, ratio], shared: [terminal]}
-lists: {sanctioned: [Mallory]}
+lists: {frozen: [C-4711]}
 rules:
   masked.card:
-    - {when: customer in sanctioned, verdict: veto}
+    - {when: customer in frozen, verdict: veto}
     - {when: amount > 5000, verdict: reject}
