@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { specOf } from '../../src/cli/learning/columns.ts';
+import { keepMasks } from '../../src/home/mask-notes.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { Mask } from '../../src/records/mask.ts';
 import { policyAdvice } from '../../src/records/policy-check.ts';
@@ -10,6 +11,7 @@ import { tryRules } from '../../src/records/rules/trial.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { loadPolicy } from '../../src/validator/policy/policy.ts';
 import { requireApprovals } from '../../src/validator/policy/policy-change.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
 
 const kind = 'masked.pay';
 const folder = mkdtempSync(join(tmpdir(), 'pq-masks-'));
@@ -266,6 +268,9 @@ test('an exact field has pseudonyms with another prefix, and leaves those of oth
   expect(after.pseudonym('shared', 'shop', 'a-1')).toBe(before.pseudonym('shared', 'shop', 'A1'));
   expect(after.pseudonym('shared', 'payee', 'a-1')).toBe('all-4157c13b-GmbL3ic1OK1UlAYob-kbuQ');
   expect(after.pseudonym('shared', 'payee', 'a-1')).not.toBe(after.pseudonym('shared', 'payee', 'A1'));
+  const home = temporaryDirectory();
+  keepMasks(home, new Map([[kind, { mask: before }]]));
+  expect(() => keepMasks(home, new Map([[kind, { mask: after }]]))).toThrow(/data.payee was/);
   const data = before.outer({ kind, data: { payee: 'A1' } }).data;
   expect(() => after.outer({ kind, data }, true)).toThrow(/exact/);
 });

@@ -58,13 +58,14 @@ test('each of many vetoed records has its entry', async () => {
 });
 
 test('pq propose counts the rows that pass against its validator, and their export can try a change', async () => {
-  const amounts = [5, 200, 300, 5000];
+  // With so many rows, some decisions come before the vote of their proposer.
+  const amounts = [5, 300, 5000, ...Array(100).fill(200)];
   write('rows.csv', `ref,amount,customer,terminal\n${amounts.map((each, i) => `=${i},${each},C-1,T-1`).join('\n')}`);
   const { stderr } = await pq(`propose rows.csv --kind ${KIND} --key ref --allow-missing name --api ${urls[0]}`);
-  expect(stderr).toContain('4 rows: 3 APPROVED, 1 REJECTED.');
-  expect(stderr).toMatch(/voted against: 2 rows/);
+  expect(stderr).toContain('103 rows: 102 APPROVED, 1 REJECTED.');
+  expect(stderr).toMatch(/voted against: 101 rows/);
   expect(stderr).not.toContain('origin');
-  expect([await countOf('fired', 'large'), await countOf('fired', 'usual')]).toEqual([3, 1]);
+  expect([await countOf('fired', 'large'), await countOf('fired', 'usual')]).toEqual([102, 1]);
 
   const rules = { [KIND]: [{ when: 'amount > 250 && customer == "C-1"', verdict: 'veto' }, { otherwise: 'approve' }] };
   write('change.yaml', { rules });
@@ -72,6 +73,9 @@ test('pq propose counts the rows that pass against its validator, and their expo
     write('live', (await pq(`decisions --records --api ${urls[0]}${format}`)).stdout);
     expect((await pq('rehearse live --rules change.yaml --out tried.csv')).code).toBe(0);
     const tried = rowsOf(readFileSync(join(folder, 'tried.csv')));
-    expect(tried.map(({ decision }) => decision).sort()).toEqual(['APPROVED', 'APPROVED', 'REFUSED', 'REFUSED']);
+    expect(tried).toHaveLength(103);
+    expect(tried.filter(({ decision }) => decision !== 'APPROVED')).toMatchObject(
+      Array(2).fill({ decision: 'REFUSED' }),
+    );
   }
 });

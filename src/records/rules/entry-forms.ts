@@ -43,8 +43,10 @@ export function transliterationsOf(id: string): string[] {
  * so that `AL-AMIN, Omar` is `Omar Al Amin` too.
  */
 export function nameFormsOf(id: string): string[] {
-  const words = id.split(/[\s,]+/).filter((word) => word !== '');
+  const words = id.match(/[^\s,]+/g) ?? [];
   if (words.length < 2 || !words.every((word) => WORD.test(word))) return [];
-  const comma = id.indexOf(',') + 1;
-  return [words.map(looseForm).sort().join(' '), looseForm(id.slice(comma) + id.slice(0, comma))];
+  const loose = words.map((word) => (/^[a-z]+$/i.test(word) ? word.toUpperCase() : looseForm(word)));
+  const family = id.slice(0, id.indexOf(',') + 1).match(/[^\s,]+/g)?.length ?? 0;
+  const givenFirst = loose.slice(family).join('') + loose.slice(0, family).join('');
+  return [loose.sort().join(' '), givenFirst];
 }

@@ -43,6 +43,10 @@ export function pseudonymLookup(pseudonyms: SortedTexts, key: PseudonymKey): Loo
 export function orPlain(pseudonyms: Lookup, plain: Lookup): Lookup {
   return {
     hasName: () => false,
-    has: (value) => pseudonyms.has(value) || (!PSEUDONYM.test(String(value)) && plain.has(value)),
+    has(value) {
+      const found = pseudonyms.has(value);
+      // A fraction has a pseudonym, although a plain list cannot find it.
+      return found === false && typeof value === 'string' && !PSEUDONYM.test(value) ? plain.has(value) : found;
+    },
   };
 }
