@@ -61,5 +61,5 @@ test('a row of an import keeps its pseudonyms, unless they have another secret',
   const row = maskOf().outer(CARD.plain);
   expect(maskOf().outer(CARD.masked, true)).toEqual(row);
   const foreign = edited(row, { terminal: `all-00000000-${'A'.repeat(22)}` });
-  expect(() => maskOf().outer(foreign, true)).toThrow('another name, mode or shared secret');
+  expect(() => maskOf().outer(foreign, true)).toThrow('another name, mode, exact or shared secret');
 });

@@ -101,7 +101,7 @@ test('a field of a union may fit any choice that declares it', async () => {
 test('a breach names the id of the shared secret, and no key of a hidden map', async () => {
   const { schema, breachOf } = await checkOf(MASK, CARD);
   expect(schema.breachOf({ terminal: `all-00000000-${'A'.repeat(22)}`, _mask: '' })).toBe(
-    `terminal is not masked with the shared secret ${schema.mask.ids.shared}, or has other names`,
+    `terminal is not masked with the shared secret ${schema.mask.ids.shared}, or has other names or exact`,
   );
   for (const account of ['DE89', 'DE89 "3704"'])
     expect(schema.plain.breachOf({ balances: { [account]: 'x' } })).toBe('balances.* must be a number');
