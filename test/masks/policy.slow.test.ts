@@ -274,3 +274,9 @@ test('an exact field has pseudonyms with another prefix, and leaves those of oth
   const data = before.outer({ kind, data: { payee: 'A1' } }).data;
   expect(() => after.outer({ kind, data }, true)).toThrow(/exact/);
 });
+
+test('a look-alike is warned of if a rule reads its window through a computed field', async () => {
+  const set = { kind, fields: { is_new: 'seen == 0' }, windows: { seen: { by: 'payee', over: '1h', value: 'count' } } };
+  const { warnings } = await policyOf({ ...ruled('is_new', 'reject'), windows: [written('fields.json', set)] });
+  expect(warnings).toEqual([expect.stringContaining('window seen')]);
+});

@@ -29,7 +29,7 @@ export async function maskedDoubtsOf(
   rule: PolicyRule,
   { listed, computed, tested }: Reads,
   { mask, plain }: RecordSchema,
-  windows: readonly Window[],
+  { windows, definitions }: { readonly windows: readonly Window[]; readonly definitions: ReadonlyMap<string, string> },
   lists: ReadonlyMap<string, EntryList>,
   lookups: Lists | undefined,
 ): Promise<MaskedDoubts> {
@@ -56,8 +56,9 @@ export async function maskedDoubtsOf(
     );
     guards.push(guardOf(path, lists.get(list)!, lookups!.get(list)!.byField!.get(path)!, mask!));
   }
-  for (const window of windows.filter((each) => [...computed, ...tested].includes(each.name))) {
-    const groups = isOnlyCapped(window, rule) ? [] : [...window.by, ...(window.for ?? [])];
+  const indirect = namesBehind(rule.when, definitions);
+  for (const window of windows.filter((each) => [...computed, ...tested, ...indirect].includes(each.name))) {
+    const groups = isOnlyCapped(window, rule, indirect) ? [] : [...window.by, ...(window.for ?? [])];
     for (const path of new Set([...groups, ...(window.measure === 'distinct' ? [window.field!] : [])])) {
       const way = mask!.isLoose(path) ? await lookAlikeOf(plain!, path) : undefined;
       if (way !== undefined)
@@ -69,10 +70,25 @@ export async function maskedDoubtsOf(
   return { warnings, guards };
 }
 
+/** The words in the computed fields that a condition reads, and in those that these read. */
+function namesBehind(when: string, definitions: ReadonlyMap<string, string>): Set<string> {
+  const wordsOf = (name: string): string[] => definitions.get(name)?.split(/\W+/) ?? [];
+  const names = new Set(when.split(/\W+/).flatMap(wordsOf));
+  // The loop also visits the entries that are added while it runs.
+  for (const name of names) for (const word of wordsOf(name)) names.add(word);
+  return names;
+}
+
 /** True if the rule only stops records when the window is above a limit. Joined ids then stop more, and exact ones would let a client escape. */
-function isOnlyCapped({ name, measure }: Window, { when, verdict }: PolicyRule): boolean {
+function isOnlyCapped(
+  { name, measure }: Window,
+  { when, verdict }: PolicyRule,
+  indirect: ReadonlySet<string>,
+): boolean {
   if (!GROWING.includes(measure) || /!\s*\(|\?|\)\s*[=!]=/.test(when)) return false;
   const operator = verdict === 'approve' ? '<' : '>';
+  // A computed field may use the window in any way.
+  if (indirect.has(name)) return false;
   const guarded = when.replace(new RegExp(String.raw`has\(${name}\)`, 'g'), '');
   const cap = String.raw`(?<=(?:^|&&|\|\|)[\s(]*(?:[\w.]+\s*\+\s*)*)${name}(?:\s*\+\s*[\w.]+)*\s*${operator}`;
   return !new RegExp(String.raw`\b${name}\b`).test(guarded.replace(new RegExp(cap, 'g'), ''));

@@ -165,7 +165,7 @@ export class Rulebook {
         if (needsPlain && verdict !== 'veto')
           throw new PqError('MASK_READ', `The rule ${name} ${need}.`, { kind, rule: name });
         const own = needsPlain ? undefined : await masking!.listsFor(schema.mask, reads.listed, verdict === 'veto');
-        const doubts = await maskedDoubtsOf(rule, reads, schema, windows, lists, own);
+        const doubts = await maskedDoubtsOf(rule, reads, schema, { windows, definitions }, lists, own);
         compiled.push({ ...rule, condition: compiler.compile(name, when, own ?? lists), needsPlain, doubts });
       }
       // A validator goes on voting during a reload.
