@@ -1,4 +1,5 @@
 import json
+import multiprocessing
 import os
 import shutil
 import subprocess
@@ -15,6 +16,7 @@ from conftest import ROOT
 from validator import Validator, free_address
 
 from photon_quasar import PqError, Verifier, connect
+from photon_quasar._http import is_this_machine
 
 GOOD = 1
 UNSURE = 100
@@ -217,6 +219,99 @@ def test_a_pending_answer_can_neither_say_yes_nor_name_another_id(node, act, cod
 def test_a_record_is_found_by_its_id_after_the_timeout(node, key):
     with connect(node.url, token=node.token, genesis=node.genesis, timeout=0) as network:
         assert network.get(network.propose(order(key)).id, wait=30).act == "YES"
+
+
+@pytest.mark.parametrize("is_verified", [False, True])
+def test_forked_processes_get_their_own_answers(node, is_verified):
+    context = multiprocessing.get_context("fork")
+    results = context.Queue()
+
+    def work(amount):
+        with shared:
+            results.put((amount, {shared.propose(order(None, amount)).act for _ in range(5)}))
+
+    with connect(node.url, token=node.token, genesis=node.genesis if is_verified else None) as shared:
+        for amount in (GOOD, BAD) * 2:
+            context.Process(target=work, args=[amount], daemon=True).start()
+        assert sorted(results.get(timeout=90) for _ in range(4)) == [(GOOD, {"YES"})] * 2 + [(BAD, {"NO"})] * 2
+        assert shared.propose(order(None)).act == "YES"
+
+
+@pytest.mark.parametrize(("key", "change"), [("mine", {"records": [order("theirs")]}), (None, {"salts": []})])
+def test_without_genesis_the_answer_for_another_record_is_refused(node, key, change):
+    def mixer(method, request):
+        return node.call(method, **request | change)
+
+    with node.proxy(mixer) as url, pytest.raises(PqError, match="^API_ANSWER"):
+        connect(url).propose(order(key))
+
+
+def test_without_genesis_get_refuses_the_answer_for_another_name(node, network):
+    other = network.propose(order("another name")).raw
+    with node.proxy(lambda *_: other, "Get") as url:
+        for name in ({"id": "0" * 64}, {"kind": "order", "key": "mine"}):
+            with pytest.raises(PqError, match="^API_ANSWER"):
+                connect(url).get(**name)
+
+
+def test_a_batch_is_split_after_413_and_stays_the_same_proposals(node):
+    ids = set()
+
+    def proxy(method, request):
+        if ids and (len(request["records"]) > 2 or any("text" in each["data"] for each in request["records"])):
+            return 413, ""
+        is_first = not ids
+        reply = node.call(method, **request)
+        ids.update(each["id"] for each in reply["results"])
+        return (504, "") if is_first else reply
+
+    with node.proxy(proxy) as url:
+        large, *others = connect(url).propose_many([order(None, text="large")] + [order(None)] * 6)
+    assert large.code == "API_BIG"
+    assert [each.act for each in others] == ["YES"] * 6
+    assert len(ids) == 7
+
+
+@pytest.mark.parametrize(("status", "code"), [(429, "API_UNREACHABLE"), (502, "API_UNREACHABLE"), (501, "API_ANSWER")])
+def test_the_page_of_a_proxy_has_a_code(node, status, code):
+    with node.proxy(lambda *_: (status, "")) as url, pytest.raises(PqError, match=f"^{code}: HTTP {status}"):
+        connect(url, timeout=0).propose(order(None))
+
+
+def test_a_pending_record_is_sent_again_if_the_node_has_forgotten_it(node):
+    pending = {"id": "0" * 64, "state": "PENDING", "act": "NOT_YET"}
+    replies = [(404, "PROPOSAL_UNKNOWN"), {"results": [{"proposal": pending}]}]
+
+    def restarting(method, request):
+        return replies.pop() if replies else node.call(method, **request)
+
+    with node.proxy(restarting, ("Propose", "Get")) as url:
+        assert connect(url).propose(order("forgotten")).act == "YES"
+
+
+def test_get_waits_for_longer_than_one_request(node, network):
+    decided = network.propose(order("late")).raw
+    replies = [decided, decided | {"state": "PENDING", "act": "NOT_YET"}, (404, "PROPOSAL_UNKNOWN")]
+    with node.proxy(lambda *_: replies.pop(), "Get") as url:
+        assert connect(url).get(decided["id"], wait=90).act == "YES"
+
+
+@pytest.mark.parametrize("variable", ["http_proxy", "ALL_PROXY"])
+def test_only_a_node_on_another_machine_is_called_through_the_proxy(node, monkeypatch, variable):
+    for name in ("no_proxy", "http_proxy"):
+        monkeypatch.delenv(name, raising=False)
+        monkeypatch.delenv(name.upper(), raising=False)
+    monkeypatch.setenv(variable, f"http://{free_address()}")
+    assert connect(node.url, token=node.token).propose(order(None)).act == "YES"
+    with node.proxy(lambda method, request: node.call(method, **request)) as url:
+        monkeypatch.setenv(variable, url)
+        assert connect("http://node.invalid").propose(order(None)).act == "YES"
+
+
+def test_all_spellings_of_this_machine_are_known():
+    own = ["localhost", "LOCALHOST.", "a.localhost", "127.0.0.2", "127.1", "::1", "::ffff:127.0.0.1", "0.0.0.0"]
+    others = ["localhost.example", "127.0.0.1.example", "192.0.2.1", ""]
+    assert [host for host in own + others if is_this_machine(host)] == own
 
 
 @pytest.mark.parametrize("language", ["python", "go"])

@@ -6,7 +6,7 @@ import os
 import time
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from pathlib import Path
@@ -17,39 +17,24 @@ import httpx
 
 from ._answers import Answer, Verifier, unverified
 from ._errors import PqError, reading
+from ._http import (
+    MAX_WAIT_SECONDS,
+    PAUSE_SECONDS,
+    HttpNode,
+    PassingError,
+    TooLargeError,
+    check_status,
+    pause,
+    refusal,
+)
 from ._masks import is_masked_kind, is_plain_of, is_pseudonym, needs_mask
 from ._proofs import MAX_PROOF_BYTES, PROOF_FIXED_BYTES, REMEMBERED_CERTIFICATES, require
 from ._records import Json, plain_record
 
 APPROVED_ASKED = 20
 BATCH_RECORDS = 250
-PAUSE_SECONDS = 0.5
-MAX_WAIT_SECONDS = 60
-# The time that a node gets for its answer, beyond `wait`.
-REPLY_SECONDS = 10
-# A stream has a heartbeat after 15 silent seconds.
-SILENCE_SECONDS = 40
 EXPIRY = timedelta(seconds=25)
-# Up to release 0.3.0, a result of a batch has no status. Codes that begin like this stand for 429 and 5xx.
-PASSING_CODES = ("RATE_LIMITED", "MEMPOOL_FULL", "CLOCK_SKEW", "ARCHIVE_DAMAGED", "NODE_", "STORE_")
 NO_NODE = "The answer cannot be read: check the node's address."
-
-
-class PassingError(PqError):
-    """A fault after which the same call can succeed."""
-
-
-def refusal(code: str, message: str, status: int | None) -> PqError:
-    passes = code.startswith(PASSING_CODES) if status is None else status == 429 or status >= 500
-    return (PassingError if passes else PqError)(code, message.removeprefix(f"{code}: "))
-
-
-def check_status(response: httpx.Response) -> None:
-    if response.is_success:
-        return
-    code = response.headers.get("pq-code")
-    message = json.loads(response.read())["message"] if code else f"HTTP {response.status_code}: check the address."
-    raise refusal(code or "API_ANSWER", message, response.status_code)
 
 
 @reading("API_ANSWER", NO_NODE)
@@ -82,18 +67,21 @@ def needs_repeat(result: Answer | PqError, has_key: bool) -> bool:
     return has_key and result.act == "NO" and (result.reason in ("TIMEOUT", "EPOCH") or "copyOf" in result.raw)
 
 
-def pause(deadline: float, seconds: float = PAUSE_SECONDS) -> bool:
-    """Sleeps before a further try. False if no time is left for one."""
-    if time.monotonic() + seconds >= deadline:
-        return False
-    time.sleep(seconds)
-    return True
+def halves(batch: dict[int, Json]) -> list[dict[int, Json]]:
+    items = list(batch.items())
+    return [dict(items[: len(items) // 2]), dict(items[len(items) // 2 :])]
+
+
+def require_about(said: Json, asked: Json) -> None:
+    """Without a genesis document, only this shows that an answer belongs to another call."""
+    is_own = all(said.get(name, value) == value for name, value in asked.items())
+    require(is_own, "API_ANSWER", "The answer is about another record. Check the node's address and its proxy")
 
 
 class Connection:
-    """The calls to one node. `connect` makes it, and threads may share it."""
+    """The calls to one node. `connect` makes it, and threads and forked processes may share it."""
 
-    def __init__(self, http: httpx.Client, verifier: Verifier | None, timeout: float) -> None:
+    def __init__(self, http: HttpNode, verifier: Verifier | None, timeout: float) -> None:
         self._http = http
         self._verifier = verifier
         self._timeout = timeout
@@ -149,6 +137,8 @@ class Connection:
             if id:
                 return self._checked(raw, id=id)
             if not is_masked_kind(kind) or is_pseudonym(key) or not is_pseudonym(raw.get("key")):
+                if not self._verifier:
+                    require_about(raw, name)
                 return self._checked(raw | name)
             if self._verifier and "proof" in raw and "plain" not in raw:
                 message = f"The record is deleted or another member's. Only the node says that its key is {raw['key']}"
@@ -191,7 +181,7 @@ class Connection:
     def _decide(self, batch: dict[int, Json], has_key: bool, reconsider: bool) -> Iterator[tuple[int, Any]]:
         """Yields the place and the last result of each record."""
         deadline = time.monotonic() + self._timeout
-        known = {place: {"record": record} for place, record in batch.items()}
+        known: dict[int, Json] = {place: {"record": record} for place, record in batch.items()}
         for place, masked in self._masked(batch, deadline):
             if isinstance(masked, PqError):
                 del batch[place]
@@ -199,19 +189,37 @@ class Connection:
             else:
                 known[place] = masked
         # Without a key, only the same salt and expiry make a repeated call the same proposal.
-        salts = {} if has_key else {place: b64encode(os.urandom(16)).decode() for place in batch}
-        expiry = (datetime.now(UTC) + EXPIRY).isoformat(timespec="milliseconds")
+        if not has_key:
+            for place in batch:
+                known[place]["salt"] = b64encode(os.urandom(16)).decode()
+        yield from self._propose({place: known[place] for place in batch}, has_key, reconsider, deadline)
+
+    def _propose(
+        self, batch: dict[int, Json], has_key: bool, reconsider: bool, deadline: float, sent_expiry: str | None = None
+    ) -> Iterator[tuple[int, Any]]:
+        """`batch` has each record with its own values. `sent_expiry` is given if the node may have these records."""
+        expiry = sent_expiry or (datetime.now(UTC) + EXPIRY).isoformat(timespec="milliseconds")
         while batch:
-            request: Json = {"records": [known[place]["record"] for place in batch], "reconsider": reconsider}
+            request: Json = {"records": [each["record"] for each in batch.values()], "reconsider": reconsider}
             if not has_key:
-                request |= {"salts": [salts[place] for place in batch], "expireTime": expiry}
-            reply = self._send(request, deadline)
+                request |= {"salts": [each["salt"] for each in batch.values()], "expireTime": expiry}
+            try:
+                reply = self._send(request, deadline)
+            except TooLargeError as error:
+                if len(batch) == 1:
+                    yield next(iter(batch)), error
+                    return
+                kept = sent_expiry if error.is_first_try else expiry
+                for half in halves(batch):
+                    yield from self._propose(half, has_key, reconsider, time.monotonic() + self._timeout, kept)
+                return
+            sent_expiry = expiry
             with reading("API_ANSWER", NO_NODE):
                 reply["certificates"] = [b64decode(each) for each in reply.get("certificates", [])]
             for row, place in enumerate(list(batch)):
-                own = {} if has_key else {"salt": salts[place], "expireTime": expiry}
+                own = batch[place] if has_key else batch[place] | {"expireTime": expiry}
                 try:
-                    result: Answer | PqError = self._result(reply, row, own | known[place], deadline)
+                    result: Answer | PqError = self._result(reply, row, own, deadline)
                 except PqError as error:
                     result = error
                 if not needs_repeat(result, has_key) or time.monotonic() + PAUSE_SECONDS >= deadline:
@@ -226,6 +234,13 @@ class Connection:
         while due:
             try:
                 reply = self._call("Mask", {"records": list(due.values())}, deadline)
+            except TooLargeError as error:
+                if len(due) == 1:
+                    yield next(iter(due)), error
+                    return
+                for half in halves(due):
+                    yield from self._masked(half, time.monotonic() + self._timeout)
+                return
             except PqError as error:
                 # Nodes up to release 0.3.0 have no masks.
                 if error.code != "API_PATH":
@@ -247,10 +262,16 @@ class Connection:
         if kind in self._plain_kinds:
             return False
         request = {"kind": kind, "decision": "APPROVED", "pageSize": APPROVED_ASKED, "votes": True}
-        with suppress(PqError), reading("API_ANSWER", NO_NODE):
-            records = [each["record"] for each in self._call("List", request).get("proposals", []) if "record" in each]
-            if records and not any(map(needs_mask, records)):
-                return True
+        try:
+            with reading("API_ANSWER", NO_NODE):
+                page = self._call("List", request).get("proposals", [])
+                records = [each["record"] for each in page if "record" in each]
+                if records and not any(map(needs_mask, records)):
+                    return True
+        except PqError as error:
+            # Without an answer, a masked kind must not be taken for a plain one.
+            if isinstance(error, PassingError):
+                raise
         self._plain_kinds.add(kind)
         return False
 
@@ -293,18 +314,43 @@ class Connection:
         elif self._verifier and raw["state"] == "FINAL":
             raw = self._get({"id": raw["id"]}, deadline, deadline)
         while raw["state"] != "FINAL" and time.monotonic() < deadline:
-            with suppress(PassingError):
-                raw = self._get({"id": raw["id"]}, deadline, deadline)
+            raw = self._newer(raw, deadline)
             if raw["state"] != "FINAL" and not pause(deadline):
                 break
+        if not self._verifier:
+            require_about(raw, {"kind": own["record"]["kind"], "key": own["record"].get("key")})
+            require_about(result, {"salt": own["salt"]} if "salt" in own else {})
         # The caller's values come last, so the node cannot answer with the proof of another record.
         given = {name: result[name] for name in ("salt", "expireTime") if name in result}
         if "plain" not in own:
             raw.pop("plainKey", None)
         return self._checked(given | raw | own, proof=proof)
 
+    def _newer(self, pending: Json, deadline: float) -> Json:
+        try:
+            return self._get({"id": pending["id"]}, min(deadline, time.monotonic() + MAX_WAIT_SECONDS), deadline)
+        except PassingError:
+            return pending
+        except PqError as error:
+            if error.code != "PROPOSAL_UNKNOWN":
+                raise
+            # A node that has restarted may have forgotten the record, which is then sent again.
+            raise PassingError(error.code, error.message) from error
+
     def _get(self, name: Json, wait_until: float, deadline: float | None = None) -> Json:
-        return self._call("Get", name | {"proof": bool(self._verifier), "rulings": True}, deadline, wait_until)
+        request = name | {"proof": bool(self._verifier), "rulings": True}
+        while True:
+            is_last = wait_until - time.monotonic() <= MAX_WAIT_SECONDS
+            try:
+                raw = self._call("Get", request, deadline, wait_until)
+                if not self._verifier and "id" in name:
+                    require_about(raw, {"id": name["id"].lower()})
+                if is_last or raw["state"] == "FINAL":
+                    return raw
+            except PqError as error:
+                if is_last or error.code != "PROPOSAL_UNKNOWN":
+                    raise
+            pause(wait_until)
 
     def _followed(self, raw: Json, kind: str | None) -> Answer:
         try:
@@ -340,7 +386,7 @@ class Connection:
 
     def _events(self, query: Json) -> Iterator[tuple[str, Json]]:
         given = {name: value for name, value in query.items() if value}
-        with self._http.stream("GET", "/events", params=given, timeout=SILENCE_SECONDS) as response:
+        with self._http.events(given) as response:
             check_status(response)
             event = ""
             rest = b""
@@ -357,21 +403,7 @@ class Connection:
     @reading("API_ANSWER", NO_NODE)
     def _call(self, method: str, request: Json, deadline: float | None = None, wait_until: float = 0) -> Json:
         deadline = deadline or max(wait_until, time.monotonic() + self._timeout)
-        while True:
-            wait = min(max(wait_until - time.monotonic(), 0.001), MAX_WAIT_SECONDS)
-            body = request | {"wait": f"{wait:.3f}s"} if wait_until else request
-            try:
-                response = self._http.post(f"/pq.v1.Decisions/{method}", json=body, timeout=wait + REPLY_SECONDS)
-                check_status(response)
-                return dict(response.json())
-            except httpx.RequestError as error:
-                if not pause(deadline):
-                    message = f"No answer from {self._http.base_url} ({error}). The call may have arrived."
-                    raise PassingError("API_UNREACHABLE", message) from error
-            except PassingError:
-                seconds = response.headers.get("retry-after", "")
-                if not pause(deadline, int(seconds) if seconds.isdecimal() else PAUSE_SECONDS):
-                    raise
+        return self._http.call(method, request, deadline, wait_until)
 
 
 def connect(
@@ -387,15 +419,9 @@ def connect(
     `timeout` is the number of seconds for which a call waits and is repeated. `tls` can hold your own certificates.
     """
     verifier = genesis if genesis is None or isinstance(genesis, Verifier) else Verifier(genesis)
-    headers = {"authorization": f"Bearer {token.strip()}"} if token else {}
-    address = httpx.URL()
-    with suppress(httpx.InvalidURL, TypeError):
-        address = httpx.URL(url)
-    if address.scheme not in ("http", "https"):
-        raise PqError("API_URL", f"Give the URL of one node, like http://127.0.0.1:8101, not {url}.")
-    limits = httpx.Limits(max_connections=None)
+    http = HttpNode(url, token, tls)
     with ExitStack() as cleanup:
-        http = cleanup.enter_context(httpx.Client(base_url=url, headers=headers, verify=tls or True, limits=limits))
+        cleanup.callback(http.close)
         connection = Connection(http, verifier, timeout)
         cleanup.pop_all()
     return connection
