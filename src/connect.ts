@@ -60,7 +60,10 @@ export interface ConnectOptions extends OpenOptions {
   readonly token?: string;
   /** The token for each URL, because each member makes its own. A URL that is not named here gets `token`. */
   readonly tokens?: Readonly<Record<string, string>>;
-  /** Sends the requests in place of the global `fetch`. For a client certificate in Node.js, use `fetchWithCertificate`. */
+  /**
+   * Sends the requests in place of the global `fetch`. For a client certificate in Node.js, use `fetchWithCertificate`. Your own function
+   * should use HTTP/1.1, or it may keep using a dead connection.
+   */
   readonly fetch?: Fetch;
   /**
    * The parsed genesis document, from a source that you trust. Then no node needs to be trusted: the proof of every decision is checked

@@ -8,6 +8,7 @@ import {
   MAX_STREAMS,
   PROBE_AFTER_MS,
   REQUEST_TIMEOUT_MS,
+  REUSE_SECONDS,
   STOP_GRACE_MS,
 } from '../client/limits.ts';
 import { connectionsAllowed } from '../descriptors.ts';
@@ -64,6 +65,7 @@ export async function listen(
   const http1 = createServer(timeouts, (request, response) => {
     // With this listener, Node.js leaves the connection of a silent stream open. It still ends if the client has stopped reading.
     response.on('timeout', () => response.writableLength > 0 && response.destroy());
+    response.setHeader('keep-alive', `timeout=${REUSE_SECONDS}`);
     handler(request, response);
   });
   http1.timeout = idleTimeoutMs;

@@ -42,6 +42,11 @@ export const MAX_RECEIVED_BYTES = 64 * 1024 * 1024;
 export const REQUEST_TIMEOUT_MS = 20_000;
 /** A connection without any traffic ends after this time, unless its client waits for an answer or follows a stream. */
 export const IDLE_TIMEOUT_MS = 2 * MAX_WAIT_MS;
+/**
+ * Clients are told to reuse an idle connection only for this time. Node.js takes off two seconds, which leaves less than any call
+ * waits. So once a call has failed on a dead connection, no other idle one is left for the next try.
+ */
+export const REUSE_SECONDS = 6;
 /** Silence after which TCP asks whether the client is still there. */
 export const PROBE_AFTER_MS = 30_000;
 /** How long running answers may take when the node stops. */

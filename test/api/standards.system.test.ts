@@ -10,7 +10,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { Health, HealthCheckResponse_ServingStatus as Status } from '../../src/api/gen/grpc/health/v1/health_pb.ts';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
-import { IDLE_TIMEOUT_MS } from '../../src/client/limits.ts';
+import { REUSE_SECONDS } from '../../src/client/limits.ts';
 import { Agent, connect as connectApi, fetchWithCertificate, startNode } from '../../src/index.ts';
 import { mainFile } from '../cli/program.ts';
 import { ask, testApi } from './calls.ts';
@@ -181,8 +181,8 @@ describe('the API', () => {
     expect(components.schemas.ProposeRequest).not.toHaveProperty('additionalProperties');
   });
 
-  it('keeps an idle connection open for longer than a proxy reuses it', async () => {
+  it('tells clients to reuse an idle connection only briefly', async () => {
     const { headers } = await ask(`${(await testApi()).url}/healthz`, { headers: { connection: 'keep-alive' } });
-    expect(headers['keep-alive']).toBe(`timeout=${IDLE_TIMEOUT_MS / 1000}`);
+    expect(headers['keep-alive']).toBe(`timeout=${REUSE_SECONDS}`);
   });
 });

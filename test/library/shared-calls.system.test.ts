@@ -190,3 +190,61 @@ test('each URL gets only its own token', async () => {
   ]);
   await expect(connect(network.urls, { tokens })).rejects.toMatchObject({ code: 'API_URL' });
 });
+
+const page = (status: number) => new Response('<html>An error page of a proxy</html>', { status });
+
+test.each([429, 502, 503, 504])(
+  "after a proxy's %i, a record without a key is sent again as the same proposal",
+  async (status) => {
+    const { connection, calls } = await watched(async (method, send) => {
+      const response = await send();
+      return method === 'Propose' && calls.length < 3 ? page(status) : response;
+    });
+    expect(await connection.propose({ kind: 'loan', data: { amount: 1 } })).toMatchObject(YES);
+    expect(calls).toHaveLength(3);
+    expect(new Set(calls.map(({ salt, expireTime }) => salt + expireTime)).size).toBe(1);
+  },
+);
+
+test("after a proxy's 502, only a kind without a veto goes to the second URL", async () => {
+  let failures = 3;
+  const { connection, calls } = await watched(async (method, send, host) =>
+    method === 'Propose' && host === 'first.test' && failures-- > 0 ? page(502) : send(),
+  );
+  expect(await connection.propose(order('plain after 502', 1, 'loan'))).toMatchObject(YES);
+  expect(calls.splice(0).map(({ host }) => host)).toEqual(['first.test', 'second.test']);
+  expect(await connection.propose(order('vetoed after 502'))).toMatchObject(YES);
+  expect(calls.map(({ host }) => host)).toEqual(['first.test', 'first.test', 'first.test']);
+});
+
+test('records stay at the first URL while its rate limit hides the vetoes', async () => {
+  const { connection, calls } = await watched(
+    async (method, send, host) => (method === 'Status' && host === 'first.test' ? page(429) : send()),
+    { failover: undefined },
+  );
+  expect(await connection.propose(order('hidden vetoes'))).toMatchObject(YES);
+  expect(calls.map(({ host }) => host)).toEqual(['first.test']);
+});
+
+test('a call that waits for nothing outlasts a short rate limit, and a wrong server fails at once', async () => {
+  const answers = [];
+  const { connection } = await watched(async (_, send) => answers.shift() ?? send());
+  answers.push(page(503), page(429));
+  expect(await connection.listReviews()).toMatchObject({ cases: [] });
+  answers.push(page(501));
+  await expect(connection.listReviews()).rejects.toMatchObject({ code: 'API_ANSWER' });
+});
+
+test("after a proxy's 413, an overload of one half leaves the other half with its proposals", async () => {
+  const busy = Response.json({ message: 'NODE_BUSY: Too many calls wait.' }, { status: 429 });
+  const answers = [page(413), undefined, busy];
+  const { connection, calls } = await watched(
+    async (method, send) => (method === 'ProposeMany' && answers.shift()) || send(),
+  );
+  const expiryMs = Date.now() + 25_000;
+  const records = [1, 2, 3, 4].map((amount) => ({ kind: 'loan', data: { amount } }));
+  const outcomes = await Promise.all(records.map((record) => connection.propose(record, { expiryMs })));
+  expect(outcomes).toMatchObject([YES, YES, YES, YES]);
+  const amounts = calls.flatMap((call) => call.records ?? call.record ?? []).map(({ data }) => data.amount);
+  expect(amounts.toSorted()).toEqual([1, 1, 2, 2, 3, 3, 3, 4, 4, 4]);
+});

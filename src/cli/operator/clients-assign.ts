@@ -1,5 +1,7 @@
 /** `pq clients assign`: gives a client its records back. */
+
 import type { Command } from 'commander';
+import { sendInParts } from '../../client/http/proxy-answers.ts';
 import { EXIT, UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';
@@ -46,14 +48,15 @@ async function assign(client: string, named: readonly string[], options: AssignO
   const { nodes } = await findTarget({ ...options, api: [] });
   const problems = new Terminal(process.stderr, process.env);
   let assigned = 0;
-  for (let from = 0; from < all.length; from += RECORDS_PER_CALL) {
-    const records = all.slice(from, from + RECORDS_PER_CALL);
+  const assign = async (records: readonly string[]): Promise<void> => {
     const { results } = await nodes[0]!.call<JsonAnswer>('AssignRecords', { client, records, kind, force }, CALL_MS);
     for (const [i, { code, message }] of results.entries()) {
       if (code === undefined) assigned += 1;
       else problems.line(harmless(`${records[i]}  ${code}: ${message}`));
     }
-  }
+  };
+  for (let from = 0; from < all.length; from += RECORDS_PER_CALL)
+    await sendInParts(all.slice(from, from + RECORDS_PER_CALL), assign);
   new Terminal(process.stdout, process.env).line(
     `Assigned ${assigned} of ${plural(all.length, 'record')} to ${client}.`,
   );

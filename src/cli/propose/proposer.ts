@@ -8,6 +8,7 @@ import { UNPROVEN } from '../../client/http/connection.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../client/http/json-outcome.ts';
 import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../client/http/outcome-checker.ts';
+import { sendInParts } from '../../client/http/proxy-answers.ts';
 import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import { isRetried } from '../../codes.ts';
@@ -189,25 +190,30 @@ export class Proposer {
       isUsable(row) ? row.proposal!.expiryMs : newExpiryMs,
     )) {
       for (const row of group) row.follow(isUsable(row) ? row.proposal! : row.proposalUntil(expiryMs), 'find');
-      const request = {
-        records: group.map(({ record }) => record),
-        salts: group.map(({ proposal }) => toBase64(proposal!.salt)),
-        expireTime: new Date(expiryMs).toISOString(),
-      };
-      const { results } = await attempt.node.call<{ results?: JsonResult[] }>(
-        'ProposeMany',
-        request,
-        WAIT_MS,
-        attempt.signal,
-      );
-      if (results?.length !== group.length) {
-        throw new PqError('API_ANSWER', `${attempt.node.url} did not answer for each record: check the address.`);
-      }
-      // The network allows less time, or its clock is behind.
-      if (results.some(({ code }) => code === 'PROPOSAL_EXPIRY_FAR'))
-        this.#lifetimeMs = Math.max(MIN_LIFETIME_MS, (expiryMs - nowMs) / 2) | 0;
-      for (const [i, row] of group.entries()) await this.#sent(attempt, row, results[i]!);
+      await sendInParts(group, (part) => this.#sendBatch(attempt, part, expiryMs, expiryMs - nowMs));
     }
+  }
+
+  async #sendBatch(attempt: Attempt, rows: readonly Row[], expiryMs: number, lifetimeMs: number): Promise<void> {
+    const { node, signal } = attempt;
+    const request = {
+      records: rows.map(({ record }) => record),
+      salts: rows.map(({ proposal }) => toBase64(proposal!.salt)),
+      expireTime: new Date(expiryMs).toISOString(),
+    };
+    const { results } = await node
+      .call<{ results?: JsonResult[] }>('ProposeMany', request, WAIT_MS, signal)
+      .catch((error: unknown) => {
+        if (rows.length > 1 || !isPqError(error, 'API_BIG')) throw error;
+        return { results: [{ code: error.code, message: error.message } as JsonResult] };
+      });
+    if (results?.length !== rows.length) {
+      throw new PqError('API_ANSWER', `${node.url} did not answer for each record: check the address.`);
+    }
+    // The network allows less time, or its clock is behind.
+    if (results.some(({ code }) => code === 'PROPOSAL_EXPIRY_FAR'))
+      this.#lifetimeMs = Math.max(MIN_LIFETIME_MS, lifetimeMs / 2) | 0;
+    for (const [i, row] of rows.entries()) await this.#sent(attempt, row, results[i]!);
   }
 
   async #sent(attempt: Attempt, row: Row, result: JsonResult): Promise<void> {

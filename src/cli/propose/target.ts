@@ -7,6 +7,7 @@ import { AnswerVerifier, idOf, type Submission } from '../../client/http/answer-
 import { fetchWithCertificate } from '../../client/http/certificate-fetch.ts';
 import { type Fetch, HttpNode } from '../../client/http/http-node.ts';
 import { MaskCalls } from '../../client/http/mask-calls.ts';
+import { isRateLimited } from '../../client/http/proxy-answers.ts';
 import { isUndeclared } from '../../client/http/veto-kinds.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
@@ -167,7 +168,9 @@ export async function reachTarget({ nodes, genesis: file }: Target): Promise<Net
   const asked = await Promise.allSettled(nodes.map((node) => node.call<JsonStatus>('Status', {}, 0)));
   const statuses = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
   const [first] = statuses;
-  if (first === undefined) throw (asked[0] as PromiseRejectedResult).reason;
+  const { reason } = asked[0] as Partial<PromiseRejectedResult>;
+  // A node behind a rate limit is not down, and the others would not apply its vetoes.
+  if (first === undefined || isRateLimited(reason)) throw reason;
   if (statuses.some(({ chainId }) => chainId !== (verifier ?? first).chainId)) {
     const message = `The nodes do not all belong to ${file === undefined ? 'one network' : `the network of ${file}`}: check --api and --genesis.`;
     throw new PqError('CLIENT_OTHER_CHAIN', message);

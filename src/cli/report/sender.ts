@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HttpNode } from '../../client/http/http-node.ts';
+import { sendInParts } from '../../client/http/proxy-answers.ts';
 import { isRetried } from '../../codes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { memberNameOf, ownIdOf } from './own-ids.ts';
@@ -114,9 +115,14 @@ export class LabelSender {
 
   async #call(labels: readonly JsonLabel[]): Promise<readonly JsonResult[]> {
     const { publish, sample, anyMember, signal } = this.#options;
-    const request = { labels, publish, sample, ...(this.#knowsOwnKeys && { anyMember }) };
-    const { results = [] } = await this.#node.call<JsonAnswer>('ReportMany', request, CALL_MS, signal);
-    if (results.length === labels.length) return results;
-    throw new PqError('API_ANSWER', `${this.#node.url} has not answered each label: check the address.`);
+    const all: JsonResult[] = [];
+    await sendInParts(labels, async (part) => {
+      const request = { labels: part, publish, sample, ...(this.#knowsOwnKeys && { anyMember }) };
+      const { results = [] } = await this.#node.call<JsonAnswer>('ReportMany', request, CALL_MS, signal);
+      if (results.length !== part.length)
+        throw new PqError('API_ANSWER', `${this.#node.url} has not answered each label: check the address.`);
+      all.push(...results);
+    });
+    return all;
   }
 }

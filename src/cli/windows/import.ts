@@ -3,6 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
+import { sendInParts } from '../../client/http/proxy-answers.ts';
 import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../client/limits.ts';
 import { isPqError } from '../../errors.ts';
 import { Column } from '../../records/column.ts';
@@ -109,10 +110,10 @@ export async function importTable(file: string, options: ImportOptions, around: 
       if ('code' in row) continue;
       bytes += row.bytes;
       if (batch.push(row) < MAX_BATCH && bytes < MAX_REQUEST_BYTES / 4) continue;
-      await send(batch);
+      await sendInParts(batch, send);
       [batch, bytes] = [[], 0];
     }
-    if (batch.length > 0) await send(batch);
+    if (batch.length > 0) await sendInParts(batch, send);
   } catch (error) {
     failure = { error };
   }

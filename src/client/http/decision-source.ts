@@ -5,7 +5,7 @@ import { parseCursor } from '../../protocol/cursor.ts';
 import type { Heartbeat } from '../events.ts';
 import type { FinalOutcome } from '../outcome.ts';
 
-/** Codes after which the same node may deliver later. `API_ANSWER` is the error page of a proxy whose node is down. */
+/** Codes after which the same node may deliver later. `API_ANSWER` may be the page of a proxy that has lost its route to the node. */
 const TEMPORARY =
   /^(?:API_UNREACHABLE|API_ANSWER|NODE_|RATE_LIMITED|CLOCK_SKEW|HISTORY_|SIGNER_|OWN_|ARCHIVE_DAMAGED|PROOF_NONE)/;
 

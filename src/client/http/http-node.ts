@@ -1,5 +1,8 @@
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
+import { http1Fetch } from './http1-fetch.ts';
+import { pause } from './overload.ts';
+import { isRepeatedAtProxy, proxyError } from './proxy-answers.ts';
 
 /** Milliseconds that a node may take beyond the time that the request lets it wait. After that, the request fails. */
 const GRACE_MS = 5_000;
@@ -37,29 +40,22 @@ export class HttpNode {
     this.url = url.replace(/\/+$/, '');
     this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
     // A browser's fetch fails if it is called as a method of another object.
-    this.#fetch = (target, init) => (send ?? fetch)(target, init);
+    this.#fetch = (target, init) => (send ?? http1Fetch)(target, init);
   }
 
   /**
    * Calls a method of the service `Decisions`. `waitMs`: how long the request lets the node wait. Throws the node's code, `API_UNREACHABLE`
-   * when no answer came, and the reason of `signal` when it was aborted.
+   * when no answer of the node came, and the reason of `signal` when it was aborted.
    */
   async call<Answer>(method: string, request: object, waitMs: number, signal?: AbortSignal): Promise<Answer> {
-    const timeout = AbortSignal.timeout(waitMs + GRACE_MS);
-    const response = await this.#fetch(`${this.url}/pq.v1.Decisions/${method}`, {
-      method: 'POST',
-      headers: { ...this.#headers, 'content-type': 'application/json' },
-      body: JSON.stringify(request),
-      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
-    }).catch((cause: unknown) => this.#gone(cause, signal));
-    return (await this.#read(response, signal)) as Answer;
+    const headers = { ...this.#headers, 'content-type': 'application/json' };
+    const init = { method: 'POST', headers, body: JSON.stringify(request) };
+    return (await this.#request('/pq.v1.Decisions/', method, init, waitMs, signal)) as Answer;
   }
 
   /** The JSON at a path such as `/v1/kinds`. Throws as {@link call}. */
-  async get(path: string): Promise<unknown> {
-    const init = { headers: this.#headers, signal: AbortSignal.timeout(GRACE_MS) };
-    const response = await this.#fetch(this.url + path, init).catch((cause: unknown) => this.#gone(cause, undefined));
-    return this.#read(response, undefined);
+  get(path: string): Promise<unknown> {
+    return this.#request(path, '', { headers: this.#headers }, 0);
   }
 
   /** The events at `path` as text: each chunk is what has arrived. Throws as {@link call}, also when the node falls silent. */
@@ -90,6 +86,29 @@ export class HttpNode {
     }
   }
 
+  /** `method` is empty for a GET. */
+  async #request(
+    path: string,
+    method: string,
+    init: Omit<Parameters<Fetch>[1], 'signal'>,
+    waitMs: number,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
+    for (let repeats = 0; ; repeats++) {
+      const timeout = AbortSignal.timeout(waitMs + GRACE_MS);
+      const response = await this.#fetch(this.url + path + method, {
+        ...init,
+        signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+      }).catch((cause: unknown) => this.#gone(cause, signal));
+      try {
+        return await this.#read(response, signal);
+      } catch (error) {
+        if (!isRepeatedAtProxy(error, method, repeats)) throw error;
+      }
+      await pause(repeats, signal);
+    }
+  }
+
   async #read(response: Response, signal: AbortSignal | undefined): Promise<unknown> {
     const text = await response.text().catch((cause: unknown) => this.#gone(cause, signal));
     const body = parse(text);
@@ -103,8 +122,7 @@ export class HttpNode {
       throw new PqError(named, `${this.url} does not know this call: check the URL, or upgrade this node.`, data);
     if (named === 'API_TOKEN') throw new PqError(named, `${this.url}: ${message ?? String(body?.message)}`, data);
     if (named) throw new PqError(named, message ?? String(body?.message), data);
-    const what = `${this.url} answered with HTTP ${response.status}, which no node does: check the address.`;
-    throw new PqError('API_ANSWER', what, data);
+    throw proxyError(this.url, response.status);
   }
 
   #gone(cause: unknown, signal: AbortSignal | undefined): never {

@@ -1,12 +1,14 @@
 /** Has a client's own node mask its records, and knows which kinds must stay at that node. It runs in a browser too. */
 import { isMaskedKind, MASK_FIELD, needsMask, type Plain } from '../../app/masked-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
+import { isRetried } from '../../codes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { bytesOf } from './answer-fields.ts';
 import { commitsTo } from './answer-verifier.ts';
 import type { HttpNode } from './http-node.ts';
-import { isRefusedByGateway, MAX_SHARED_RECORDS } from './record-sender.ts';
+import { isRefusedByGateway } from './proxy-answers.ts';
+import { MAX_SHARED_RECORDS } from './record-sender.ts';
 import { SharedCalls } from './shared-calls.ts';
 
 /** A record as the network gets it. `plain` is absent if the node has left the record as it was. */
@@ -75,7 +77,7 @@ export class MaskCalls {
 
   /** As {@link keepsAny}, for all kinds of the node. Undefined if the node does not list them. */
   async hasMasks(): Promise<boolean | undefined> {
-    const kinds = await this.#kinds();
+    const kinds = await this.#kinds().catch(() => undefined);
     return kinds && this.keepsAny(kinds.map((each) => each?.kind));
   }
 
@@ -104,6 +106,8 @@ export class MaskCalls {
       if (answer?.results?.[0]?.code === UNUSED.code) this.#plainKinds.add(kind);
       return answer?.results ?? [];
     } catch (error) {
+      if (isPqError(error, 'API_BIG') && records.length === 1)
+        return [{ code: error.code, message: error.message, status: 413 }];
       const isEarlier = isPqError(error, 'API_PATH');
       // Behind a gateway that does not pass the call on, a node with a mask refuses the plain record itself.
       if (!isEarlier && !isRefusedByGateway(error)) throw error;
@@ -117,7 +121,7 @@ export class MaskCalls {
     const kinds = await this.#kinds();
     if (kinds?.find((each) => each?.kind === kind)?.schema?.properties?.[MASK_FIELD] !== undefined) return true;
     const request = { kind, decision: 'APPROVED', pageSize: APPROVED_ASKED, votes: true };
-    const page = await this.#node.call<JsonPage | null>('List', request, 0, signal).catch(() => undefined);
+    const page = await this.#node.call<JsonPage | null>('List', request, 0, signal).catch(unlessPassing);
     const records = page?.proposals?.flatMap(({ record }) => record ?? []) ?? [];
     if (records.length > 0 && !records.some(needsMask)) return true;
     if (kinds !== undefined) this.#plainKinds.add(kind);
@@ -125,7 +129,12 @@ export class MaskCalls {
   }
 
   async #kinds(): Promise<readonly JsonKind[] | undefined> {
-    const kinds = await this.#node.get('/v1/kinds').catch(() => undefined);
+    const kinds = await this.#node.get('/v1/kinds').catch(unlessPassing);
     return Array.isArray(kinds) ? kinds : undefined;
   }
+}
+
+/** Ignores a refusal. A question that got no answer must be repeated, or a masked kind could be taken for a plain one. */
+function unlessPassing(error: unknown): undefined {
+  if (isPqError(error) && isRetried(error.code, 'call')) throw error;
 }

@@ -7,6 +7,7 @@ import type { Submission } from './answer-verifier.ts';
 import type { HttpNode } from './http-node.ts';
 import { durationOf, type JsonProposal, toBase64 } from './json-outcome.ts';
 import { requireAbout } from './outcome-checker.ts';
+import { isRefusedByGateway } from './proxy-answers.ts';
 import { SharedCalls } from './shared-calls.ts';
 
 /** So many of the largest records stay below 1 MiB, which is the default limit of nginx. */
@@ -159,10 +160,6 @@ export class RecordSender {
     if (answer.copyOf !== undefined) return this.#sendAlone({ ...sending, waitMs: 0 });
     return sentOf({ ...answer, ...(salt && expireTime && { salt, expireTime }) });
   }
-}
-
-export function isRefusedByGateway(error: unknown): boolean {
-  return isPqError(error, 'API_ANSWER') && [400, 403, 404, 405, 413].includes(Number(error.data.status));
 }
 
 function sentOf({ proof, evidence: _, ...answer }: JsonProposal): Sent {

@@ -1,5 +1,7 @@
 /** Lets the callers of one turn of the event loop share a call. No timer holds anything back. It runs in a browser too. */
 
+import { halvesAfter } from './proxy-answers.ts';
+
 /** Browsers have no `setImmediate`. There, the calls of one synchronous loop are shared. */
 const afterTurn = (globalThis as { setImmediate?: (work: () => void) => void }).setImmediate ?? queueMicrotask;
 
@@ -27,7 +29,7 @@ export class SharedCalls<Item, Result> {
     this.#send = send;
   }
 
-  /** Only items with the same `name` share a call. Throws the error of the call, or the reason of `signal`. */
+  /** Only items with the same `name` share a call. A call that is too large is split. Throws the error of the call, or the reason of `signal`. */
   async join(name: string, item: Item, signal: AbortSignal | undefined): Promise<Result> {
     signal?.throwIfAborted();
     const { callers, abandoned } = this.#groupFor(name);
@@ -64,7 +66,10 @@ export class SharedCalls<Item, Result> {
       const results = await this.#send(items, signal);
       for (const [i, { resolve }] of callers.entries()) resolve(results[i]!);
     } catch (error) {
-      for (const { reject } of callers) reject(error);
+      // Each half ends by itself. An error of one must not make the other's records look as if no node had taken them.
+      const halves = halvesAfter(error, callers);
+      if (halves === undefined) for (const { reject } of callers) reject(error);
+      else await Promise.all(halves.map((half) => this.#call(half, signal)));
     }
   }
 }

@@ -5,6 +5,7 @@
 
 import { isPqError } from '../../errors.ts';
 import type { HttpNode } from './http-node.ts';
+import { isRateLimited } from './proxy-answers.ts';
 
 /** A record waits so long for the status of the first node. Its answer holds for as long. Milliseconds. */
 const STATUS_MS = 1000;
@@ -25,6 +26,9 @@ export class VetoKinds {
   readonly #node: HttpNode;
   #kinds = new Set<string>();
   #status: Status | undefined;
+  #hasTold = false;
+  /** True while only a rate limit has kept the node from telling its vetoes. Any kind may have one then. */
+  #isWithheld = false;
   #asking: Promise<void> | undefined;
   /** By `performance.now()`. */
   #nextMs = 0;
@@ -36,6 +40,13 @@ export class VetoKinds {
   told(status: Status): void {
     this.#kinds = new Set(status.vetoKinds);
     this.#status = status;
+    this.#hasTold = true;
+    this.#isWithheld = false;
+  }
+
+  /** Call it with the error of a call of `Status` at the node. */
+  notTold(error: unknown): void {
+    this.#isWithheld ||= !this.#hasTold && isRateLimited(error);
   }
 
   /** Takes the status of another node. Members agree on their masks, so it counts until the first node answers. */
@@ -50,11 +61,11 @@ export class VetoKinds {
 
   /** `isAway`: calls go to another node now, so the first one cannot refuse them. It is asked for its vetoes then. */
   async has(kind: string, isAway: boolean): Promise<boolean> {
-    if (isAway && performance.now() >= this.#nextMs) {
+    if ((isAway || this.#isWithheld) && performance.now() >= this.#nextMs) {
       this.#asking ??= this.#ask();
       await this.#asking;
     }
-    return this.#kinds.has(kind) || isUndeclared(kind, this.#status ?? {});
+    return this.#isWithheld || this.#kinds.has(kind) || isUndeclared(kind, this.#status ?? {});
   }
 
   async #ask(): Promise<void> {
