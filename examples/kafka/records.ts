@@ -13,16 +13,18 @@ import { batchesOf } from './batches.ts';
 
 const PAUSE_MS = 1000;
 const MAX_PAUSE_MS = 60_000;
+const PARTITIONS_CHECK_MS = 5000;
 /** These codes concern one record. Any other lasting error, such as a wrong token, must not empty the topic. */
-const REFUSALS = /^(?:RECORD_\w+|KEY_TAKEN|KIND_UNJUDGED|VETO_UNKNOWN)$/;
+const REFUSALS = /^(?:RECORD_\w+|API_BIG|KEY_TAKEN|KIND_UNJUDGED|VETO_UNKNOWN)$/;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export async function proposeRecords(network: Connection, kafka: BaseOptions, kind: string): Promise<void> {
   const producer = new Producer({ ...kafka, acks: ProduceAcks.ALL });
   // With a fixed instance id, a restart need not wait until the group misses the earlier process.
   const consumer = new Consumer({ ...kafka, groupId: kafka.clientId, groupInstanceId: kafka.clientId });
+  const topic = `${kind}.records`;
   const stream = await consumer.consume({
-    topics: [`${kind}.records`],
+    topics: [topic],
     mode: 'committed',
     fallbackMode: 'earliest',
     isolationLevel: FetchIsolationLevels.READ_COMMITTED,
@@ -40,10 +42,28 @@ export async function proposeRecords(network: Connection, kafka: BaseOptions, ki
     }
   }
 
-  for await (const batch of batchesOf<Message>(stream)) {
-    await Promise.all(batch.map(handle));
-    const lastOfPartitions = new Map(batch.map((message) => [message.partition, message]));
-    for (const message of lastOfPartitions.values()) await message.commit();
+  async function handleAll(): Promise<void> {
+    for await (const batch of batchesOf<Message>(stream)) {
+      await Promise.all(batch.map(handle));
+      const lastOfPartitions = new Map(batch.map((message) => [message.partition, message]));
+      for (const message of lastOfPartitions.values()) await message.commit();
+    }
+  }
+
+  await Promise.race([handleAll(), watchPartitions(consumer, topic)]);
+}
+
+/** Throws when the topic has more partitions than the consumer reads. This client does not notice added ones by itself. */
+async function watchPartitions(consumer: Consumer, topic: string): Promise<never> {
+  for (;;) {
+    await sleep(PARTITIONS_CHECK_MS);
+    const { topics } = await consumer.metadata({ topics: [topic], forceUpdate: true });
+    const count = topics.get(topic)?.partitionsCount ?? 0;
+    const assigned = consumer.assignments?.find((each) => each.topic === topic)?.partitions.length;
+    if (assigned === undefined || assigned >= count) continue;
+    // With a fixed instance id, a mere restart would get the old assignment again.
+    await consumer.joinGroup({});
+    throw new Error(`${topic} has ${count} partitions now: start the relay again.`);
   }
 }
 

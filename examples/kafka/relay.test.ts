@@ -35,7 +35,7 @@ async function eventually<Value>(attempt: () => Value | Promise<Value>): Promise
   }
 }
 
-test('each key gets its decision once, although relay, validator and broker are killed', {
+test('each key gets its decision once, although relay, validator and broker are killed and a partition is added', {
   timeout: 600_000,
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'pq-kafka-'));
@@ -66,7 +66,7 @@ test('each key gets its decision once, although relay, validator and broker are 
   const starts = (): number => relay.output.split('Following after').length - 1;
 
   const producer = new Producer({ ...kafka, serializers: stringSerializers });
-  async function send(messages: { key?: string; value?: string }[]): Promise<void> {
+  async function send(messages: { key?: string; value?: string; partition?: number }[]): Promise<void> {
     await eventually(() => producer.send({ messages: messages.map((each) => ({ topic: 'order.records', ...each })) }));
   }
 
@@ -130,6 +130,12 @@ test('each key gets its decision once, although relay, validator and broker are 
     else acts[key] = [...(acts[key] ?? []), verified && data.card === key ? act : value];
   });
   await eventually(() => assert.ok(Object.keys(wanted).every((key) => key in acts) && '0-5' in refused));
+
+  await admin.createPartitions({ topics: [{ name: 'order.records', count: 4, assignments: null }] });
+  await producer.metadata({ topics: ['order.records'], forceUpdate: true });
+  wanted.added = ['YES'];
+  await send([{ ...order('added', 1), partition: 3 }]);
+  await eventually(() => assert.ok('added' in acts));
 
   // These keys reach all partitions, so any repeated decision comes before one of theirs.
   const last = Array.from({ length: 20 }, (_, number) => order(`last-${number}`, 1));
