@@ -4,7 +4,7 @@
 # It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
 set -euo pipefail
 
-PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio lightgbm buildah kubernetes prometheus systemd postgresql java)
+PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio client lightgbm buildah kubernetes prometheus systemd hosts postgresql java)
 KRYOPTIC_VERSION=1.5.4
 APT_WAIT_SECONDS=600
 
@@ -126,6 +126,11 @@ install_grpcio() {
   python_with grpcio grpcio-tools
 }
 
+# This project's Python client. The tests take its dependencies from here, and its source from the repository.
+install_client() {
+  python_with client "$(dirname "$0")/../python"
+}
+
 install_lightgbm() {
   debian libgomp1
   python_with lightgbm "$(dirname "$0")/../python" --requirement "$(dirname "$0")/../examples/policy/requirements.txt"
@@ -143,9 +148,14 @@ install_prometheus() {
   debian_programs prometheus usr/bin/prometheus usr/bin/promtool
 }
 
-# The tests use only systemd-analyze and systemd-sysusers.
+# The tests boot systemd only in a container.
 install_systemd() {
-  debian systemd
+  debian systemd systemd-container
+}
+
+# For the hosts of `npm run test:hosts`, and their links.
+install_hosts() {
+  debian util-linux iproute2 nftables vde-switch vde-wirefilter
 }
 
 [ $# -gt 0 ] || set -- "${PROGRAMS[@]}"

@@ -14,6 +14,7 @@ export const SYSTEM_TESTS = ['test/**/*.system.test.ts'];
 export const LONGEST_FILES = [
   'test/deploy/rolling-upgrade.deploy.test.ts',
   'test/deploy/switch.deploy.test.ts',
+  'test/deploy/hosts.deploy.test.ts',
   'test/operations/quiet-year.system.test.ts',
   'test/package/package.system.test.ts',
   'test/cli/devnet.system.test.ts',

@@ -1,8 +1,6 @@
 /** Ordinary programs call a validator over TLS, as docs/api.md describes it. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
@@ -12,6 +10,7 @@ import { addClient } from '../../src/node/access/clients-file.ts';
 import { SOON } from '../api/calls.ts';
 import { authority } from '../api/certificates.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { startNginx } from './nginx.ts';
 import { installed } from './programs.ts';
 
 const PROTO = fileURLToPath(new URL('../../proto', import.meta.url));
@@ -98,16 +97,12 @@ test("Python's grpcio decides a record over TLS", async (context) => {
 });
 
 test('nginx with TLS and a plain proxy_pass passes each event on at once', async (context) => {
-  const [nginx, curl] = [installed(context, 'nginx'), installed(context, 'curl')];
+  const curl = installed(context, 'curl');
   const { ca, issue } = authority(context);
   const { cert, key } = issue('proxy');
   const { node, token } = await start();
   const [port] = await freePorts(1);
-  const folder = temporaryDirectory();
-  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
   const server = `listen 127.0.0.1:${port} ssl; ssl_certificate ${cert}; ssl_certificate_key ${key}; location / { proxy_pass ${node.api}; }`;
-  const config = `daemon off; master_process off; pid pid; events {} http { access_log off; ${paths.join(' ')} server { ${server} } }`;
-  writeFileSync(join(folder, 'nginx.conf'), config);
   const background = (program, args) => {
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     const ended = once(child, 'exit');
@@ -116,7 +111,7 @@ test('nginx with TLS and a plain proxy_pass passes each event on at once', async
     child.stdout.on('data', (part) => (output += part));
     return () => output;
   };
-  background(nginx, ['-p', folder, '-c', 'nginx.conf', '-e', 'stderr']);
+  startNginx(context, `server { ${server} }`);
   const get = (path) => [
     '-sN',
     '--cacert',

@@ -1,4 +1,4 @@
-/** The image is built once, and then runs the commands of compose.yaml and of the chart's pods. */
+/** The image is built once, and then runs the commands of compose.yaml and of the chart's pods, and the systemd units. */
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { request as plainRequest } from 'node:http';
@@ -12,10 +12,11 @@ import { createGenesis } from '../../src/home/new-genesis.ts';
 import { addClient, clientsFile, removeClient } from '../../src/node/access/clients-file.ts';
 import { authority } from '../api/certificates.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { bootable } from './booted.ts';
 import { startCluster } from './cluster.ts';
 import { buildImage, type Image } from './image.ts';
 import { podsOf } from './pods.ts';
-import { POLL, run } from './processes.ts';
+import { POLL, ROOT, run } from './processes.ts';
 import { installed } from './programs.ts';
 
 const PATIENCE = { timeout: 900_000 };
@@ -185,5 +186,27 @@ test(
     await secret('clients', { 'clients.json': readFileSync(clientsFile(clients), 'utf8') });
     await sync();
     expect(await propose(origin, token, LOAN, tls)).toMatchObject({ code: 'unauthenticated' });
+  },
+);
+
+test(
+  'both units run under systemd with their sandbox, and outlast a reload, a restart and a kill',
+  PATIENCE,
+  async (context) => {
+    installed(context, 'curl');
+    const boot = await bootable(context);
+    const image = await imageFor(context);
+    const mounts = [`${await image.mount()}/usr/local:/usr/local`, `${join(ROOT, 'deploy/systemd')}:/deploy`];
+    const output = await boot(join(ROOT, 'test/deploy/units.sh'), mounts);
+    const sandbox = 'CapEff: 0000000000000000 NoNewPrivs: 1 Seccomp: 2 ro';
+    expect(output.match(/^(?:YES|SANDBOX|RESULTS) .*/gm), output).toEqual([
+      'YES after-the-start',
+      `SANDBOX pq ${sandbox}`,
+      `SANDBOX pq-signer ${sandbox}`,
+      'YES after-a-reload',
+      'YES after-a-restart-of-the-signer',
+      'YES after-a-kill',
+      'RESULTS success success',
+    ]);
   },
 );

@@ -49,6 +49,8 @@ export async function buildImage(context: TestContext, folder: string) {
     config: JSON.parse(await buildah('inspect', '--type=image', IMAGE)).Docker.config,
     run: async (container: Container) => run(program, await argsOf(container)),
     start: async (container: Container) => start(program, await argsOf(container)),
+    /** Returns a folder with the image's files. */
+    mount: async () => buildah('mount', await buildah('from', '--pull-never', IMAGE)),
     remove: () => buildah('rm', '--all'),
   };
 }

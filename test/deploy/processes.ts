@@ -6,6 +6,8 @@ import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+/** With these variables, Python takes the client from this repository. */
+export const PYTHON_SOURCE = { PYTHONPATH: `${ROOT}python/src`, PYTHONDONTWRITEBYTECODE: '1' };
 export const POLL = { timeout: 120_000, interval: 200 };
 
 /** Runs a program to its end, and returns its standard output. The error of a failure has all that it printed. */

@@ -17,8 +17,7 @@ test('systemd-analyze finds no fault in the units, and little exposure', async (
   const folder = temporaryDirectory();
   const files = UNITS.map((name) => join(folder, name));
   // The check wants the program to exist.
-  for (const [i, name] of UNITS.entries())
-    writeFileSync(files[i], unit(name).replace('ExecStart=pq', 'ExecStart=true'));
+  for (const [i, name] of UNITS.entries()) writeFileSync(files[i], unit(name).replace(/^(Exec\w+)=pq .*/gm, '$1=true'));
   // A misspelled line is only a warning on standard error.
   const verified = await run('sh', ['-c', '"$@" 2>&1', 'sh', analyze, 'verify', '--man=no', ...files]);
   expect(verified).not.toContain('pq');
