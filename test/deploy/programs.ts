@@ -18,6 +18,11 @@ export function installed({ skip }: Pick<TestContext, 'skip'>, file: string, pro
   const path = FOLDERS.map((folder) => join(folder, file)).find((candidate) => existsSync(candidate));
   if (path !== undefined) return path;
   const advice = `${file} is missing. Run scripts/install-deploy-tools.sh FOLDER ${program}, and set DEPLOY_TOOLS=FOLDER.`;
-  process.stderr.write(`${advice}\n`);
-  return skip(advice);
+  return skipAloud({ skip }, advice);
+}
+
+/** The reporter does not show why a test was skipped. */
+export function skipAloud({ skip }: Pick<TestContext, 'skip'>, reason: string): never {
+  process.stderr.write(`${reason}\n`);
+  return skip(reason);
 }
