@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import type { RuleSettings } from '../validator/policy/rules.ts';
 import { filesNamedIn } from '../validator/setting-files.ts';
 import { parseSettings, picked, type Settings } from '../validator/settings.ts';
+import { noteRules } from './devnet/testnet-layout.ts';
 import { UsageError } from './exit.ts';
 import { fromFile, fromYaml, withRulesFiles } from './operator/settings.ts';
 
@@ -65,7 +66,9 @@ export function withTestnetRules<Flags extends object>(flags: Flags, file: strin
     throw new UsageError('CONFIG_FILE', `${file} is gone: put it back, or start the network with other --rules.`, {
       path: file,
     });
-  const { rules, lists, thresholds, confidenceThreshold } = readTestnetRules(file);
+  const read = readTestnetRules(file);
+  noteRules(file, read);
+  const { rules, lists, thresholds, confidenceThreshold } = read;
   const texts = Object.entries({ rules, lists, thresholds, confidenceThreshold }).map(([name, value]) => [
     name,
     value === undefined ? undefined : [JSON.stringify(value)],

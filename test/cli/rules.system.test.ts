@@ -139,6 +139,12 @@ test('pq testnet decides by rules over windows as the rehearsal does', async () 
     .toMatch(/POLICY_CHANGED: .*windows\.json.*pq model reload/s);
   rmSync(join(folder, 'rules.yaml'));
   expect((await pq('testnet start')).output).toContain('rules.yaml is gone');
+
+  write('rules.yaml', 'rules: {card: [{otherwise: reject}]}');
+  expect(await pq('model reload --home .pq/testnet/node-1 --force')).toMatchObject({ code: 0 });
+  rmSync(join(folder, 'rules.yaml'));
+  await pq('testnet stop');
+  expect(await pq('testnet start')).toMatchObject({ code: 2, output: expect.stringContaining('undo its last reload') });
 });
 
 test('a rehearsal and a test network warn of negative amounts in a sum', async () => {

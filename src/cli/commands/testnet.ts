@@ -330,25 +330,28 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
   const layout = readLayout();
   const ruled = readTestnetRules(file);
   const rulesFile = existsSync(file) ? resolve(file) : undefined;
-  if (JSON.stringify(ruled) === JSON.stringify(layout.ruled)) return writeLayout({ ...layout, rulesFile });
+  const hasLaterRules = hasLiveNode() ? layout.hasLaterRules : undefined;
+  if (JSON.stringify(ruled) === JSON.stringify(layout.ruled))
+    return writeLayout({ ...layout, rulesFile, hasLaterRules });
   if (hasLiveNode()) {
     const message = 'The nodes run with other rules: stop them first (pq testnet stop), then start them with --rules.';
     throw new UsageError('TESTNET_RUNNING', message);
   }
   await loadPolicy({ ...ruled, ...picked(layout, 'windows', 'schemas') }, genesisOf(layout), new Checks(), 'throwaway');
   if (!hasShippedModel(ruled)) terminal.line('Rules approve in this network, so it runs without the shipped models.');
-  writeLayout({ ...layout, ruled, rulesFile });
+  writeLayout({ ...layout, ruled, rulesFile, hasLaterRules });
 }
 
 /** A start reads the files of models and windows again, so it does the same with the rules. Throws `CONFIG_…`. */
 async function rereadRules(terminal: Terminal): Promise<void> {
-  const { rulesFile, ruled } = readLayout();
+  const { rulesFile, ruled, hasLaterRules } = readLayout();
   if (rulesFile === undefined) return;
   const warn = (text: string): void => terminal.line(terminal.paint('yellow', harmless(`${rulesFile} ${text}`)));
-  if (!existsSync(rulesFile))
-    return warn(
-      'is gone, so the nodes keep its last rules from pq testnet start, without any later reload. Give --rules to change them.',
-    );
+  if (!existsSync(rulesFile)) {
+    if (!hasLaterRules) return warn('is gone, so the nodes keep its last rules. Give --rules to change them.');
+    const message = `${rulesFile} is gone, and a start would undo its last reload: put it back, or give other --rules.`;
+    throw new UsageError('CONFIG_FILE', message, { path: rulesFile });
+  }
   if (!hasLiveNode()) return chooseRules(terminal, rulesFile);
   if (JSON.stringify(readTestnetRules(rulesFile)) === JSON.stringify(ruled)) return;
   warn('has changed: run pq model reload --home for each running node. Masks and schemas need pq testnet stop first.');

@@ -56,6 +56,8 @@ export interface Layout {
   readonly ruled?: RuleSettings;
   /** The absolute path of that file, if the rules came from one. */
   readonly rulesFile?: string | undefined;
+  /** True if a node has read other rules from that file since. */
+  readonly hasLaterRules?: true | undefined;
 }
 
 export interface Member {
@@ -178,6 +180,13 @@ export function readLayout(): Layout {
 
 export function writeLayout(layout: Layout): void {
   replaceJsonFile(LAYOUT_FILE, layout);
+}
+
+/** Call it when a node has read the file of the rules, so that no start goes back to earlier ones. */
+export function noteRules(file: string, read: RuleSettings): void {
+  const layout = hasLayout() ? readLayout() : undefined;
+  if (layout?.rulesFile !== file || layout.hasLaterRules) return;
+  if (JSON.stringify(read) !== JSON.stringify(layout.ruled)) writeLayout({ ...layout, hasLaterRules: true });
 }
 
 export function hasLayout(): boolean {
