@@ -37,6 +37,13 @@ test('an auditor follows verify.md after the model was replaced, and in a later 
   }
   const [, signed] = /policy +([0-9a-f]{64})/.exec(outputs[1]);
   expect(outputs[3]).toContain(signed);
+  const { signedVotes, ...unsigned } = JSON.parse(readFileSync(join(folder, 'answer.json'), 'utf8'));
+  writeFileSync(join(folder, 'unsigned.json'), JSON.stringify(unsigned));
+  expect(await pq('verify unsigned.json --genesis genesis.json --strict')).toMatchObject({ code: 0 });
+  expect(await pq('verify unsigned.json --genesis genesis.json --signed-votes')).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('lacks signed votes'),
+  });
   const shown = JSON.parse((await pq(`policy show ${signed.slice(0, 16)} --home alice --json`)).stdout);
   expect(shown).toMatchObject({ id: signed, periods: [{ until: expect.any(String) }] });
   expect(shown.models[0].keyText).toContain('"input":["amount","country"]');

@@ -4,10 +4,11 @@ import type { HttpNode } from '../../client/http/http-node.ts';
 import { fromBase64, type JsonProposal } from '../../client/http/json-outcome.ts';
 import { MAX_WAIT_MS } from '../../client/limits.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { spansOf, TrustedCheckpoint } from '../../protocol/proofs/checkpoint.ts';
 import { decodeArchiveProof, isArchiveProof } from '../../protocol/proofs/seal.ts';
+import { EXIT } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { readCheckpoint } from '../network.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
@@ -94,7 +95,10 @@ async function writeProof(
   const { out, signedVotes, votes = signedVotes } = options;
   const checkpoint = options.checkpoint === undefined ? undefined : await readCheckpoint(options.checkpoint);
   const request = { id: toHex(bytes), sealed: true, votes, signedVotes, checkpoint: checkpoint?.document.range };
-  const answer = await (await nodeOf(options)).call<JsonProposal>('Get', request, MAX_WAIT_MS);
+  const answer = await (await nodeOf(options)).call<JsonProposal>('Get', request, MAX_WAIT_MS).catch((error) => {
+    if (!isPqError(error, 'API_JSON') || !error.message.includes('signedVotes')) throw error;
+    throw new PqError('API_PATH', 'This node cannot give signed votes: upgrade it, or ask another one.', {}, error);
+  });
   if (answer.proof === undefined) {
     throw new PqError('PROOF_NONE', 'There is no proof: the decision is not final yet, or no commit holds it.');
   }
@@ -111,4 +115,5 @@ async function writeProof(
   if (answer.signedVotesProblem === undefined) return;
   const why = NO_SIGNED_VOTES[answer.signedVotesProblem] ?? 'the node gives none.';
   new Terminal(process.stderr, process.env).line(`It has no signed votes, because ${why}`);
+  process.exitCode = EXIT.NEGATIVE;
 }

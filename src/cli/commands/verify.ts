@@ -6,7 +6,7 @@ import { receiptName } from '../../app/application.ts';
 import { recordText } from '../../app/record-format.ts';
 import { DECISION_FIELDS, fieldsOf } from '../../client/http/answer-fields.ts';
 import { AnswerVerifier, type VerifiedAnswer } from '../../client/http/answer-verifier.ts';
-import type { SignedScore } from '../../client/http/answer-votes.ts';
+import { rangeOfSigned, type SignedScore } from '../../client/http/answer-votes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -78,6 +78,7 @@ interface VerifyOptions {
   readonly id?: string;
   readonly evidence?: boolean;
   readonly strict?: boolean;
+  readonly signedVotes?: boolean;
   readonly json?: boolean;
 }
 
@@ -101,6 +102,7 @@ export function addVerifyCommand(program: Command): void {
     .option('--id <hex>', 'id of the proposal that the file must prove')
     .option('--evidence', 'the file is evidence of an equivocation: pq committee evidence writes it')
     .option('--strict', "exit with 1 unless the proofs show an answer's kind, key and act")
+    .option('--signed-votes', 'refuse an answer unless it has signed votes, and they cover all its votes')
     .option('--json', 'print one JSON object')
     .action(async (file: string, options: VerifyOptions) => {
       process.exitCode = await runVerify(file, options);
@@ -114,16 +116,30 @@ async function runVerify(file: string, options: VerifyOptions): Promise<ExitCode
   const checkpoint = options.checkpoint === undefined ? undefined : (await readCheckpoint(options.checkpoint)).document;
   const chain = epochs === undefined ? undefined : await readBounded(epochs, MAX_CHAIN_BYTES);
   const bytes = await readBounded(file, MAX_CERTIFICATE_BYTES);
-  const report =
+  const checked =
     evidence === true
       ? await verifyEvidenceWithGenesis(bytes, document, chain, checkpoint)
       : await verifyWithGenesis(bytes, document, { id, chain, checkpoint });
+  const report = options.signedVotes === true && lacksSignedVotes(checked) ? UNSIGNED : checked;
   const code = report.verified || ('unproved' in report && strict !== true) ? EXIT.OK : EXIT.NEGATIVE;
   // Set before the output begins, because the reader of the output may close it early.
   process.exitCode = code;
   if (json === true) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
   else printReport(new Terminal(process.stdout, process.env), report);
   return code;
+}
+
+const UNSIGNED: RefusedReport = {
+  verified: false,
+  code: 'PROOF_INCOMPLETE',
+  reason:
+    'The file lacks signed votes: get them with pq proof ID --signed-votes, from a node that still has the blocks.',
+};
+
+/** False for a file that is refused already, whose own reason says more. */
+function lacksSignedVotes(report: VerifiedReport | IncompleteReport | RefusedReport | EquivocationReport): boolean {
+  if (!('signedVotes' in report)) return report.verified || 'unproved' in report;
+  return report.lacksApprovals === true || report.unchecked.some((field) => /^votes(?:\.model)?$/.test(field));
 }
 
 /**
@@ -373,6 +389,9 @@ function printDecision(terminal: Terminal, answer: VerifiedAnswer): void {
 }
 
 function scoreText({ p, confidence, records }: SignedScore): string {
-  if (p !== undefined) return `p about ${p.toPrecision(3)}`;
+  if (p !== undefined) {
+    const [least, most] = rangeOfSigned(p);
+    return `p from ${Number(least.toPrecision(4))} to ${Number(most.toPrecision(4))}`;
+  }
   return `confidence ${confidence}${records === 1 ? '' : `, the mean for ${records} records`}`;
 }

@@ -52,6 +52,13 @@ export function shownVotesOf(votes: readonly CheckedVote[], { validators }: Comm
   };
 }
 
+/** The scores that are rounded to this `p` of a {@link SignedScore}. The first and the last step also stand for all scores beyond them. */
+export function rangeOfSigned(p: number): [least: number, most: number] {
+  const step = Math.round(STEPS_PER_LOGIT * Math.log(p / (1 - p)));
+  const at = (steps: number): number => 1 / (1 + Math.exp(-steps / STEPS_PER_LOGIT));
+  return [step <= 1 - ZERO_LOGIT ? 0 : at(step - 0.5), step >= ZERO_LOGIT - 1 ? 1 : at(step + 0.5)];
+}
+
 /** False if a quorum has approved the proposal, and the signed approvals have too little stake for that. */
 export function coversDecision(
   votes: readonly CheckedVote[],
