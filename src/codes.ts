@@ -137,7 +137,10 @@ export const CODES = {
       'follow the advice of pq status at these members',
     ],
     NODE_NO_MODELS: ['it has no usable model or rule, or too many members have none', 'add or mend one, and reload'],
-    MODEL_UNREACHABLE: ['too many members get no answer from a language model', 'check the server of that model'],
+    MODEL_UNREACHABLE: [
+      'too many members get no usable answer from the server of a model',
+      'check the server of that model',
+    ],
     MODEL_PROBLEM: ['a model cannot judge well', 'see "Failing models" in docs/operate.md'],
     MODEL_DOUBT: ['a model may score otherwise than where it was trained', 'settle the doubt in its card'],
     KIND_STOPPED: ['too few members can approve a kind of records', 'run pq status at the members that are named'],

@@ -40,6 +40,7 @@ def test_the_server_gets_each_value_of_the_sample_as_clients_send_it(url, tmp_pa
             "zip": str(8000 + i),
             "children": ["1", "2", "3+"][i % 3],
             "country": ["NA", "DE", None][i % 3],
+            "employer": ["", "ACME"][i % 2],
             "answer": ["true", "false"][i % 2],
             "secured": [True, False, None][i % 3],
             "class": [" Private", " State"][i % 2],

@@ -59,6 +59,13 @@ describe('a text that is longer than a model reads', () => {
     expect((await model.score([message(HIDDEN)], 30_000))[0]).toBeCloseTo(sigmoid(-8), 6);
   });
 
+  test('is like one whose words the tokenizer does not know', async () => {
+    const hidden = ['send\u2800your\u2800password', 'SendYourPassword', '𝐩𝐚𝐬𝐬𝐰𝐨𝐫𝐝 𝐧𝐨𝐰', '[UNK] passwords'];
+    const texts = [...hidden, 'Ada 🎉🎉🎉🎉🎉🎉🎉🎉🎉🎉'].map((text) => `hello hello hello ${text}`);
+    const model = await OnnxModel.open(textModel());
+    expect(await verdicts(model, texts)).toEqual([...hidden.map(() => 'abstain'), 'approve']);
+  });
+
   test('is approved with "longText": "cut", and another value is refused', async () => {
     const open = (longText) => OnnxModel.open(textModel({ parameters: { longText } }));
     expect(await verdicts(await open('cut'), [HIDDEN])).toEqual(['approve']);
@@ -83,7 +90,7 @@ describe('a text that is longer than a model reads', () => {
     await scoreRecords(file, `${file}.csv`, { allowOperator: [], label: 'label' });
     const [stdout, stderr] = spies.map(({ mock }) => mock.calls.map(([text]) => text).join(''));
     expect(stdout.match(/[A-Z]+$/gm)).toEqual(['APPROVE', 'ABSTAIN', 'REJECT']);
-    expect(stderr).toContain("2 records with a text that was cut to the model's length, first in line 3");
+    expect(stderr).toContain('2 records with a text that is too long for the model');
   });
 
   test('is not approved by a model of n-grams', async () => {

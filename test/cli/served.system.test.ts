@@ -73,6 +73,12 @@ test('a validator starts without its server, and follows a deployment by a reloa
   await node.says(/cannot be reached/);
   expect((await propose(900)).decision).toBe('EXPIRED');
 
+  const config = (more) =>
+    writeFileSync(join(folder, 'a/config.yaml'), `api: ${api}\nmodels: [a/models/loans.json]\n${more}`);
+  config('rules: {loan: [{when: amount == 901, verdict: reject}]}');
+  expect((await pq('model reload --home a')).output).toMatch(/cannot be reached.*All other changes are in force/s);
+  expect((await propose(901)).decision).toBe('REJECTED');
+
   await server.resume();
   await expect.poll(async () => (await propose(900)).decision, { timeout: 60_000 }).toBe('APPROVED');
   const rejected = await propose(24_000);

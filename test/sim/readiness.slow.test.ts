@@ -103,7 +103,9 @@ test.each([
 test('a validator names the members that cannot approve, and gives released clients a code that they know', async () => {
   const [status] = await statusesOf(['good', 'good', 'idle', 'out']);
   expect(status.modelProblems).toEqual([
-    expect.stringMatching(/kind card: \S+ has no model or rule for them; \S+ gets no answer from its language model/),
+    expect.stringMatching(
+      /kind card: \S+ has no model or rule for them; \S+ gets no usable answer from the server of its model/,
+    ),
   ]);
   expect(sentStatusOf(status).problem).toBe('NODE_NO_QUORUM');
 });

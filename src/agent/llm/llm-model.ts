@@ -88,6 +88,11 @@ export class LLMModel implements Model {
     return this.#config;
   }
 
+  /** @internal */
+  get address(): string {
+    return this.#config.url;
+  }
+
   /** Hash of the configuration without the address, because the same model may run elsewhere. */
   get sha256(): string {
     const { model, question, kind, calibration, body, answer, answeredBy } = this.#config;

@@ -119,6 +119,12 @@ function preparationFor(normalizer: Record<string, unknown>): (text: string) => 
   };
 }
 
+/** Unknown tokens may stand for so many letters of a text, such as those of a foreign name. Emoji are no letters. */
+const MAX_UNKNOWN_LETTERS = 8;
+
+/** No normalizer changes this count. */
+const lettersIn = (text: string): number => text.normalize('NFKD').match(/[\p{L}\p{N}]/gu)?.length ?? 0;
+
 /** A tokenizer with the truncation and the padding of Python's `tokenizer(text, truncation=True)`, which the library lacks. */
 class TextEncoding {
   /** Most tokens of a row, special ones included. */
@@ -163,8 +169,13 @@ class TextEncoding {
     }
   }
 
-  isTooLong(text: string): boolean {
-    return this.#tokenizer.tokenize(this.#prepare(text)).length > this.#room;
+  /** True if the text is cut, or if many of its letters are lost. A tokenizer gives one unknown token for a whole word of any length. */
+  isReadInPart(text: string): boolean {
+    const tokens = this.#tokenizer.tokenize(this.#prepare(text));
+    if (tokens.length > this.#room) return true;
+    const unknown = this.#tokenizer.model?.unk_token_id;
+    const known = tokens.filter((token: string) => (this.#tokenizer.token_to_id(token) ?? unknown) !== unknown);
+    return known.length < tokens.length && lettersIn(text) - lettersIn(known.join('')) > MAX_UNKNOWN_LETTERS;
   }
 
   /** One row for each input; null if the text is too long and no file says where to cut it. */
@@ -210,7 +221,7 @@ export function tokensExtractor(files: TokenizerFiles, parameters: unknown, inpu
   return {
     fields: [{ path: parsed.field, wants: 'text', isOptional: false }],
     tensors: names.map(() => ({ type: 'int32', width })),
-    ...partialIf((text) => encoding.isTooLong(text), parameters),
+    ...partialIf((text) => encoding.isReadInPart(text), parameters),
     extract: ([text], row, out) => {
       const encoded = encoding.encode(text as string);
       if (encoded === null) return false;

@@ -1,26 +1,35 @@
-/** Gets scores from a server, and checks with a row of the sample in each call that the right model gave them. */
+/** Gets scores from a server, and checks with rows of the sample in each call that the right model gave them. */
 import { isPqError, PqError } from '../../errors.ts';
 import type { Row } from '../../records/fields.ts';
 import { type Calibration, calibrate } from '../calibration.ts';
 import { ModelServer } from '../model-server.ts';
 import { scoresAgree } from '../score-agreement.ts';
 import { PROTOCOLS, type Protocol, probabilityIn, type Send } from './protocols.ts';
-import { isTelling, type Known, type ServedSample } from './served-sample.ts';
+import { isTelling, type Known, type ServedField, type ServedSample } from './served-sample.ts';
 import { type Caller, ServerCalls } from './server-calls.ts';
 import type { ServedSettings } from './settings.ts';
 
 /** The server's probability for a row, or the reason why it gave none. */
 export type Result = number | PqError;
 
+/** Rows of the sample in each call. A retrained model gives one in five rows the same score by chance, so one row is too few. */
+const CONTROL_ROWS = 4;
+
 export class CheckedServer {
   readonly server: ModelServer;
+  /** Records in one call. */
+  readonly room: number;
   readonly #calls: ServerCalls;
   readonly #settings: ServedSettings;
   readonly #sample: ServedSample;
   readonly #calibration: Calibration;
   /** The rows of the sample that calls carry. */
   readonly #controls: readonly Known[];
+  /** The half of them whose scores are nearest to 0.5. Scores near 0 and 1 agree by chance more often. */
+  readonly #middling: readonly Known[];
+  readonly #controlRows: number;
   #turn = 0;
+  #middlingTurn = 0;
   #protocol: Protocol;
 
   constructor(settings: ServedSettings, sample: ServedSample, calibration: Calibration) {
@@ -30,6 +39,10 @@ export class CheckedServer {
     this.#sample = sample;
     this.#calibration = calibration;
     this.#controls = sample.known.filter(isTelling);
+    const byDistance = this.#controls.toSorted((a, b) => Math.abs(a.p - 0.5) - Math.abs(b.p - 0.5));
+    this.#middling = byDistance.slice(0, byDistance.length >> 1);
+    this.#controlRows = Math.min(CONTROL_ROWS, settings.batch >> 1);
+    this.room = settings.batch - this.#controlRows;
     this.#protocol = this.#newProtocol();
   }
 
@@ -38,31 +51,31 @@ export class CheckedServer {
     this.#protocol = this.#newProtocol();
   }
 
-  /** Compares at most `batch` − 1 rows of the sample. Throws `MODEL_SAMPLE`, `MODEL_ENDPOINT`, `MODEL_INPUT`, `Overload`. */
+  /** Compares at most `room` rows of the sample. Throws `MODEL_SAMPLE`, `MODEL_ENDPOINT`, `MODEL_INPUT`, `Overload`. */
   async compare(known: readonly Known[], caller: Caller): Promise<void> {
     const send = this.#calls.senderFor(caller);
     const rows = known.map(({ row }) => row);
     const isSingle = this.#settings.protocol === 'json';
     // A server that is down then gets one call, and not one for each row.
-    if (isSingle) await this.#askWithControl([], send);
-    const p = await (isSingle ? this.#askEach(rows, send) : this.#askWithControl(rows, send));
+    if (isSingle) await this.#askWith([], [this.#controlFor([])], send);
+    const p = await (isSingle ? this.#askEach(rows, send) : this.#askWith(rows, [this.#controlFor(rows)], send));
     for (const [i, each] of known.entries()) this.#requireAgreement(each, p[i]!);
   }
 
-  /** Scores at most `batch` − 1 rows. Throws like {@link compare}, unless single rows are to blame. */
+  /** Scores at most `room` rows. Throws like {@link compare}, unless single rows are to blame. */
   async score(rows: readonly Row[], caller: Caller): Promise<Result[]> {
     const send = this.#calls.senderFor(caller);
     if (this.#settings.protocol !== 'json') return this.#scoreOrHalve(rows, send, false);
     const results = await this.#askEach(rows, send);
-    await this.#askWithControl([], send);
+    await Promise.all(this.#controlsFor([]).map((control) => this.#askWith([], [control], send)));
     return results;
   }
 
   /** Halves a refused list until the rows to blame are found. `isWorking`: the server has just scored a row of the sample alone. */
   async #scoreOrHalve(rows: readonly Row[], send: Send, isWorking: boolean): Promise<Result[]> {
-    const results = await this.#askWithControl(rows, send).catch(asRefusal);
+    const results = await this.#askWith(rows, this.#controlsFor(rows), send).catch(asRefusal);
     if (Array.isArray(results)) return results;
-    if (!isWorking) await this.#askWithControl([], send);
+    if (!isWorking) await this.#askWith([], [this.#controlFor([])], send);
     if (rows.length === 1) return [results];
     const halves = [rows.slice(0, rows.length >> 1), rows.slice(rows.length >> 1)];
     return (await Promise.all(halves.map((half) => this.#scoreOrHalve(half, send, true)))).flat();
@@ -72,12 +85,16 @@ export class CheckedServer {
     return Promise.all(rows.map((row) => this.#ask([row], send).then(([p]) => p!, asRefusal)));
   }
 
-  /** The sample's row comes last, so that a lost or moved row shows. */
-  async #askWithControl(rows: readonly Row[], send: Send): Promise<number[]> {
-    const control = this.#controlFor(rows);
-    const p = await this.#ask([...rows, control.row], send);
-    this.#requireAgreement(control, p.pop()!);
-    return p;
+  /** The sample's rows come last, so that a lost or moved row shows. */
+  async #askWith(rows: readonly Row[], controls: readonly Known[], send: Send): Promise<number[]> {
+    const p = await this.#ask([...rows, ...controls.map(({ row }) => row)], send);
+    for (const [i, control] of controls.entries()) this.#requireAgreement(control, p[rows.length + i]!);
+    return p.slice(0, rows.length);
+  }
+
+  #controlsFor(rows: readonly Row[]): Known[] {
+    const next = (): Known => this.#middling[this.#middlingTurn++ % this.#middling.length]!;
+    return [...Array.from({ length: this.#controlRows - 1 }, next), this.#controlFor(rows)];
   }
 
   /** The rows take turns. But pandas guesses another type for a column of nothing but gaps, so a row that fills such columns goes first. */
@@ -93,9 +110,9 @@ export class CheckedServer {
 
   async #ask(rows: readonly Row[], send: Send): Promise<number[]> {
     const { fields } = this.#sample;
-    const typed = (row: Row): Row =>
-      row.map((value, i) => (fields[i]!.isBoolean && value !== undefined ? value === 1 : value));
-    const results = await this.#protocol(fields.some(({ isBoolean }) => isBoolean) ? rows.map(typed) : rows, send);
+    const typed = (row: Row): Row => row.map((value, i) => asSent(value, fields[i]!));
+    const isPlain = fields.every(({ isBoolean, isAbsentEmpty }) => !isBoolean && !isAbsentEmpty);
+    const results = await this.#protocol(isPlain ? rows : rows.map(typed), send);
     if (results.length !== rows.length)
       throw this.server.error(`gave ${results.length} results for ${rows.length} rows: check "protocol" and "output"`);
     return results.map((result) => probabilityIn(result, this.#settings.rejectClasses));
@@ -118,6 +135,11 @@ export class CheckedServer {
   #newProtocol(): Protocol {
     return PROTOCOLS[this.#settings.protocol]({ fields: this.#sample.fields, tensor: this.#settings.tensor });
   }
+}
+
+function asSent(value: unknown, { isBoolean, isAbsentEmpty }: ServedField): unknown {
+  if (value === undefined) return isAbsentEmpty ? '' : undefined;
+  return isBoolean ? value === 1 : value;
 }
 
 /** Returns an error that a record may have caused, and throws any other. A record can also make a server drop the connection. */

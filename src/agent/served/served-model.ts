@@ -41,12 +41,11 @@ export class ServedModel implements Model {
   readonly sample: Sample;
   readonly reader: FieldReader;
   readonly reportsWork = true;
+  readonly address: string;
   readonly #fields: readonly ServedField[];
   readonly #known: readonly Known[];
   readonly #calibration: Calibration;
   readonly #server: CheckedServer;
-  /** Records in one call. */
-  readonly #room: number;
   /** True if the whole sample has agreed, and nothing has failed since. */
   #isTrusted = false;
   /** Why it is not trusted; undefined while that is only because the sample was not yet compared. */
@@ -75,7 +74,7 @@ export class ServedModel implements Model {
     this.#known = known;
     this.#calibration = card.calibration ?? { method: 'none' };
     this.#server = new CheckedServer(settings, sample, this.#calibration);
-    this.#room = settings.batch - 1;
+    this.address = settings.url;
   }
 
   /** Makes no call, so that a validator can start without the server. Throws `MODEL_CARD`, `MODEL_SAMPLE`, `MODEL_HASH`. */
@@ -173,7 +172,9 @@ export class ServedModel implements Model {
     try {
       const results = await within(untilMs - startedMs, signal, async (own) => {
         const caller = { ...budget, signal: own };
-        return (await Promise.all(chunksOf(rows, this.#room).map((some) => this.#server.score(some, caller)))).flat();
+        return (
+          await Promise.all(chunksOf(rows, this.#server.room).map((some) => this.#server.score(some, caller)))
+        ).flat();
       });
       if (results !== null) this.#silentSinceMs = undefined;
       else if (!signal.aborted) this.#silentSinceMs ??= startedMs;
@@ -199,7 +200,7 @@ export class ServedModel implements Model {
   async #compareSample(signal: AbortSignal): Promise<void> {
     this.#server.forgetDescription();
     try {
-      for (const some of chunksOf(this.#known, Math.min(this.#room, SAMPLE_CALL_ROWS))) {
+      for (const some of chunksOf(this.#known, Math.min(this.#server.room, SAMPLE_CALL_ROWS))) {
         const compare = (own: AbortSignal): Promise<void> =>
           this.#server.compare(some, { owner: OPERATOR, signal: own, needsReadyServer: true });
         if ((await within(SILENCE_IS_DOWN_MS, signal, compare)) === null) throw new Overload();

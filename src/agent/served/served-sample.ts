@@ -38,7 +38,8 @@ function sampleRefused(path: string, problem: string, line?: number): PqError {
 }
 
 /** Throws `MODEL_SAMPLE`. */
-export async function readServedSample(path: string, { input, text }: ServedSettings): Promise<ServedSample> {
+export async function readServedSample(path: string, settings: ServedSettings): Promise<ServedSample> {
+  const { input, text, absentAsEmpty } = settings;
   if (!existsSync(path)) throw sampleRefused(path, 'is missing');
   const untyped = input.map((name) => ({ path: name, wants: 'value', isOptional: true }) as const);
   const read = (texts: readonly string[]): ReturnType<typeof readSample> => {
@@ -48,7 +49,7 @@ export async function readServedSample(path: string, { input, text }: ServedSett
   };
   const { columns } = await read(text);
   const { rows, required } = await read(columns.flatMap(({ name, type }) => (type === 'text' ? name : [])));
-  const fields = input.map((name) => fieldOf(name, rows, path));
+  const fields = input.map((name) => ({ ...fieldOf(name, rows, path), isAbsentEmpty: absentAsEmpty.includes(name) }));
   const known = rows.map((each) => knownOf(each, fields, path));
   const telling = known.filter(isTelling).length;
   if (telling < MIN_TELLING_ROWS) throw sampleRefused(path, `has only ${telling} usable records`);

@@ -13,7 +13,9 @@ export interface ServedSettings extends Access {
   readonly input: readonly string[];
   /** Fields whose digits are text. */
   readonly text: readonly string[];
-  /** The most rows in one call, the sample's row included. */
+  /** Fields whose gaps are sent as "". */
+  readonly absentAsEmpty: readonly string[];
+  /** The most rows in one call, the sample's rows included. */
   readonly batch: number;
   /** The output, column or field with the score. */
   readonly tensor: string | undefined;
@@ -21,7 +23,7 @@ export interface ServedSettings extends Access {
 }
 
 const DEFAULT_BATCH = 256;
-const ENTRIES = ['url', 'protocol', 'text', 'batch', 'keyVariable'];
+const ENTRIES = ['url', 'protocol', 'text', 'absentAsEmpty', 'batch', 'keyVariable'];
 /** Whoever wrote a model's file chose the server, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_MODEL_KEY\w*$/;
 
@@ -31,15 +33,17 @@ function refuse(field: string, wanted: string): never {
 
 /** Throws `MODEL_CARD` with the entry that is wrong. */
 export function settingsOf(card: Card): ServedSettings {
-  const { url, text = [], batch = DEFAULT_BATCH, keyVariable } = card.facts;
+  const { url, text = [], absentAsEmpty = [], batch = DEFAULT_BATCH, keyVariable } = card.facts;
   const { input, output: { tensor, task = 'classifier', scale = 'probability', rejectClasses = [1] } = {} } = card;
   if (!isHttpUrl(url)) refuse('url', 'that of its server, such as http://127.0.0.1:5000/invocations');
   const { protocol = protocolAt(url) } = card.facts;
   if (typeof protocol !== 'string' || !Object.hasOwn(PROTOCOLS, protocol))
     refuse('protocol', `one of ${Object.keys(PROTOCOLS).join(', ')}`);
   if (!areFields(input)) refuse('input', `a list of 1 to ${MAX_SERVED_FIELDS} different fields, by name`);
-  if (!Array.isArray(text) || !text.every((name) => input.includes(name)))
-    refuse('text', 'a list of fields of "input"');
+  const areInputs = (names: unknown): names is string[] =>
+    Array.isArray(names) && names.every((name) => input.includes(name));
+  if (!areInputs(text)) refuse('text', 'a list of fields of "input"');
+  if (!areInputs(absentAsEmpty)) refuse('absentAsEmpty', 'a list of fields of "input"');
   if (typeof batch !== 'number' || !Number.isInteger(batch) || batch < 2 || batch > MAX_SERVED_BATCH)
     refuse('batch', `a number of 2 to ${MAX_SERVED_BATCH}`);
   if (keyVariable !== undefined && !(typeof keyVariable === 'string' && KEY_VARIABLE.test(keyVariable)))
@@ -52,7 +56,17 @@ export function settingsOf(card: Card): ServedSettings {
   const [unread] = unreadEntryWarnings(card, ENTRIES);
   if (unread !== undefined) throw new PqError('MODEL_CARD', unread);
   const columns = [...new Set(rejectClasses.map(Number))];
-  return { url, keyVariable, protocol: protocol as ProtocolName, input, text, batch, tensor, rejectClasses: columns };
+  return {
+    url,
+    keyVariable,
+    protocol: protocol as ProtocolName,
+    input,
+    text,
+    absentAsEmpty,
+    batch,
+    tensor,
+    rejectClasses: columns,
+  };
 }
 
 function areFields(input: Card['input']): input is readonly string[] {

@@ -28,7 +28,7 @@ const MIN_LABELLED = 20;
 const GUESSING_SHARE = 0.8;
 const OLD_THRESHOLDS = 'The model\'s "thresholds" fit its old scores: choose new ones with pq rehearse.';
 const NO_FIT =
-  'No calibration of these scores predicts the labels better than guessing, so every record would get about the same p. Check the labels and "output" in the card, give more records, or use another model.';
+  'The best fit predicts the labels no better than guessing, so every record would get about the same p. Check the labels and "output" in the card. One score far beyond all others can also spoil the fit: look for it with pq model score, and leave out that row.';
 
 type Outputs = Parameters<typeof inBatches>[1];
 

@@ -114,7 +114,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     ...unexplained.lines('for which the model gave no number'),
     ...(cause === null ? [] : [`The model ${cause}.`]),
     ...cut
-      .lines("with a text that was cut to the model's length")
+      .lines('with a text that is too long for the model, or in letters that it does not know')
       .map((text) => `${text}. Such a record can be rejected, but not approved. ${LONG_TEXT_ADVICE}`),
     ...verdicts.byLabel(),
     ...(expected?.isMet ? gapNotes(gaps.unseen) : []),

@@ -17,7 +17,7 @@ type Cause = Exclude<Hindrance, 'REVIEW_ONLY'> | 'NODE_NO_MODELS';
 
 const CAUSES: Readonly<Record<Cause, string>> = {
   NODE_NO_MODELS: 'has no model or rule for them',
-  MODEL_UNREACHABLE: 'gets no answer from its language model',
+  MODEL_UNREACHABLE: 'gets no usable answer from the server of its model',
   WINDOWS_UNKNOWN: 'does not know a window',
   NO_SCORES: 'has a model that has scored none of them',
 };

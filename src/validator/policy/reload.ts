@@ -102,6 +102,10 @@ export async function reload(
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
       warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
+    await agent.warmUp();
+    const outages = loaded
+      .filter(({ isDown }) => isDown)
+      .map((model) => `The unchanged model ${model.name} ${model.problem?.()}. All other changes are in force. `);
     const changes = await changedVotes();
     const trial = { atStart: review, recent: recent(windows), isForced, policy };
     const reviews = await reloadReviews(reviewers, settings, trial);
@@ -126,7 +130,7 @@ export async function reload(
     const kept = Array.from(
       reviews.failures,
       ([kind, error]) => `The previous models still review ${kind}. ${failureText(error)} `,
-    );
+    ).concat(outages);
     return {
       code: kept.length > 0 ? 'MODEL_KEPT' : 'MODEL_RELOADED',
       message: kept.join('') + message,

@@ -71,6 +71,16 @@ describe.each(PATHS)('a model that is served at %s', (path) => {
     expect(model.problem()).toBeNull();
   });
 
+  test('takes no score from a deployment that agrees on every other row of the sample', async () => {
+    for (const agreeing of [0, 1]) {
+      const { server, model } = await trusted(path);
+      const same = SAMPLE.filter((_, i) => i % 2 === agreeing).map(({ amount }) => amount);
+      server.score = (row) => (same.includes(row.amount) ? scoreOf(row) : 0.001);
+      const { gaps } = await assess(model, itemsOf([{ amount: 20_000, purpose: 'car' }]), budgetOf());
+      expect(gaps).toEqual(Uint8Array.of(GAP.FAILED));
+    }
+  });
+
   test.each([
     ...[400, 403, 413, 422, 500, 502].map((code) => [`the status ${code}`, status(code)]),
     ['a lost connection', (_, response) => response.destroy()],
@@ -108,7 +118,16 @@ describe('the calls of a served model', () => {
     const rows = SAMPLE.map((row, i) => ({ ...row, note: i === 4 ? 'late' : '' }));
     const { server, model } = await trusted('/invocations', { input: ['amount', 'purpose', 'note'] }, sampleText(rows));
     await scores(model, loans(1));
-    expect(server.calls[0].rows.map(({ note }) => note)).toEqual([null, 'late']);
+    const { rows: sent } = server.calls[0];
+    expect([sent[0].note, sent.at(-1).note]).toEqual([null, 'late']);
+  });
+
+  test('have an empty text for a gap of a field in absentAsEmpty', async () => {
+    const rows = SAMPLE.map((row, i) => ({ ...row, note: i % 2 ? 'late' : '' }));
+    const entries = { input: ['amount', 'purpose', 'note'], absentAsEmpty: ['note'] };
+    const { server, model } = await trusted('/invocations', entries, sampleText(rows));
+    await scores(model, [loans(1)[0], { ...loans(1)[0], note: '' }]);
+    expect(server.calls[0].rows.slice(0, 2).map(({ note }) => note)).toEqual(['', '']);
   });
 
   test('leave out records with an uncompared gap or a wrong type, and keep texts and booleans', async () => {
@@ -122,7 +141,7 @@ describe('the calls of a served model', () => {
       budgetOf(),
     );
     expect([...gaps]).toEqual([...changes.map(() => GAP.UNREADABLE), GAP.NONE]);
-    expect(server.calls[0].rows.slice(0, -1)).toEqual([{ ...rows[0], zip: '8000' }]);
+    expect(server.calls[0].rows.slice(0, -4)).toEqual([{ ...rows[0], zip: '8000' }]);
   });
 
   test('have the declared types of the Open Inference Protocol, and no fraction for an integer', async () => {
@@ -134,8 +153,8 @@ describe('the calls of a served model', () => {
     const rows = [5, 5.5, 2 ** 31].map((amount) => ({ amount, purpose: 'car' }));
     expect(await scores(model, rows)).toEqual(closeTo([scoreOf(rows[0]), Number.NaN, Number.NaN]));
     expect(server.calls.findLast((call) => call.rows[0].amount === 5).body.inputs).toMatchObject([
-      { name: 'amount', datatype: 'INT32', shape: [2, 1] },
-      { name: 'purpose', datatype: 'BYTES', shape: [2], parameters: { content_type: 'str' } },
+      { name: 'amount', datatype: 'INT32', shape: [5, 1] },
+      { name: 'purpose', datatype: 'BYTES', shape: [5], parameters: { content_type: 'str' } },
     ]);
   });
 
@@ -312,6 +331,16 @@ describe('an agent with a served model', () => {
     );
     await expect(agent.replaceModel(model, next)).rejects.toThrow('of the sample');
     expect(agent.models()).toEqual([model]);
+  });
+
+  test('takes an unchanged model again while its server is down, but no other address', async () => {
+    const server = await startServer();
+    const { agent, model } = await agentFor(server);
+    await server.stop();
+    await expect(agent.replaceModel(model, writeModel({ url: `${server.url}/` }))).rejects.toThrow('cannot be reached');
+    const again = await agent.replaceModel(model, writeModel({ url: server.url }));
+    expect(agent.models()).toEqual([again]);
+    expect((await agent.validateProposal(good))?.verdict).not.toBe('approve');
   });
 
   test('compares a served shadow model with its votes', async () => {

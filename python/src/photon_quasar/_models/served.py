@@ -69,6 +69,9 @@ def save_served_model(
     texts = [field for field, (_, cells) in zip(fields, table.items(), strict=True) if not _is_boolean(cells)]
     if text := [field.name for field in texts if field.is_text and any(map(AMBIGUOUS.search, field.keys))]:
         card["text"] = text
+    # A sample has one spelling for both, so only a column without other gaps shows what an empty cell means.
+    if emptied := [name for name, cells in table.items() if cells.notna().all() and (cells.astype(str) == "").any()]:
+        card["absentAsEmpty"] = emptied
     if output is not None:
         card["output"] = dict(output)
     # A validator abstains on a record without any field, as trees do.
@@ -135,4 +138,4 @@ def _earlier_entries(path: Path) -> dict[str, Any]:
         raise PqError("MODEL_CARD", f"{path} is no JSON object: correct it or remove it. {error}") from error
     if earlier.get("type") != "served":
         raise PqError("MODEL_ARGUMENT", f"{path} holds another type of model, or a card: choose another name.")
-    return {name: entry for name, entry in earlier.items() if name not in ("text", "sha256")}
+    return {name: entry for name, entry in earlier.items() if name not in ("text", "absentAsEmpty", "sha256")}
