@@ -109,11 +109,13 @@ export async function readListFile(source: ListFile, packer: ListPacker): Promis
   if (placedFrom !== undefined && !isLastWhole && wholeRows === table.count - 1 && wholeRows >= MIN_PUBLISHED_ROWS)
     throw new UsageError('CONFIG_LIST', 'Only its last row lacks cells, so the file seems cut off: fetch it again.');
   const notes = [...table.notes, ...packer.takeNotes()];
+  if (lines.hasCommentedRow)
+    notes.push('A row begins like a comment, but has cells, so its entry counts. To remove an entry, delete its row.');
   if (lost.count > 0)
     notes.push(
       `In ${lost.count} of ${table.count} rows, the entry is empty or an error, first in line ${lost.firstLine}.`,
     );
-  if (firstEntry === undefined || /^\S*[\d@.:]\S*$/.test(firstEntry)) return notes;
+  if (firstEntry === undefined || /^\S*[\d@.:]\S*$|^\d+\.\d/.test(firstEntry)) return notes;
   const note = `Its first row, ${quoted(firstEntry)}, counts as an entry. If it is a header, write {file: FILE, column: NAME}.`;
   return [...notes, note];
 }

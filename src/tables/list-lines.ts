@@ -8,11 +8,18 @@ import { MAX_ROW_BYTES } from './limits.ts';
 const COMMENT = /^\s*(?:#(?:$|[^\p{L}\p{N},;|]|\p{L}[^\s,;|]*[\s.]|[\d.:]+\.\d)|(?:;|!|\/\/)(?:$|\s))/u;
 /** The lines of a hosts file send names to an address that leads nowhere. */
 const HOSTS_LINE = /^\s*(?:0\.0\.0\.0|127\.0\.0\.1|::1?)[ \t]+([^\s#,;|]*[a-z][^\s#,;|]*)\s*(?:#.*)?$/i;
-const WITH_REMARK = /^\s*([^\s#;]+)\s+[#;]/;
+/** A rule of an ad blocker for a host and all hosts below it. */
+const BLOCKED_HOST = /^\s*\|\|([\w.-]+)\^\s*$/;
+const WITH_REMARK = /^\s*([^\s#;][^#;]*?)(\s*)[#;]/;
+const IBAN = /^[A-Z]{2}\d\d(?: ?[A-Z\d]){11,30}$/;
+/** The search for a remark would be slow in a longer line. */
+const MAX_ENTRY_LINE = 2048;
 const DELIMITER = /[,;|\t]/;
 
 export class ListLines {
   hasComments = false;
+  /** True if a row of a table begins like a comment. It stays, because a lost entry does more harm. */
+  hasCommentedRow = false;
   readonly #isColumn: (name: string) => boolean;
   readonly #hasColumns: boolean;
 
@@ -34,6 +41,7 @@ export class ListLines {
         this.hasComments = true;
         return '';
       }
+      this.hasCommentedRow ||= isTable === true && COMMENT.test(line);
       const entry = isTable || this.#hasColumns ? line : entryIn(line);
       if (entry.trim() !== '') isTable ??= DELIMITER.test(entry.replace(/"[^"]*"/g, ''));
       return entry;
@@ -57,11 +65,15 @@ export class ListLines {
   }
 }
 
-/** Only an address or a host loses a remark, because `Store # 5` is a whole entry. */
+/** Only an address, a host or an IBAN loses a remark, because `Store # 5` is a whole entry. */
 function entryIn(line: string): string {
-  if (!/\s/.test(line)) return line;
-  const [, first] = WITH_REMARK.exec(line) ?? [];
-  if (first !== undefined && (ipRangeOf(first) ?? hostedOf(first))) return first;
+  if (!/[\s#|]/.test(line)) return line;
+  const [, blocked] = BLOCKED_HOST.exec(line) ?? [];
+  if (blocked !== undefined) return `*.${blocked}`;
+  const [, first = '', blanks] = line.length > MAX_ENTRY_LINE ? [] : (WITH_REMARK.exec(line) ?? []);
+  // Without a blank, a semicolon begins another cell, and # may be a part of a URL.
+  const isRemark = blanks || (line[line.indexOf(first) + first.length] === '#' && ipRangeOf(first));
+  if (isRemark && (ipRangeOf(first) ?? hostedOf(first) ?? IBAN.test(first))) return first;
   const [, host] = HOSTS_LINE.exec(line) ?? [];
   // A hosts file also has lines for this machine, such as localhost.
   return host === undefined ? line : host.includes('.') ? host : '';

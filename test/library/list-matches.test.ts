@@ -140,6 +140,11 @@ test.each([
   [['198.51.100.0/33'], 'pattern'],
   [['198.51.100.9-198.51.100.7'], 'pattern'],
   [['411111******1111', '****1234', '*.burner.example', '198.51.100.0/24', '12-34', 'PAY *SHOP'], undefined],
+  [['0.0.0.0 a.example www.a.example'], 'pattern'],
+  [['address=/a.example/0.0.0.0'], 'pattern'],
+  [['192.0.2[.]1'], 'pattern'],
+  [['Tessa Brindle # case 4'], 'remark'],
+  [['Store # 5'], undefined],
   [['1200-1234', '5512-0042', '9912-4711'], undefined],
 ])('the entries %j give a note on: %s', async (entries, what) => {
   const notes = [];
@@ -216,13 +221,33 @@ test.each([
   ['the form of a hosts file', '# Hosts\n192.0.2.0/24\n0.0.0.0 a.example # why\n'],
   ['a long title and a header', `${'# Title, line\n'.repeat(150)}address\n192.0.2.0/24\n// more\na.example\n`],
   ['a header in a comment', '####\n# Terms, and more\n# no,host\n1,192.0.2.0/24\n2,a.example\n# End\n', 'host'],
-  ['a column called #', '#,host\n1,192.0.2.0/24\n# 2,a.example\n', 'host'],
+  ['a remark without a blank', '192.0.2.0/24#why\na.example\n'],
   ['a numbered column', '# Terms, and more\n1,192.0.2.0/24\n2,a.example\n# End\n', 2],
 ])('a published list with %s has only its entries', async (_, content, column = undefined) => {
   const notes = [];
   const list = await listOf({ file: fileOf(content), column }, notes);
   expect(list.sha256).toBe((await listOf(['192.0.2.0/24', 'a.example'])).sha256);
   expect(notes).toEqual([]);
+});
+
+test('a row with cells is no comment, and gets a note', async () => {
+  const notes = [];
+  const list = await listOf({ file: fileOf('#,host\n1,b.example\n# 2,a.example\n'), column: 'host' }, notes);
+  expect(list.has('a.example')).toBe(true);
+  expect(notes).toEqual([expect.stringContaining('so its entry counts')]);
+});
+
+test.each([
+  ['! Title: bad hosts\n||a.example^\n', ['www.a.example', 'a.example', 'www.a.example:443']],
+  ['a.example\n', ['a.example:443']],
+  [
+    'XX9300762011623852957 # case 4\nXX29 NWBK 6016 1331 9268 19 ; case 5\n',
+    ['XX9300762011623852957', 'XX29NWBK60161331926819'],
+  ],
+])('the list %j stops %j', async (content, values) => {
+  const list = await listOf(fileOf(content));
+  for (const value of values) expect(list.has(value), value).not.toBe(false);
+  expect(list.has('b.example:443')).toBe(false);
 });
 
 test('an entry with # is no comment, and a line keeps its number below comments', async () => {

@@ -280,3 +280,18 @@ test('a look-alike is warned of if a rule reads its window through a computed fi
   const { warnings } = await policyOf({ ...ruled('is_new', 'reject'), windows: [written('fields.json', set)] });
   expect(warnings).toEqual([expect.stringContaining('window seen')]);
 });
+
+test('an entry that an exact field can never have gets a warning, unless it is an id of another sort', async () => {
+  const iban = { type: 'string', pattern: '^[A-Z]{2}[0-9]{6}$' };
+  const strict = { [kind]: written('iban.json', { type: 'object', properties: { ...properties, payee: iban } }) };
+  const warningsOf = async (entries) =>
+    (await policyOf({ ...ruled('payee in known', 'reject'), schemas: strict, masks: exact, lists: { known: entries } }))
+      .warnings;
+  for (const entry of ['DE89 3704', 'de893704'])
+    expect(await warningsOf(['AT611904', entry])).toEqual([expect.stringContaining(`such as "${entry}"`)]);
+  expect(await warningsOf(['DE893704', 'DE89 3704', 'Mallory'])).toEqual([]);
+});
+
+test('a rule that reads a field which no schema has is told of the file of windows', async () => {
+  await expect(policyOf(ruled('share > 1', 'reject'))).rejects.toThrow('give the file of windows');
+});

@@ -71,11 +71,16 @@ test('pq propose counts the rows that pass against its validator, and their expo
   write('change.yaml', { rules });
   for (const format of ['', ' --json']) {
     write('live', (await pq(`decisions --records --api ${urls[0]}${format}`)).stdout);
-    expect((await pq('rehearse live --rules change.yaml --out tried.csv')).code).toBe(0);
+    expect(await pq('rehearse live --rules change.yaml --out tried.csv')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(
+        '2 of 103 live decisions would change: 1 from APPROVED to REFUSED, 1 from REJECTED',
+      ),
+    });
     const tried = rowsOf(readFileSync(join(folder, 'tried.csv')));
     expect(tried).toHaveLength(103);
     expect(tried.filter(({ decision }) => decision !== 'APPROVED')).toMatchObject(
-      Array(2).fill({ decision: 'REFUSED' }),
+      ['APPROVED', 'REJECTED'].map((live) => ({ decision: 'REFUSED', live })),
     );
   }
 });

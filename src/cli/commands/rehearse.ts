@@ -29,6 +29,7 @@ import { type Judged, judgeTable, refusalsIn } from '../rehearsal/answers.ts';
 import type { Rule } from '../rehearsal/count.ts';
 import { countVotes, showCounts } from '../rehearsal/counts.ts';
 import { doubtsAbout } from '../rehearsal/doubts.ts';
+import { liveChangesOf } from '../rehearsal/live-changes.ts';
 import type { MeasureOptions } from '../rehearsal/measures.ts';
 import { periodsOf } from '../rehearsal/periods.ts';
 import { rehearsedPolicy } from '../rehearsal/policy.ts';
@@ -155,8 +156,7 @@ async function run(path: string, options: RehearseOptions, command: Command): Pr
       const counts = { ...counted.figures, ...(hasRules && { rules: ruleFigures(all, rulebook) }) };
       showCounts(terminalBeside(json), counts);
       writeJson(json, counts);
-      if (out !== undefined) replaceFile(out, decisionsCsv(all, counted.decisions));
-      return;
+      return reportDecisions(all, all.live, counted.decisions, out);
     }
     const periods = all.times && periodsOf(all, all.times);
     const { earlier = all, later: judged = all } = periods ?? {};
@@ -171,7 +171,7 @@ async function run(path: string, options: RehearseOptions, command: Command): Pr
     showRehearsal(terminalBeside(json), figures, hasModels);
     if (svg !== undefined) replaceFile(svg, rehearsalSvg(figures));
     writeJson(json, figures);
-    if (out !== undefined) replaceFile(out, decisionsCsv(judged, decisions));
+    reportDecisions(judged, all.live, decisions, out);
   } finally {
     await Promise.all(agents.map((agent) => agent.close()));
   }
@@ -210,12 +210,17 @@ function requireScores({ kind, isBad, answers }: Judged, members: readonly Membe
   }
 }
 
-function decisionsCsv(judged: Judged, decisions: Uint8Array): string {
+/** Says how many live decisions would change, and writes the file of `--out`. */
+function reportDecisions(judged: Judged, live: Judged['live'], decisions: Uint8Array, out: string | undefined): void {
   const { lines, hasLabels, isBad } = judged;
-  const labelAt = (i: number): string => (hasLabels ? (isBad[i] ? 'reject' : 'approve') : '');
   const refused = refusalsIn(judged);
-  const rows = lines.map(
-    (line, i) => `${line},${labelAt(i)},${refused[i] ? 'REFUSED' : DECISIONS[decisions[i] as Verdict]}\n`,
-  );
-  return `line,label,decision\n${rows.join('')}`;
+  const rehearsed = lines.map((_, i) => (refused[i] ? 'REFUSED' : DECISIONS[decisions[i] as Verdict]));
+  const before = lines.map((line) => live?.get(line));
+  printRemarks(liveChangesOf(before, rehearsed));
+  if (out === undefined) return;
+  const labelAt = (i: number): string => (hasLabels ? (isBad[i] ? 'reject' : 'approve') : '');
+  const rowOf = (cells: readonly unknown[], last = ''): string =>
+    `${[...cells, ...(live?.size ? [last] : [])].join()}\n`;
+  const rows = lines.map((line, i) => rowOf([line, labelAt(i), rehearsed[i]], before[i]));
+  replaceFile(out, rowOf(['line', 'label', 'decision'], 'live') + rows.join(''));
 }

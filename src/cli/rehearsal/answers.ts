@@ -23,6 +23,7 @@ import type { TableFlags } from '../table-options.ts';
 import { plural } from '../ui/format.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
+import { liveDecisionIn } from './live-changes.ts';
 import { type MeasureOptions, MeasureReader, type Measures } from './measures.ts';
 import { MembersView } from './members-view.ts';
 import { answersOf, type Network, outcomeIn } from './network.ts';
@@ -35,6 +36,8 @@ export interface Judged extends Measures {
   readonly isAnyKind: boolean;
   /** The line of each record in the table. */
   readonly lines: readonly number[];
+  /** The network's decisions by line, if the table is an export of them. */
+  readonly live?: ReadonlyMap<number, string>;
   /** False unless the table has labels of both classes. Every row is then judged, and none counts as bad. */
   readonly hasLabels: boolean;
   readonly isBad: readonly boolean[];
@@ -111,6 +114,7 @@ export async function judgeTable(
       },
     ]),
   );
+  const live = new Map<number, string>();
   let kind = named;
   let leftOut = 0;
   let unseen = [...new Set(ruleFields.map(({ path }) => path))];
@@ -131,6 +135,8 @@ export async function judgeTable(
     isBad.push(...records.map(({ label }) => hasLabels && label === true));
     for (const record of records) {
       measures.add(record);
+      const decided = liveDecisionIn(record.row);
+      if (decided !== undefined) live.set(record.line, decided);
       if (!view.hasSchema) absences.add(record.row, ofVetoes, 'veto');
     }
     const [own, foreign] = view.itemsOf(records);
@@ -157,7 +163,7 @@ export async function judgeTable(
     agent,
     { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps), thresholds }, sums },
   ]);
-  return { kind: kind!, isAnyKind, lines, hasLabels, isBad, answers: new Map(answers), notes, ...measured };
+  return { kind: kind!, isAnyKind, lines, live, hasLabels, isBad, answers: new Map(answers), notes, ...measured };
 }
 
 /** The number of classes among the labels. It reads only until it has seen both. */

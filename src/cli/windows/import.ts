@@ -10,7 +10,7 @@ import { Column } from '../../records/column.ts';
 import type { RecordReader } from '../../records/reader.ts';
 import { MAX_AHEAD_MS } from '../../records/time.ts';
 import { converted, Unusable } from '../../records/values.ts';
-import { restoreFields } from '../../records/windows/computed-fields.ts';
+import { computedNamed, GAP_ADVICE, restoreFields } from '../../records/windows/computed-fields.ts';
 import { countsLabels, sourcesOf, type TimedSet } from '../../records/windows/window-set.ts';
 import { withComputed } from '../../records/windows/window-values.ts';
 import { isFormattedNumber } from '../../tables/ids.ts';
@@ -162,9 +162,11 @@ async function requireRows(
   const [absences, formatted] = [new Absences(), new Occurrences()];
   const columns = countedColumnsOf(sourcesOf(set));
   let bad = 0;
+  let hasFailedField = false;
   for await (const row of rowsOf(table, set, options)) {
     if ('code' in row) {
       problems.add(row);
+      hasFailedField ||= computedNamed(set, row.field ?? '') !== undefined;
       bad++;
       continue;
     }
@@ -184,6 +186,7 @@ async function requireRows(
   for (const line of absences.lines()) say(line);
   if (bad === 0) return span;
   for (const line of problems.lines()) say(line);
+  if (hasFailedField) say(GAP_ADVICE);
   const message = `${bad} of ${table.count} rows cannot be imported, so none was: correct them, and run this again.`;
   throw new UsageError('RECORD_ROWS', message, { rows: bad });
 }

@@ -1,4 +1,5 @@
 /** Tells the operator which windows lack imported rows, and from which times these rows are. */
+import { GAP_ADVICE } from '../../records/windows/computed-fields.ts';
 import type { KindWindows } from './kind-windows.ts';
 import type { TableSpan } from './unfinished-imports.ts';
 import type { Progress } from './window-book.ts';
@@ -12,7 +13,8 @@ export function lackedImportsOf(
   windows: KindWindows,
   stoppedFor: (progress: Progress) => readonly TableSpan[],
 ): string[] {
-  const { kind, windows: all } = windows.counter.set;
+  const { kind, windows: all, fields = [] } = windows.counter.set;
+  const ifComputed = fields.length > 0 ? ` ${GAP_ADVICE} Otherwise, run` : ' Run';
   const named = all.map(({ name }, i) => ({ name, progress: windows.progressOf(i) }));
   const namesOf = (some: typeof named): string => some.map(({ name }) => name).join(', ');
   const problems = [...new Set(windows.progress.flatMap(stoppedFor))].map((table) => {
@@ -28,7 +30,7 @@ export function lackedImportsOf(
     problems.push(
       isRepeated
         ? `These windows of ${kind} may count too little: ${namesOf(some)}. Some imported rows were not kept, so nobody can tell whether all have come again. When you have imported every file with rows ${textOf(some)} again, ${ACCEPT}`
-        : `These windows of ${kind} are unknown while they lack your imported history: ${namesOf(some)}. Some rows are not kept, or have values that these windows cannot use. Run pq windows import again, with each file that has rows ${textOf(some)}. If some are gone for good, ${ACCEPT}`,
+        : `These windows of ${kind} are unknown while they lack your imported history: ${namesOf(some)}. Some rows are not kept, or have values that these windows cannot use.${ifComputed} pq windows import again, with each file that has rows ${textOf(some)}. If some are gone for good, ${ACCEPT}`,
     );
   return problems;
 }

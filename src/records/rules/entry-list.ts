@@ -39,6 +39,7 @@ export const RESPELT = new Unusable(
 );
 /** A longer list has ids, and no names of fields. */
 const MAX_NAMES = 10_000;
+const WITH_PORT = /^([^/@:]+):\d+$/;
 /** DNS allows no longer name. */
 const MAX_HOST_LENGTH = 253;
 
@@ -115,6 +116,8 @@ export class EntryList {
       // Browsers read a backslash as a slash, so such a sign could hide another host before an allowed one.
       if (isBelow) return /^[\w.-]+$/.test(host) || RESPELT;
     }
-    return (hosts.has(form) || (form !== id && this.#isEntry(form))) && RESPELT;
+    if (hosts.has(form) || (form !== id && this.#isEntry(form))) return RESPELT;
+    const [, bare] = WITH_PORT.exec(form) ?? [];
+    return bare !== undefined && this.#hasHosted({ form: bare, host: bare }, id) && RESPELT;
   }
 }

@@ -15,6 +15,10 @@ const WINDOWS_1252 = '€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–�
 /** Patterns of other programs: `4111*`, `*@a.example`, `.a.example`, `||a.example^`, and a range of IP addresses that is not valid. */
 const PATTERN =
   /^\*(?!\*)|[^*\s]\*$|^[.@]\S+\.\p{L}+$|^\|\||^(?:\d+\.){3}\d+ ?[/-] ?[\d.]+$|^[\da-f]*:[\da-f:]*:[\da-f]*\/\d+$/iu;
+/** Lines of other programs' files: `0.0.0.0 a.example b.example`, `address=/a.example/`, `a.example^$image`, `a[.]example`. */
+const FOREIGN_LINE = /^(?:0\.0\.0\.0|127\.0\.0\.1)\s.*\p{L}|^(?:address|server|local)=\/|\w\^(?:\$\S*)?$|\w\[\.\]\w/u;
+/** `Store # 5` has none. */
+const REMARK = /\S\s+(?:#|\/\/)\s*\p{L}/u;
 const TWO_NUMBERS = /^(\d{4,}) ?- ?(\d{4,})$/;
 
 /** Counts entries of one sort, and remembers the first. */
@@ -46,6 +50,7 @@ export class ListPacker {
   readonly #ranges: IpRange[] = [];
   readonly #misread = new Sightings();
   readonly #patterns = new Sightings();
+  readonly #remarks = new Sightings();
   readonly #numberRanges = new Sightings();
   /** Entries of two numbers that are no range. If they are the majority, the others are ids too. */
   #numberPairs = 0;
@@ -66,6 +71,10 @@ export class ListPacker {
       ...this.#patterns.takeNote(
         'looks like a pattern, but matches only its own text',
         `A list knows *.name and ranges of IP addresses, and a condition has matches(). ${literal}`,
+      ),
+      ...this.#remarks.takeNote(
+        'seems to have a remark, which counts as a part of the entry',
+        `Put the remark in a line or a column of its own. ${literal}`,
       ),
       ...this.#numberRanges.takeNote(
         'looks like a range of numbers, but matches only its own text',
@@ -146,7 +155,8 @@ export class ListPacker {
   }
 
   #noteLookOf(id: string, place: string): void {
-    if (PATTERN.test(id)) this.#patterns.add(place);
+    if (PATTERN.test(id) || FOREIGN_LINE.test(id)) this.#patterns.add(place);
+    else if (REMARK.test(id)) this.#remarks.add(place);
     const [, from, to = ''] = TWO_NUMBERS.exec(id) ?? [];
     if (from === undefined) return;
     const isRound = from.endsWith('00') && to.endsWith('99');

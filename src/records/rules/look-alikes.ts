@@ -32,15 +32,29 @@ export function secondSpellingOf(plain: RecordSchema, path: string, list: EntryL
 
 /** As {@link secondSpellingOf}, with more ids and more ways. Without a list, it tries usual ids. */
 export function lookAlikeOf(plain: RecordSchema, path: string, list?: EntryList): Promise<string | undefined> {
-  const entries = list === undefined ? [] : spread(entriesOf(list), MAX_SAMPLED);
+  return wayOf(plain, path, list === undefined ? [...USUAL_IDS, ...OTHER_IDS] : examplesOf(list), allSpellingsOf);
+}
+
+/** An entry that the schema allows only in another spelling, so that no exact pseudonym finds it. Undefined if none was met. */
+export async function misspeltEntryOf(plain: RecordSchema, path: string, list: EntryList): Promise<string | undefined> {
+  const fits = await fitOf(plain, path);
+  const usualSpellingsOf = (id: string): string[] =>
+    [id, id.replace(SEPARATOR, '')].flatMap((each) => [each, each.toUpperCase(), each.toLowerCase()]);
+  return examplesOf(list).find(
+    (id) => !fits(id) && usualSpellingsOf(id).some((other) => fits(other) && list.has(other) !== true),
+  );
+}
+
+/** Entries from all parts of a list, and one of each shape. */
+function examplesOf(list: EntryList): string[] {
+  const entries = spread(entriesOf(list), MAX_SAMPLED);
   const shapeOf = (id: string): string =>
     id
       .replace(/[a-z]+/g, 'a')
       .replace(/[A-Z]+/g, 'A')
       .replace(/\d+/g, '1');
   const byShape = new Map(entries.map((id) => [shapeOf(id), id]));
-  const ids = [...spread(entries, MAX_TRIED), ...byShape.values().take(MAX_TRIED)];
-  return wayOf(plain, path, list === undefined ? [...USUAL_IDS, ...OTHER_IDS] : ids, allSpellingsOf);
+  return [...spread(entries, MAX_TRIED), ...byShape.values().take(MAX_TRIED)];
 }
 
 function entriesOf({ lines }: EntryList): string[] {
@@ -52,16 +66,21 @@ function spread(ids: readonly string[], count: number): string[] {
   return ids.filter((_, i) => i % step === 0);
 }
 
+/** Returns a test of whether the schema allows an id in this field. */
+async function fitOf(plain: RecordSchema, path: string): Promise<(id: string) => boolean> {
+  const { breachOf } = await partSchemaOf(plain, [path], false);
+  const takes = (value: unknown): boolean =>
+    breachOf(path.split('.').reduceRight((inner, name) => ({ [name]: inner }), value) as Data) === undefined;
+  return (id) => takes(id) || (/^-?[1-9]\d*(?:\.\d*[1-9])?$/.test(id) && takes(Number(id)));
+}
+
 async function wayOf(
   plain: RecordSchema,
   path: string,
   ids: readonly string[],
   spellingsOf: Spellings,
 ): Promise<string | undefined> {
-  const { breachOf } = await partSchemaOf(plain, [path], false);
-  const takes = (value: unknown): boolean =>
-    breachOf(path.split('.').reduceRight((inner, name) => ({ [name]: inner }), value) as Data) === undefined;
-  const fits = (id: string): boolean => takes(id) || (/^-?[1-9]\d*(?:\.\d*[1-9])?$/.test(id) && takes(Number(id)));
+  const fits = await fitOf(plain, path);
   for (const id of new Set(ids)) {
     const fitting = new Set([id].filter(fits));
     for (const [way, others] of Object.entries(spellingsOf(id))) {

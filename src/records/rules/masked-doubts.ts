@@ -5,7 +5,7 @@ import type { RecordSchema } from '../schema.ts';
 import { converted, type Data } from '../values.ts';
 import type { Window } from '../windows/window-set.ts';
 import { type EntryList, type Lookup, RESPELT } from './entry-list.ts';
-import { lookAlikeOf } from './look-alikes.ts';
+import { lookAlikeOf, misspeltEntryOf } from './look-alikes.ts';
 import { exactAdvice, looseAllowLists, type Reads } from './masked-reads.ts';
 import type { Lists } from './rewrite.ts';
 import type { PolicyRule } from './rulebook.ts';
@@ -42,6 +42,11 @@ export async function maskedDoubtsOf(
     if (hasPatterns && !(verdict === 'veto' && favours))
       warnings.push(
         `The rule ${name} misses the ranges and wildcards of the list ${list}, because ${path} is a pseudonym. Open the field, or stop such records by a veto.`,
+      );
+    const misspelt = mask!.isLoose(path) ? undefined : await misspeltEntryOf(plain!, path, lists.get(list)!);
+    if (misspelt !== undefined && !(verdict === 'veto' && favours))
+      warnings.push(
+        `The rule ${name} misses entries of the list ${list} such as ${JSON.stringify(misspelt)}, because ${path} is exact, and its schema wants another spelling. Write the entries as records have them.`,
       );
     if (match === 'exact' && mask!.isLoose(path))
       warnings.push(

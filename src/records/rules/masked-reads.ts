@@ -48,6 +48,8 @@ export async function plainNeedOf(
   const isShared = (path: string): boolean => mask!.modes.get(path) === 'shared';
   const unshared = [...tested, ...listed.map(({ path }) => path)].filter((path) => !isShared(path));
   const hidden = [...computed, ...unshared].find(isClosed);
+  if (hidden !== undefined && !plain!.fields.has(hidden.split('.')[0]!))
+    return `reads ${hidden}, which the schema of ${mask!.kind} does not have. If it is a window or a computed field, give the file of windows too`;
   if (hidden !== undefined) {
     const remedy = isShared(hidden)
       ? `Use it only as has(${hidden}) or ${hidden} in LIST`

@@ -94,3 +94,7 @@ export function windowReadBy({ reads }: ComputedField, { windows }: WindowSet): 
 export function withoutComputed(fields: readonly Field[], set: WindowSet | undefined): readonly Field[] {
   return set?.fields === undefined ? fields : fields.flatMap((field) => computedNamed(set, field.path)?.reads ?? field);
 }
+
+/** For a window whose field cannot be computed on some rows of the history. */
+export const GAP_ADVICE =
+  'If a computed field fails on some rows, give it a gap there, as in "balance > 0 ? amount / balance : null".';
