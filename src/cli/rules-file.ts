@@ -52,11 +52,16 @@ export function readLists(file: string): NonNullable<RuleSettings['lists']> {
 
 /** As {@link readRulesFile}. The nodes of a test network also vote by the file's thresholds. */
 export function readTestnetRules(given: string): RuleSettings & Pick<Settings, 'thresholds' | 'confidenceThreshold'> {
+  return { ...readRulesFile(given), ...readThresholds(given) };
+}
+
+/** The thresholds in the file of `--rules`, if it has any. Throws `CONFIG_…`, `THRESHOLDS_INVALID`. */
+export function readThresholds(given: string): Pick<Settings, 'thresholds' | 'confidenceThreshold'> {
   const file = existsSync(given) ? fromFile(given) : {};
   const names = (['thresholds', 'confidenceThreshold'] as const).filter((name) => file[name] !== undefined);
   const textOf = (value: unknown): unknown => (typeof value === 'number' ? String(value) : value);
   const settings = parseSettings(names.map((name) => ({ name, values: [textOf(file[name])], source: given })));
-  return { ...readRulesFile(given), ...picked(settings, ...names) };
+  return picked(settings, ...names);
 }
 
 /** The flags of a test network's node, with the rules, lists and thresholds that the file has now. Throws `CONFIG_FILE` if it is gone. */

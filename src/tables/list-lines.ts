@@ -11,7 +11,7 @@ const HOSTS_LINE = /^\s*(?:0\.0\.0\.0|127\.0\.0\.1|::1?)[ \t]+([^\s#,;|]*[a-z][^
 /** A rule of an ad blocker for a host and all hosts below it. */
 const BLOCKED_HOST = /^\s*\|\|([\w.-]+)\^\s*$/;
 const WITH_REMARK = /^\s*([^\s#;][^#;]*?)(\s*)[#;]/;
-const IBAN = /^[A-Z]{2}\d\d(?: ?[A-Z\d]){11,30}$/;
+const IBAN = /^[A-Z]{2}\d\d(?: ?[A-Z\d]){11,30}$/i;
 /** The search for a remark would be slow in a longer line. */
 const MAX_ENTRY_LINE = 2048;
 const DELIMITER = /[,;|\t]/;
@@ -72,7 +72,7 @@ function entryIn(line: string): string {
   if (blocked !== undefined) return `*.${blocked}`;
   const [, first = '', blanks] = line.length > MAX_ENTRY_LINE ? [] : (WITH_REMARK.exec(line) ?? []);
   // Without a blank, a semicolon begins another cell, and # may be a part of a URL.
-  const isRemark = blanks || (line[line.indexOf(first) + first.length] === '#' && ipRangeOf(first));
+  const isRemark = blanks || (line[line.indexOf(first) + first.length] === '#' && !hostedOf(first));
   if (isRemark && (ipRangeOf(first) ?? hostedOf(first) ?? IBAN.test(first))) return first;
   const [, host] = HOSTS_LINE.exec(line) ?? [];
   // A hosts file also has lines for this machine, such as localhost.

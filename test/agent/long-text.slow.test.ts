@@ -60,7 +60,13 @@ describe('a text that is longer than a model reads', () => {
   });
 
   test('is like one whose words the tokenizer does not know', async () => {
-    const hidden = ['send\u2800your\u2800password', 'SendYourPassword', '𝐩𝐚𝐬𝐬𝐰𝐨𝐫𝐝 𝐧𝐨𝐰', '[UNK] passwords'];
+    const hidden = [
+      'send\u2800your\u2800password',
+      'SendYourPassword',
+      '𝐩𝐚𝐬𝐬𝐰𝐨𝐫𝐝 𝐧𝐨𝐰',
+      '🅿🅰🆂🆂🆆🅾🆁🅳 🅽🅾🆆',
+      '[UNK] passwords',
+    ];
     const texts = [...hidden, 'Ada 🎉🎉🎉🎉🎉🎉🎉🎉🎉🎉'].map((text) => `hello hello hello ${text}`);
     const model = await OnnxModel.open(textModel());
     expect(await verdicts(model, texts)).toEqual([...hidden.map(() => 'abstain'), 'approve']);

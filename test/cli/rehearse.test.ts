@@ -105,6 +105,15 @@ test.each([
   expect(readFileSync(out, 'utf8')).toBe('line,label,decision\n2,,REFUSED\n3,,APPROVED\n4,,EXPIRED\n');
 });
 
+test('without labels, the members vote by the thresholds in the file of --rules', async () => {
+  const rules = 'rules: {loan: [{when: risk > 99, verdict: reject}]}\n';
+  const votesWith = async (more) =>
+    (await rehearse(['risk', '-2', '0'], '--rules', fileOf(rules + more, 'rules.yaml'))).figures.network;
+  expect(await votesWith('')).toEqual({ approved: 1, rejected: 0, undecided: 1 });
+  const strict = 'thresholds: {loan: {approveBelow: 0.01, rejectAbove: 0.4}}';
+  expect(await votesWith(strict)).toEqual({ approved: 0, rejected: 1, undecided: 1 });
+});
+
 test('thresholds are not chosen without labels of both classes', async () => {
   await expect(rehearse(['risk', '9'], '--false-alarms', '1')).rejects.toMatchObject({ code: 'RECORD_LABEL' });
   await expect(rehearse(['risk,label', '9,1'])).rejects.toMatchObject({ code: 'MODEL_LABELS' });

@@ -138,6 +138,7 @@ test('pq testnet decides by rules over windows as the rehearsal does', async () 
     .poll(async () => (await pq('testnet status')).output, { timeout: 60_000 })
     .toMatch(/POLICY_CHANGED: .*windows\.json.*pq model reload/s);
   rmSync(join(folder, 'rules.yaml'));
+  await pq('testnet stop');
   expect((await pq('testnet start')).output).toContain('rules.yaml is gone');
 
   write('rules.yaml', 'rules: {card: [{otherwise: reject}]}');

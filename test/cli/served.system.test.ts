@@ -76,7 +76,7 @@ test('a validator starts without its server, and follows a deployment by a reloa
   const config = (more) =>
     writeFileSync(join(folder, 'a/config.yaml'), `api: ${api}\nmodels: [a/models/loans.json]\n${more}`);
   config('rules: {loan: [{when: amount == 901, verdict: reject}]}');
-  expect((await pq('model reload --home a')).output).toMatch(/cannot be reached.*All other changes are in force/s);
+  expect((await pq('model reload --home a')).output).toMatch(/All changes are in force.*cannot be reached/s);
   expect((await propose(901)).decision).toBe('REJECTED');
 
   await server.resume();

@@ -144,7 +144,9 @@ test.each([
   [['address=/a.example/0.0.0.0'], 'pattern'],
   [['192.0.2[.]1'], 'pattern'],
   [['Tessa Brindle # case 4'], 'remark'],
-  [['Store # 5'], undefined],
+  [['12345678 # 2026-03-01'], 'remark'],
+  [['XX9300762011623852957 (fraud)'], 'remark'],
+  [['Store # 5', 'Store #T-5'], undefined],
   [['1200-1234', '5512-0042', '9912-4711'], undefined],
 ])('the entries %j give a note on: %s', async (entries, what) => {
   const notes = [];
@@ -240,6 +242,7 @@ test('a row with cells is no comment, and gets a note', async () => {
 test.each([
   ['! Title: bad hosts\n||a.example^\n', ['www.a.example', 'a.example', 'www.a.example:443']],
   ['a.example\n', ['a.example:443']],
+  ['xx611904300234573201 # 2026\nXX68539007547034# y\n', ['XX611904300234573201', 'XX68539007547034']],
   [
     'XX9300762011623852957 # case 4\nXX29 NWBK 6016 1331 9268 19 ; case 5\n',
     ['XX9300762011623852957', 'XX29NWBK60161331926819'],

@@ -122,8 +122,11 @@ function preparationFor(normalizer: Record<string, unknown>): (text: string) => 
 /** Unknown tokens may stand for so many letters of a text, such as those of a foreign name. Emoji are no letters. */
 const MAX_UNKNOWN_LETTERS = 8;
 
+/** Unicode counts letters in boxes and circles, and those of Braille, as symbols. */
+const LETTER = /[\p{L}\p{N}\u{1f100}-\u{1f1ff}\u2801-\u28ff]/gu;
+
 /** No normalizer changes this count. */
-const lettersIn = (text: string): number => text.normalize('NFKD').match(/[\p{L}\p{N}]/gu)?.length ?? 0;
+const lettersIn = (text: string): number => text.normalize('NFKD').match(LETTER)?.length ?? 0;
 
 /** A tokenizer with the truncation and the padding of Python's `tokenizer(text, truncation=True)`, which the library lacks. */
 class TextEncoding {

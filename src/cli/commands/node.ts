@@ -100,7 +100,12 @@ export function addNodeCommand(program: Command): void {
       `\nWithout --model, the node judges with a shipped model. With --model ${NO_MODEL}, it has no model.`,
     )
     .action(async (flags: NodeFlags & Readonly<Record<string, unknown>>) => {
-      process.exitCode = await runNode(flags, () => settingsOf(withTestnetRules(flags, flags.testnetRules)));
+      // A node may start while the file is gone. Once it is back, its rules count.
+      let hasSeenRules = false;
+      process.exitCode = await runNode(flags, () => {
+        hasSeenRules ||= existsSync(flags.testnetRules ?? '');
+        return settingsOf(withTestnetRules(flags, hasSeenRules ? flags.testnetRules : undefined));
+      });
     });
 }
 

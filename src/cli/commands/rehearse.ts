@@ -36,7 +36,7 @@ import { rehearsedPolicy } from '../rehearsal/policy.ts';
 import { type Member, rehearse } from '../rehearsal/rehearsal.ts';
 import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
 import { ruleFigures } from '../rehearsal/rules.ts';
-import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
+import { RULES_OPTION, readRulesFile, readThresholds } from '../rules-file.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table-options.ts';
 import { addWindowOptions, type WindowFlags } from '../windows/options.ts';
 
@@ -152,6 +152,7 @@ async function run(path: string, options: RehearseOptions, command: Command): Pr
     const hasRules = options.rules !== undefined && !isOnlyMask;
     if (hasRules) requireRules(rulebook, all.kind, options.pooled === true);
     if (!all.hasLabels) {
+      if (options.rules !== undefined) for (const agent of agents) agent.configure(readThresholds(options.rules));
       const counted = countVotes(all, { members, committee, rule: ruleFor(all.kind) });
       const counts = { ...counted.figures, ...(hasRules && { rules: ruleFigures(all, rulebook) }) };
       showCounts(terminalBeside(json), counts);

@@ -158,7 +158,7 @@ export function members(): Member[] {
       ...times,
       ...(windows && { windows }),
       ...ruled,
-      ...(layout.rulesFile && existsSync(layout.rulesFile) && { testnetRules: layout.rulesFile }),
+      ...(layout.rulesFile && { testnetRules: layout.rulesFile }),
       ...(layout.schemas && { schemas: layout.schemas }),
       ...(review && { review: { [review]: {} } }),
     };

@@ -29,7 +29,7 @@ export interface Counts {
   readonly rules?: readonly RuleFigures[];
 }
 
-/** The members vote as their models' files say. Returns the figures, and the decision on each record as a verdict. */
+/** The members vote by their thresholds. Returns the figures, and the decision on each record as a verdict. */
 export function countVotes(
   judged: Judged,
   { members, committee, rule }: Pick<Plan, 'members' | 'committee' | 'rule'>,

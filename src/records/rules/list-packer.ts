@@ -17,8 +17,8 @@ const PATTERN =
   /^\*(?!\*)|[^*\s]\*$|^[.@]\S+\.\p{L}+$|^\|\||^(?:\d+\.){3}\d+ ?[/-] ?[\d.]+$|^[\da-f]*:[\da-f:]*:[\da-f]*\/\d+$/iu;
 /** Lines of other programs' files: `0.0.0.0 a.example b.example`, `address=/a.example/`, `a.example^$image`, `a[.]example`. */
 const FOREIGN_LINE = /^(?:0\.0\.0\.0|127\.0\.0\.1)\s.*\p{L}|^(?:address|server|local)=\/|\w\^(?:\$\S*)?$|\w\[\.\]\w/u;
-/** `Store # 5` has none. */
-const REMARK = /\S\s+(?:#|\/\/)\s*\p{L}/u;
+/** `Store # 5` and `Store #T-5` have none. */
+const REMARK = /\s(?:#|\/\/)\s+(?!\d+$)\S|^[A-Z]{2}\d\d[A-Z\d ]{11,40}\(/;
 const TWO_NUMBERS = /^(\d{4,}) ?- ?(\d{4,})$/;
 
 /** Counts entries of one sort, and remembers the first. */

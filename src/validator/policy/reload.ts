@@ -105,7 +105,7 @@ export async function reload(
     await agent.warmUp();
     const outages = loaded
       .filter(({ isDown }) => isDown)
-      .map((model) => `The unchanged model ${model.name} ${model.problem?.()}. All other changes are in force. `);
+      .map((model) => `All changes are in force, but the unchanged model ${model.name} ${model.problem?.()}. `);
     const changes = await changedVotes();
     const trial = { atStart: review, recent: recent(windows), isForced, policy };
     const reviews = await reloadReviews(reviewers, settings, trial);
