@@ -5,20 +5,17 @@
 import { existsSync } from 'node:fs';
 import { recordText } from '../app/record-format.ts';
 import { PqError } from '../errors.ts';
-import { cannotJudgeText, type Field } from '../records/fields.ts';
+import { cannotJudgeText } from '../records/fields.ts';
 import { ANY_KIND, LazyData } from '../records/proposals.ts';
 import { readingFor } from '../tables/field-reading.ts';
-import { type Column, type TableOptions, type TableRow, valueIn, without } from '../tables/row.ts';
+import { type TableRow, valueIn, without } from '../tables/row.ts';
 import { type Calibration, calibrate } from './calibration.ts';
 import { samplePathOf } from './card-paths.ts';
-import { GapFinder } from './features/gap-finder.ts';
 import type { Model } from './model.ts';
+import { readSample, SCORE_COLUMN } from './sample-table.ts';
 import { scoresAgree } from './score-agreement.ts';
 
-export const SCORE_COLUMN = 'python_p';
-/** A load scores this many rows. It scores a later row only if that is the first to lack some field. */
-const MAX_SCORED_ROWS = 1000;
-/** Time for these rows, milliseconds. A text model can need half a second for one. */
+/** Time for the rows of a sample, milliseconds. A text model can need half a second for one. */
 const SAMPLE_MS = 1_000_000;
 
 export interface Sample {
@@ -56,26 +53,6 @@ export async function checkSample(file: string, model: Sampled, calibration: Cal
     throw refusal(path, `has ${column} ${expected.toFixed(6)} in line ${row.line}, but the model ${result}`, row);
   }
   return { rows: rows.length, required };
-}
-
-/** The rows to score, and the `column` with their scores. Throws the result of `refuse` if the file is no table. */
-export async function readSample(
-  path: string,
-  fields: readonly Field[],
-  expects: NonNullable<TableOptions['expects']>,
-  refuse: (problem: string) => PqError,
-): Promise<{ rows: TableRow[]; columns: readonly Column[]; column: string; required: string[] }> {
-  const { openTable } = await import('../tables/table.ts');
-  try {
-    const table = await openTable(path, { expects });
-    const gaps = new GapFinder(fields);
-    const rows: TableRow[] = [];
-    for await (const row of table.rows()) if (gaps.add(row.data) || rows.length < MAX_SCORED_ROWS) rows.push(row);
-    const column = table.has(SCORE_COLUMN) ? SCORE_COLUMN : table.columns.at(-1)!.name;
-    return { rows, columns: table.columns, column, required: gaps.unseen };
-  } catch (error) {
-    throw refuse(`cannot be read as a table (${(error as { code?: string }).code ?? String(error)})`);
-  }
 }
 
 function refusal(path: string, problem: string, row?: TableRow): PqError {

@@ -4,7 +4,7 @@ import { PqError } from '../../errors.ts';
 import type { Field, Row } from '../../records/fields.ts';
 import { converted, isAbsent } from '../../records/values.ts';
 import { type Expected, type TableRow, valueIn } from '../../tables/row.ts';
-import { readSample, SCORE_COLUMN } from '../sample.ts';
+import { readSample, SCORE_COLUMN } from '../sample-table.ts';
 import type { ServedSettings } from './settings.ts';
 
 export interface ServedField extends Field {

@@ -4,7 +4,7 @@ import { WHOLE_RECORD } from '../../records/fields.ts';
 import { MAX_SERVED_BATCH, MAX_SERVED_FIELDS } from '../limits.ts';
 import { type Access, isHttpUrl } from '../model-server.ts';
 import type { Card } from '../onnx/card.ts';
-import { SCORE_COLUMN } from '../sample.ts';
+import { SCORE_COLUMN } from '../sample-table.ts';
 import { unreadEntryWarnings } from '../unread-entries.ts';
 import { PROTOCOLS, type ProtocolName, protocolAt } from './protocols.ts';
 

@@ -23,7 +23,7 @@ test('the manifest loads the list of features, but no reader of models, rules or
   const manifest = new URL('../../../src/home/manifest.ts', import.meta.url);
   const script = `require('node:module').registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) }); import('${manifest}')`;
   const loaded = execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' });
-  expect(loaded).toContain('features/features.ts');
+  expect(loaded).toContain('member/features.ts');
   expect(loaded.match(/node_modules\/(?:onnx|@bufbuild|@huggingface|ajv|zeromq)/g)).toBeNull();
 });
 
