@@ -236,8 +236,8 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: 'reading: a veto that cannot be computed lets the record pass',
     file: 'node/admission/screening.ts',
-    from: 'return veto && vetoRefusal(veto);',
-    to: 'return veto?.problem ? undefined : veto && vetoRefusal(veto);',
+    from: 'if (veto === undefined) return undefined;',
+    to: 'if (veto === undefined || veto.problem) return undefined;',
     tests: ['records/node'],
   },
   {

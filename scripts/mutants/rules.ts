@@ -8,7 +8,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'separators of thousands hide an entry',
     file: 'records/rules/entry-list.ts',
-    from: 'this.#isRespelt(loose)',
+    from: 'this.#index.respelt.has(loose)',
     to: 'false',
     tests: RULES,
   },
@@ -232,7 +232,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an invisible character hides an entry',
     file: 'records/rules/entry-list.ts',
-    from: ' || isCleaned(id)',
+    from: ' || this.#index.cleaned.has(id)',
     to: '',
     tests: RULES,
   },
