@@ -29,9 +29,22 @@ test.skipIf(CHROMIUM === undefined)(
       // The page hears of decisions from the subscription on.
       while (event === null) outcome = await network.propose({ kind: 'order', data: { amount: 50 } });
       const refused = await network.submit({ kind: 'No', data: {} }).catch(({ code }) => code);
-      return { decision: outcome.decision, verified: outcome.verified, refused, event };
+      const { openVerifier } = await import('/package/verify.js');
+      const verifier = await openVerifier(${JSON.stringify(node.genesis)});
+      const answer = await network.get(outcome.id, { proof: true, votes: true, signedVotes: true });
+      const [{ verdict: signed }] = (await verifier.verifyAnswer(answer)).signedVotes;
+      answer.signedVotes[answer.signedVotes.length >> 1] ^= 1;
+      const forged = await verifier.verifyAnswer(answer).catch(({ code }) => code);
+      return { decision: outcome.decision, verified: outcome.verified, refused, event, signed, forged };
     })()`;
     const shown = await page.evaluate(program);
-    expect(shown).toEqual({ decision: 'APPROVED', verified: true, refused: 'RECORD_KIND', event: 'prism' });
+    expect(shown).toEqual({
+      decision: 'APPROVED',
+      verified: true,
+      refused: 'RECORD_KIND',
+      event: 'prism',
+      signed: 'APPROVE',
+      forged: 'VOTES_SIGNATURE',
+    });
   },
 );
