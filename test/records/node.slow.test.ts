@@ -296,7 +296,8 @@ test("a member rejects another's record by its veto, and its imports keep apart 
     log: () => {},
   });
   onTestFinished(() => network.stop());
-  agents[1].useSchemas(await schemas());
+  const properties = { ...SCHEMA.properties, amount: { type: 'number', minimum: 0 } };
+  agents[1].useSchemas(new Map([['card', await schemaOf({ ...SCHEMA, properties })]]));
   agents[1].useRules(await rulebookOf('card == "X"', 'veto'));
   const bob = (method, request) => new HttpNode(network.urls[1]).call(method, request, 30_000);
   const time = minutesAgo(1);
@@ -314,6 +315,9 @@ test("a member rejects another's record by its veto, and its imports keep apart 
     modules: [{ name: 'mine', verdict: 'REJECT' }, { name: 'schema', reason: 'amount must be a number.' }, {}],
   });
 
+  // Its amount can be read, but a refused record that breaks the schema must not lower the card's sum.
+  expect((await fromAlice('odd', { card: 'X', amount: -900 })).act).toBe('NO');
+
   const imported = (...parts) =>
     bob('ImportWindows', { kind: 'card', rows: [{ record: record(...parts), label: 'REJECT' }] });
   await fromAlice('1001', { card: 'Alice' });
@@ -324,7 +328,7 @@ test("a member rejects another's record by its veto, and its imports keep apart 
   await fromAlice('2002', { card: 'Both' });
   expect(await imported('1001', { card: 'Bob' })).toEqual({ known: 1 });
   await expect
-    .poll(() => Promise.all(['A', 'Alice', 'Bob', 'Both'].map(valuesOf)), SOON)
+    .poll(() => Promise.all(['X', 'Alice', 'Bob', 'Both'].map(valuesOf)), SOON)
     .toEqual([
       [undefined, 0],
       [1800, 0],
