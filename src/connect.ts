@@ -67,7 +67,8 @@ export interface ConnectOptions extends OpenOptions {
   readonly fetch?: Fetch;
   /**
    * The parsed genesis document, from a source that you trust. Then no node needs to be trusted: the proof of every decision is checked
-   * before it is reported, and `accepted` is true only if `verified` is.
+   * before it is reported, and `accepted` is true only if `verified` is. A masked kind still needs an honest own node, because no proof
+   * covers its pseudonyms.
    */
   readonly genesis?: unknown;
   /** The parsed file of `pq checkpoint`; it needs `genesis`. A decision up to its end is then reported only if it covers the proof. */
