@@ -32,7 +32,8 @@ const drawRecord = (): { kind: string; data: Record<string, number> } => {
 
 /** The served model, and then the ONNX model. Both decide every record. */
 async function openBoth(folder: string, port: number): Promise<Model[]> {
-  const [served, onnx] = [join(folder, 'served.json'), join(folder, 'network.onnx')];
+  const served = join(folder, 'served.json');
+  const onnx = join(folder, 'network.onnx');
   const card = { kind: 'card', input: FIELDS, thresholds: { approveBelow: 0.5, rejectAbove: 0.5 } };
   const rows = Array.from({ length: 100 }, drawRow).map((row) => [...row, scoreOf(row)]);
   writeFileSync(served, JSON.stringify({ type: 'served', url: `http://127.0.0.1:${port}/invocations`, ...card }));

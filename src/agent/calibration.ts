@@ -129,7 +129,11 @@ export function fitPlatt(scores: readonly number[], labels: readonly number[]): 
 
 /** The gradient of the log loss, divided by its Hessian. */
 function newtonStep({ a, b }: Platt, scores: readonly number[], targets: readonly number[]): Platt {
-  let [ga, gb, haa, hab, hbb] = [0, 0, 1e-9, 0, 1e-9];
+  let ga = 0;
+  let gb = 0;
+  let haa = 1e-9;
+  let hab = 0;
+  let hbb = 1e-9;
   for (const [i, score] of scores.entries()) {
     const p = sigmoid(a * score + b);
     const error = p - targets[i]!;

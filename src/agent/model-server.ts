@@ -136,7 +136,8 @@ export class ModelServer {
 
 /** The pause that the server asks for, in milliseconds; null if it names none. `Retry-After` has seconds or a date. */
 function retryAfterMs(headers: Headers): number | null {
-  const [exact, after] = [headers.get('retry-after-ms'), headers.get('retry-after')];
+  const exact = headers.get('retry-after-ms');
+  const after = headers.get('retry-after');
   const named = [Number(exact || undefined), 1000 * Number(after || undefined), Date.parse(after ?? '') - Date.now()];
   const ms = named.find(Number.isFinite);
   return ms === undefined ? null : Math.max(0, Math.min(MAX_PAUSE_MS, ms));

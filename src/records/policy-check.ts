@@ -97,7 +97,8 @@ function openLimitsOf({ kind, windows }: WindowSet, { rules }: PolicyReaders['ru
 /** Returns a warning about the formats that are not checked. */
 function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): string[] {
   const set = policy.windows.find((each) => each.kind === kind);
-  const [windows, added] = [set?.windows ?? [], addedNamesOf(set)];
+  const windows = set?.windows ?? [];
+  const added = addedNamesOf(set);
   const isAmount = (path: string): boolean =>
     AMOUNT_NAME.test(path) || windows.some(({ field, measure }) => field === path && measure !== 'distinct');
   for (const { name, where } of windows) {

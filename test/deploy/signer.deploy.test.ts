@@ -136,7 +136,7 @@ test('a running network moves a member from its keystore to a token by the comma
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
   vi.stubEnv('PQ_MODELS', 'loan.json');
   vi.stubEnv('PQ_RETAIN', 'all');
-  // Of two validators, each is needed for a quorum.
+  // With two validators, a quorum needs both.
   const names = ['alice', 'bob'];
   const [api, ...ports] = await freePorts(3);
   await Promise.all(

@@ -125,7 +125,7 @@ const MAX_UNKNOWN_LETTERS = 8;
 /** Unicode counts letters in boxes and circles, and those of Braille, as symbols. */
 const LETTER = /[\p{L}\p{N}\u{1f100}-\u{1f1ff}\u2801-\u28ff]/gu;
 
-/** No normalizer changes this count. */
+/** Counts the decomposed text, because a tokenizer may split a sign into several letters. */
 const lettersIn = (text: string): number => text.normalize('NFKD').match(LETTER)?.length ?? 0;
 
 /** A tokenizer with the truncation and the padding of Python's `tokenizer(text, truncation=True)`, which the library lacks. */

@@ -118,7 +118,7 @@ export class CheckedServer {
     return results.map((result) => probabilityIn(result, this.#settings.rejectClasses));
   }
 
-  /** As in other samples, Python's score may be that before or after the calibration. */
+  /** A sample may have calibrated or uncalibrated scores, so either counts. */
   #requireAgreement({ p: expected, line }: Known, given: Result): void {
     if (typeof given !== 'number') throw given;
     if (scoresAgree(given, expected) || scoresAgree(calibrate(this.#calibration, 'probability', given), expected))

@@ -20,7 +20,7 @@ type EventOf<Type extends NodeEvent['type']> = Extract<NodeEvent, { type: Type }
 
 interface Burst {
   readonly start: Counters;
-  /** Of the proposals that events describe, which are the first ones of each block. */
+  /** Events describe only the first proposals of each block, so only these have a latency. */
   readonly latencies: number[];
   decisions: number;
 }

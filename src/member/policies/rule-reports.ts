@@ -32,7 +32,8 @@ export class RuleReports {
   }
 
   voted(records: readonly JudgedRecord[], basis: Basis): void {
-    const [fired, failed] = [new Map<string, number>(), new Map<string, number>()];
+    const fired = new Map<string, number>();
+    const failed = new Map<string, number>();
     for (const { by } of records) {
       const outcome = typeof by === 'string' ? undefined : basis.rulesAt(by.place);
       if (outcome === undefined) continue;

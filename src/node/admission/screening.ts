@@ -29,7 +29,7 @@ export interface Vetoed {
   readonly client: Submitter;
   readonly id: Uint8Array;
   readonly kind: string;
-  /** As the network would get it, so a masked kind has a pseudonym here. */
+  /** The record's key. For a masked kind, this is its pseudonym. */
   readonly key: string | undefined;
   /** The vetoes that have fired, or else the one that cannot be computed. */
   readonly rules: readonly string[];

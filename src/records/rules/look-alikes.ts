@@ -107,7 +107,8 @@ function plainSpellingsOf(id: string): Record<string, string[]> {
 
 function allSpellingsOf(id: string): Record<string, string[]> {
   const moved = Array.from(id.matchAll(SEPARATOR), ({ 0: sign, index }) => {
-    const [before, after] = [id.slice(0, index), id.slice(index + sign.length)];
+    const before = id.slice(0, index);
+    const after = id.slice(index + sign.length);
     return [
       before.slice(0, -1) + sign + before.slice(-1) + after,
       before + after.slice(0, 1) + sign + after.slice(1),

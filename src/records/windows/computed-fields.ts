@@ -25,13 +25,13 @@ export interface ComputedField {
 
 /** The compiled expressions of a set. */
 export interface Programs {
-  /** By the name of the field. The record must have the windows that the field reads. */
+  /** One function for each field's name. Its record must already have the windows that the field reads. */
   readonly fields: ReadonlyMap<string, (record: ReadRecord) => Computed>;
-  /** The expressions look into these. A result that needs an absent list is unknown. */
+  /** The lists that the expressions read. A result that needs an absent list is unknown. */
   lists: Lists;
 }
 
-/** By the `windows` of each set, which a copy with another `time` shares. */
+/** The key is a set's `windows`, so that a copy of the set with another `time` finds the same programs. */
 const programs = new WeakMap<WindowSet['windows'], Programs>();
 const NOT_COMPILED = new Unusable('its expression is not loaded');
 

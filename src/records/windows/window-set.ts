@@ -136,7 +136,8 @@ export function parseWindowSet(content: unknown, Compiler?: typeof SetCompiler):
   const entries = Object.entries(isJsonObject(windows) ? windows : {});
   if (!isJsonObject(fields) || Object.keys(fields).length > MAX_COMPUTED_FIELDS)
     refuse(`"fields" must name up to ${MAX_COMPUTED_FIELDS} expressions, such as {"net": "amount - fee"}.`);
-  const [names, fieldCount] = [entries.map(([name]) => name), Object.keys(fields).length];
+  const names = entries.map(([name]) => name);
+  const fieldCount = Object.keys(fields).length;
   const hasOnlyFields = fieldCount > 0 && entries.length === 0 && (windows === undefined || isJsonObject(windows));
   if (hasOnlyFields && late !== undefined) refuse('"late" limits only windows, and the file has none: leave it out.');
   if ((entries.length === 0 && !hasOnlyFields) || entries.length > MAX_WINDOWS)

@@ -68,7 +68,7 @@ export class Network {
     writeFileSync('hosts', `127.0.0.1 localhost\n${lines.join('')}`, { flag: 'r+' });
   }
 
-  /** As a firewall that has lost its state: the open connections to this port fall silent, and new ones work. Returns their number. */
+  /** Silences the open connections to this port, as a restarted firewall does. New ones work. Returns how many it has silenced. */
   async forgetConnections(host: string, port: number): Promise<number> {
     const open = await shell(`ip netns exec ${host} ss -Htn state established '( sport = :${port} )'`);
     const ports = open.match(/\d+(?= *$)/gm) ?? [];

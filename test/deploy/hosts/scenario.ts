@@ -28,7 +28,7 @@ process.chdir(folder);
 // The test's process may be killed. All other processes of the namespaces end with this one.
 process.stdin.on('end', () => process.exit(1)).resume();
 
-/** What each client was told. A key begins with the time at which its payment began. */
+/** The answers that each client got. Each key begins with the time at which its payment was first sent. */
 const told: Record<string, { key: string; id?: string; act: string }[]> = {};
 const payments: Promise<unknown>[] = [];
 let isStopped = false;
