@@ -73,8 +73,16 @@ function entryIn(line: string): string {
   const [, first = '', blanks] = line.length > MAX_ENTRY_LINE ? [] : (WITH_REMARK.exec(line) ?? []);
   // Without a blank, a semicolon begins another cell, and # may be a part of a URL.
   const isRemark = blanks || (line[line.indexOf(first) + first.length] === '#' && !hostedOf(first));
-  if (isRemark && (ipRangeOf(first) ?? hostedOf(first) ?? IBAN.test(first))) return first;
+  if (isRemark && (ipRangeOf(first) ?? hostedOf(first) ?? isIban(first))) return first;
   const [, host] = HOSTS_LINE.exec(line) ?? [];
   // A hosts file also has lines for this machine, such as localhost.
   return host === undefined ? line : host.includes('.') ? host : '';
+}
+
+/** Tests the check digits (ISO 13616), because other ids may have the same shape, and a # of their own. */
+function isIban(text: string): boolean {
+  if (!IBAN.test(text)) return false;
+  const bare = text.replaceAll(' ', '');
+  const digits = Array.from(bare.slice(4) + bare.slice(0, 4), (sign) => Number.parseInt(sign, 36));
+  return BigInt(digits.join('')) % 97n === 1n;
 }

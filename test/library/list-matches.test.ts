@@ -145,7 +145,7 @@ test.each([
   [['192.0.2[.]1'], 'pattern'],
   [['Tessa Brindle # case 4'], 'remark'],
   [['12345678 # 2026-03-01'], 'remark'],
-  [['XX9300762011623852957 (fraud)'], 'remark'],
+  [['CH9300762011623852957 (fraud)'], 'remark'],
   [['Store # 5', 'Store #T-5'], undefined],
   [['1200-1234', '5512-0042', '9912-4711'], undefined],
 ])('the entries %j give a note on: %s', async (entries, what) => {
@@ -242,10 +242,10 @@ test('a row with cells is no comment, and gets a note', async () => {
 test.each([
   ['! Title: bad hosts\n||a.example^\n', ['www.a.example', 'a.example', 'www.a.example:443']],
   ['a.example\n', ['a.example:443']],
-  ['xx611904300234573201 # 2026\nXX68539007547034# y\n', ['XX611904300234573201', 'XX68539007547034']],
+  ['at611904300234573201 # 2026\nBE68539007547034# y\n', ['AT611904300234573201', 'BE68539007547034']],
   [
-    'XX9300762011623852957 # case 4\nXX29 NWBK 6016 1331 9268 19 ; case 5\n',
-    ['XX9300762011623852957', 'XX29NWBK60161331926819'],
+    'CH9300762011623852957 # case 4\nGB29 NWBK 6016 1331 9268 19 ; case 5\n',
+    ['CH9300762011623852957', 'GB29NWBK60161331926819'],
   ],
 ])('the list %j stops %j', async (content, values) => {
   const list = await listOf(fileOf(content));
@@ -254,7 +254,7 @@ test.each([
 });
 
 test('an entry with # is no comment, and a line keeps its number below comments', async () => {
-  const entries = ['#4711', '#tag', '#1 Motors', 'Store # 5'];
+  const entries = ['#4711', '#tag', '#1 Motors', 'Store # 5', 'SK01 Warehouse North # 2', 'ab12cd34ef56ab78cd90#1'];
   expect((await listOf(fileOf(`# Shops\n${entries.join('\n')}`))).sha256).toBe((await listOf(entries)).sha256);
   await expect(listOf(fileOf('# A\n# B\nid\n4.11111E+15\n'))).rejects.toThrow('Line 4');
   expect((await listOf(fileOf('# Nothing is listed today.\n'))).size).toBe(0);
