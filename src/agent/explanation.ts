@@ -124,7 +124,9 @@ export async function explain(grounds: Grounds, explained: Explained, means: Mea
   if (grounds.rules?.breach !== undefined)
     notes.add('The record does not fit the schema, so it could not be approved.');
   else if (grounds.failed && (grounds.forests?.problem === undefined || scores.length > 0))
-    notes.add('A model or module was late or failed on this record, so it could not be approved.');
+    notes.add(
+      'A model or module was late or failed on this record, so it could not be approved. For a served model, its server may have refused the record.',
+    );
   const panel =
     grounds.forests && (await import('./reasons/forests.ts')).explainForests(grounds, grounds.forests, notes);
   const voices: readonly Voice[] = panel?.leading ?? scores;

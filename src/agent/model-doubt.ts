@@ -18,10 +18,13 @@ export function printDoubts(path: string, warnings: readonly string[]): void {
   for (const warning of warnings) print(`${path}: ${warning}`.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' '));
 }
 
-/** One sentence for each of these models that has no sample. */
-export function uncomparedNotes(models: readonly Pick<Model, 'name' | 'sample'>[]): string[] {
+/** A remark in the card of an auditor's copy. Such a copy never has a sample, because those rows are the member's own. */
+export const AUDIT_REMARK = '_audit';
+
+/** One sentence for each of these models that lacks a sample. */
+export function uncomparedNotes(models: readonly Pick<Model, 'name' | 'sample' | 'source'>[]): string[] {
   return models
-    .filter(({ sample }) => sample === null)
+    .filter(({ sample, source }) => sample === null && source?.card?.facts[AUDIT_REMARK] === undefined)
     .map(
       ({ name }) =>
         `${name} was never compared with Python's scores, because it has no sample: photon_quasar.save_model writes one.`,

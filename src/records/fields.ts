@@ -11,6 +11,8 @@ export interface Field {
   /** `amount`, or `applicant.risk` for a value inside another one. */
   readonly path: string;
   readonly wants: Wanted;
+  /** True if its number is 1 or 0, for true or false. */
+  readonly isBoolean?: boolean;
   /** True if the model can judge without it. It still abstains on a value of the wrong type. */
   readonly isOptional: boolean;
   /** The texts that the model knows for this field, if its file names them. */
@@ -42,8 +44,8 @@ const UNCOMPARED_GAP = "is missing, and the model's sample has no row without it
 const ARTICLES: Readonly<Record<Wanted, string>> = { number: 'a number', text: 'a text', value: 'any value' };
 
 /** `applicant.risk (a number)`. */
-export const fieldText = ({ path, wants }: Field): string =>
-  path === WHOLE_RECORD ? 'the whole record' : `${path} (${ARTICLES[wants]})`;
+export const fieldText = ({ path, wants, isBoolean }: Field): string =>
+  path === WHOLE_RECORD ? 'the whole record' : `${path} (${isBoolean ? 'true or false' : ARTICLES[wants]})`;
 
 /** `amount is text and must be a number`, or `amount (a number) is missing`. */
 export const unreadText = (unread: Unread): string =>
@@ -104,7 +106,7 @@ export class FieldReader {
       ? []
       : this.fields.flatMap((field, i): Unread[] => {
           const value = values[i];
-          if (value instanceof Unusable) return [{ ...field, problem: this.#problemOf(value) }];
+          if (value instanceof Unusable) return [{ ...field, problem: this.#problemOf(field, value) }];
           if (value !== undefined || field.isOptional) return [];
           return [this.#required.includes(field.path) ? { ...field, problem: UNCOMPARED_GAP } : field];
         });
@@ -165,14 +167,15 @@ export class FieldReader {
       const value = values[i];
       if (value instanceof Unusable) {
         isComplete = false;
-        if (this.#unseen.has(field)) this.#unseen.set(field, this.#problemOf(value));
+        if (this.#unseen.has(field)) this.#unseen.set(field, this.#problemOf(field, value));
       } else if (value === undefined) isComplete &&= field.isOptional;
       else if (this.#unseen.size > 0) this.#unseen.delete(field);
     }
     return isComplete ? values : null;
   }
 
-  #problemOf({ problem }: Unusable): string {
+  #problemOf({ isBoolean }: Field, { problem }: Unusable): string {
+    if (isBoolean) return 'must be true or false';
     return this.#mayHaveCodes && problem.startsWith('is text') ? problem + IF_CODED : problem;
   }
 

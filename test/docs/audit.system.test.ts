@@ -35,6 +35,7 @@ test('an auditor follows verify.md after the model was replaced, and in a later 
     const [, policy] = /policy +([0-9a-f]{64})/.exec(result.output) ?? [];
     if (policy !== undefined) await enter(`POLICY=${policy}`);
   }
+  expect(outputs.at(-1)).not.toMatch(/never compared|warn/);
   const [, signed] = /policy +([0-9a-f]{64})/.exec(outputs[1]);
   expect(outputs[3]).toContain(signed);
   const { signedVotes, ...unsigned } = JSON.parse(readFileSync(join(folder, 'answer.json'), 'utf8'));

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
+import { AUDIT_REMARK } from '../../agent/model-doubt.ts';
 import { keyOfParts, keyPartsOf } from '../../agent/model-source.ts';
 import type { Card } from '../../agent/onnx/card.ts';
 import { manifestOf, NO_ID, type PolicyModel } from '../../agent/policy.ts';
@@ -114,7 +115,8 @@ function writeCopies(files: readonly string[], card: Card | undefined, folder: s
   for (const [i, file] of files.entries()) replaceFile(copies[i]!, readFileSync(file));
   if (card === undefined) return copies;
   const { kind, input, parameters, output, calibration, sha256, facts } = card;
-  replaceJsonFile(`${copies[0]}.json`, { kind, input, parameters, output, calibration, sha256, ...facts });
+  const remark = { [AUDIT_REMARK]: 'pq policy show has added this entry to its copy of the card.' };
+  replaceJsonFile(`${copies[0]}.json`, { kind, input, parameters, output, calibration, sha256, ...facts, ...remark });
   return copies;
 }
 

@@ -38,7 +38,7 @@ export class Tally {
       queueFull > 0 &&
         `No room in the queue of reviews: ${plural(queueFull, 'row')}. When open cases have ended, run the same command again to send them.`,
       unreviewed > 0 &&
-        `EXPIRED with the reason SPLIT: ${plural(unreviewed, 'row')}. The models disagree or are unsure, so a person should decide.`,
+        `EXPIRED with the reason SPLIT: ${plural(unreviewed, 'row')}. The models disagree, are unsure or could not score them, so a person should decide.`,
     ].filter((line) => line !== false);
   }
 }

@@ -141,6 +141,8 @@ describe('the calls of a served model', () => {
       budgetOf(),
     );
     expect([...gaps]).toEqual([...changes.map(() => GAP.UNREADABLE), GAP.NONE]);
+    const [worded] = itemsOf([{ ...rows[0], secured: 'true' }]);
+    expect(model.reader.missing(worded)).toMatchObject([{ path: 'secured', problem: 'must be true or false' }]);
     expect(server.calls[0].rows.slice(0, -4)).toEqual([{ ...rows[0], zip: '8000' }]);
   });
 
