@@ -102,6 +102,16 @@ export class OpenProposals {
     return this.#entries.filter(({ window }) => window !== NO_WINDOW).sort((a, b) => a.place - b.place);
   }
 
+  /** The commit time at which the next voting window ends or proposal expires. Undefined unless all windows have begun, and there is one. */
+  timeoutAtMs(openMs: number): number | undefined {
+    let atMs: number | undefined;
+    for (const { votableFromMs, firstExpiryMs } of this.#windows) {
+      if (votableFromMs === null) return undefined;
+      atMs = Math.min(atMs ?? Number.POSITIVE_INFINITY, votableFromMs + openMs, firstExpiryMs + 1);
+    }
+    return atMs;
+  }
+
   /** The window of proposals that are opened now. */
   windowOf(openedRound: number, votableFromMs: number | null): VotingWindow {
     const newest = this.#newest;

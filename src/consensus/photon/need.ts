@@ -20,3 +20,8 @@ export function areOnlyOpinionsMissing({ dag, focus, horizon }: Pipeline, mempoo
   const moving = dag.uncommittedPayloads.size > 0 || dag.uncommittedVotes.size > 0 || focus.hasDeferred;
   return !moving && !mempool.hasNext && !horizon.owesCertificate && horizon.lag === 0 && !wave.hasUncast;
 }
+
+/** Milliseconds until commits must bring a new time, because an open proposal's time ends. Commit time follows the members' clocks. */
+export function untilTimeoutMs({ focus }: Pipeline, systemMs: number): number {
+  return Math.max(0, Math.ceil((focus.timeoutAtMs ?? systemMs) - systemMs));
+}

@@ -326,6 +326,32 @@ describe('pace', () => {
     expect(bench.ask(2, 1003, { onlyOpinionsMissing: true })).toBe(true);
   });
 
+  test('doubles while only opinions are missing, up to four fifths of the leader timeout', () => {
+    const bench = ready({ waitPaceMs: 10 });
+    const pauses = [false, true, true, true, true, false].map((onlyOpinionsMissing) => {
+      bench.pacemaker.created(1000, onlyOpinionsMissing);
+      return bench.ask(2, 1000, { onlyOpinionsMissing: true, untilTimeoutMs: 5000 }) - 1000;
+    });
+    expect(pauses).toEqual([10, 20, 40, 80, 80, 10]);
+  });
+
+  test('ends a long pause for an opinion, a timeout, or the block of one other member', () => {
+    const bench = ready({ waitPaceMs: 20 });
+    for (const nowMs of [900, 1000]) bench.pacemaker.created(nowMs, true);
+    const waiting = { onlyOpinionsMissing: true, untilTimeoutMs: 5000 };
+    expect(bench.ask(2, 1030, waiting)).toBe(1080);
+    expect(bench.ask(2, 1030)).toBe(true);
+    expect(bench.ask(2, 1030, { ...waiting, untilTimeoutMs: 7 })).toBe(1037);
+    bench.add(2, [1]);
+    expect(bench.ask(2, 1030, waiting)).toBe(true);
+  });
+
+  test('does not count a long pause as the duration of a round', () => {
+    const bench = ready({ waitPaceMs: 20 });
+    for (const nowMs of [1000, 1080, 1160]) bench.pacemaker.created(nowMs, true);
+    expect(bench.pacemaker.roundMs).toBe(0);
+  });
+
   test('is one leader timeout while ordering is far ahead of certificates, unless a quorum has gone ahead', () => {
     const bench = ready({});
     bench.pacemaker.created(1000);
