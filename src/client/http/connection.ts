@@ -393,8 +393,8 @@ export class Connection implements Decisions, Reviewing {
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;
         const made = answer.id === id ? !isChosen && { salt, expiryMs } : madeOf(outcomeOf(answer));
         if (this.#checker === null) return { ...outcomeOf(answer), ...made };
-        const approval = answer.id === id && (await this.#checker.checkApproval(node, answer, record, proof));
-        if (approval) return { ...approval, ...made };
+        const outcome = answer.id === id && (await this.#checker.checkQuickly(node, answer, record, proof));
+        if (outcome) return Object.assign(outcome, made);
         // Also while it is pending: the caller may ask for this id later, and would get the proof of another record.
         if (answer.id !== id) await this.#checker.requireEarlier(node, answer, record, signal);
         const own = answer.id === id ? { salt, expiryMs } : madeOf(outcomeOf(answer));

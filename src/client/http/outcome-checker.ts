@@ -1,10 +1,10 @@
 import type { JsonRecord } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { joinProof } from '../../protocol/proofs/proof.ts';
 import { isArchiveProof } from '../../protocol/proofs/seal.ts';
 import { MAX_WAIT_MS } from '../limits.ts';
 import type { Outcome, RecordName } from '../outcome.ts';
 import type { Review } from '../review.ts';
-import type { Fields } from './answer-fields.ts';
 import {
   type AnswerVerifier,
   cursorOf,
@@ -25,15 +25,24 @@ const MAX_CLOCK_ERROR_MS = 3_600_000;
 const UNPROVED =
   /^(?:act|votes(?:\.model|\.confidence)?|winner|copyOf|proposer|client|review(?:\.(?:case|earlier|cause|ruling))?)$/;
 
+/** The quick check fills in one object, because copies cost more than its hashes. */
+type WritableOutcome = { -readonly [Field in keyof Outcome]: Outcome[Field] };
+
 /** The part of a node that a checker asks. */
 export type AskedNode = Pick<HttpNode, 'call' | 'url'>;
+
+/** A proof in two parts, because other proofs of the same answer have this certificate too. */
+export interface SharedProof {
+  readonly path: Uint8Array;
+  readonly certificate: Uint8Array;
+}
 
 export interface CheckOptions {
   readonly signal?: AbortSignal | undefined;
   /** The record that the caller has submitted, with the salt and the expiry of its id. */
   readonly known?: Submission | undefined;
   /** A proof that came beside the answer. The outcome does not have it. */
-  readonly proof?: Uint8Array | undefined;
+  readonly proof?: Uint8Array | SharedProof | undefined;
   /** True if the call asked for `votes`. An answer without a record then has none to give. */
   readonly hasAskedVotes?: boolean | undefined;
 }
@@ -95,37 +104,36 @@ export class OutcomeChecker {
   }
 
   /**
-   * The quick form of {@link check} for an approval. The caller must have computed `answer.id` from `record`, so that is not hashed again.
-   * Undefined if the answer says anything that needs the whole check.
+   * The quick form of {@link check} for an approval or a rejection. The caller must have computed `answer.id` from `record`, so that is not
+   * hashed again. Undefined if the answer says anything that needs the whole check.
    */
-  async checkApproval(
+  async checkQuickly(
     node: AskedNode,
     answer: JsonProposal,
     { kind, key }: JsonRecord,
-    proof: Uint8Array | undefined,
+    proof: CheckOptions['proof'],
   ): Promise<Outcome | undefined> {
-    if (answer.act !== 'YES' || !proof?.length || isArchiveProof(proof)) return undefined;
-    const shown = await this.following.check((verifier) => verifier.verifyProof(proof, answer.id), epochsOf(node));
-    const proved = { ...provedOutcome(shown), act: 'YES', kind, ...(key && { key }), cursor: cursorOf(shown) } as const;
-    const expected: Fields = {
-      ...proved,
-      commit: String(proved.commit),
-      decideTime: Date.parse(answer.decideTime ?? '') === proved.decidedMs && answer.decideTime,
-      // The caller knows these three, and the outcome does not take them from the answer.
-      salt: answer.salt,
-      expireTime: answer.expireTime,
-      plainKey: answer.plainKey,
-    };
-    const unchecked = Object.keys(answer).filter((field) => answer[field as keyof JsonProposal] !== expected[field]);
-    if (!proved.accepted || unchecked.some((field) => field !== 'proposer' && field !== 'client')) return undefined;
-    const { proposer, client } = answer;
-    return {
-      ...proved,
-      verified: true,
-      ...(proposer && { proposer }),
-      ...(client && { client }),
-      ...(unchecked.length > 0 && { unchecked }),
-    };
+    const { id, act } = answer;
+    if ((act !== 'YES' && act !== 'NO') || proof === undefined) return undefined;
+    const first = isWhole(proof) ? proof : proof.path;
+    if (first.length === 0 || isArchiveProof(first)) return undefined;
+    const shown = await this.following.check(
+      (verifier) =>
+        isWhole(proof) ? verifier.verifyProof(proof, id) : verifier.verifyPath(proof.path, proof.certificate, id),
+      epochsOf(node),
+    );
+    const proved: WritableOutcome = Object.assign(provedOutcome(shown), { act });
+    if (act === 'YES' ? !proved.accepted : proved.decision !== 'REJECTED') return undefined;
+    proved.kind = kind;
+    if (key) proved.key = key;
+    proved.cursor = cursorOf(shown);
+    const unchecked = Object.keys(answer).filter((field) => !isProvedIn(answer, field, proved));
+    if (unchecked.some((field) => field !== 'proposer' && field !== 'client')) return undefined;
+    proved.verified = true;
+    if (answer.proposer) proved.proposer = answer.proposer;
+    if (answer.client) proved.client = answer.client;
+    if (unchecked.length > 0) proved.unchecked = unchecked;
+    return proved;
   }
 
   /** True if nodes may have deleted the record of a decision with this commit time. */
@@ -137,9 +145,10 @@ export class OutcomeChecker {
   async #prove(
     node: AskedNode,
     answer: JsonProposal,
-    { signal, known, hasAskedVotes, proof: beside }: CheckOptions,
+    { signal, known, hasAskedVotes, proof: sent }: CheckOptions,
   ): Promise<{ readonly said: JsonProposal; readonly shown: VerifiedAnswer }> {
     const { id } = answer;
+    const beside = sent === undefined || isWhole(sent) ? sent : joinProof(sent.path, sent.certificate);
     let said = answer;
     const get = async (request: object, waitMs = 0): Promise<void> => {
       const fresh = await node.call<JsonProposal>('Get', { id, proof: true, ...request }, waitMs, signal);
@@ -201,6 +210,19 @@ export async function withSalt<Answer extends Pick<JsonProposal, 'id' | 'salt' |
   if (answer.salt !== undefined) return answer;
   const request = { id: answer.id, votes: true, wait: `${EARLIER_WAIT_MS / 1000}s` };
   return node.call<JsonProposal>('Get', request, EARLIER_WAIT_MS, signal);
+}
+
+function isWhole(proof: Uint8Array | SharedProof): proof is Uint8Array {
+  return proof instanceof Uint8Array;
+}
+
+/** True if this field of the answer has the proved value. */
+function isProvedIn(answer: JsonProposal, field: string, proved: Outcome): boolean {
+  // The caller knows these three, and the outcome does not take them from the answer.
+  if (field === 'salt' || field === 'expireTime' || field === 'plainKey') return true;
+  if (field === 'commit') return answer.commit === String(proved.commit);
+  if (field === 'decideTime') return Date.parse(answer.decideTime ?? '') === proved.decidedMs;
+  return Object.hasOwn(proved, field) && answer[field as keyof JsonProposal] === proved[field as keyof Outcome];
 }
 
 /** A review that says `APPROVE` only if a proof shows that its record was approved. */

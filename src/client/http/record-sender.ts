@@ -1,12 +1,11 @@
 /** Sends a connection's records to one node, in as few calls as possible. Each caller gets the answer or the error of a `Propose`. */
 
 import { isPqError, PqError } from '../../errors.ts';
-import { joinProof } from '../../protocol/proofs/proof.ts';
 import { bytesOf } from './answer-fields.ts';
 import type { Submission } from './answer-verifier.ts';
 import type { HttpNode } from './http-node.ts';
 import { durationOf, type JsonProposal, toBase64 } from './json-outcome.ts';
-import { requireAbout } from './outcome-checker.ts';
+import { requireAbout, type SharedProof } from './outcome-checker.ts';
 import { isRefusedByGateway } from './proxy-answers.ts';
 import { SharedCalls } from './shared-calls.ts';
 
@@ -30,7 +29,7 @@ export interface Sending extends Submission {
 export interface Sent {
   readonly answer: JsonProposal;
   /** The proof of a decision that needs no other evidence. */
-  readonly proof?: Uint8Array | undefined;
+  readonly proof?: Uint8Array | SharedProof | undefined;
 }
 
 interface JsonResult {
@@ -147,7 +146,7 @@ export class RecordSender {
       if (!proposal) return unreadable();
       const own = bytesOf(path);
       const shared = typeof certificate === 'number' ? certificates[certificate] : undefined;
-      return { answer: proposal, proof: own && shared && joinProof(own, shared) };
+      return { answer: proposal, proof: own && shared && { path: own, certificate: shared } };
     });
   }
 

@@ -79,6 +79,19 @@ export function joinProof(path: Uint8Array, certificate: Uint8Array): Uint8Array
   return concatBytes(path.subarray(0, PROOF_FIXED_BYTES), certificate, path.subarray(PROOF_FIXED_BYTES));
 }
 
+/** Decodes the path of {@link joinProof}, whose certificate has `certificateBytes` bytes. Throws the codes of {@link decodeProof}. */
+export function decodePath(path: Uint8Array, certificateBytes: number): Omit<ProposalProof, 'certificate'> {
+  const reader = new SszReader(path);
+  reader.enter(0, reader.length, PROOF_FIXED_BYTES);
+  const siblingsAt = reader.offset();
+  const decided = readDecisionLeaf(reader);
+  const position = reader.u32();
+  const count = reader.u32();
+  if (reader.u32() !== PROOF_FIXED_BYTES + certificateBytes)
+    throw new PqError('SSZ_OFFSET', 'The path does not belong to its certificate.');
+  return { decided, path: { position, count, siblings: readSiblings(reader, siblingsAt) } };
+}
+
 /**
  * Decodes a proof, and checks only the encoding. All parts are views of `bytes`. Throws the codes of {@link readCertificate} and
  * {@link readDecisionLeaf}.
@@ -92,8 +105,12 @@ export function decodeProof(bytes: Uint8Array): ProposalProof {
   const count = reader.u32();
   const siblingsAt = reader.offset();
   const certificate = readCertificate(reader, certificateAt, siblingsAt);
+  return { certificate, decided, path: { position, count, siblings: readSiblings(reader, siblingsAt) } };
+}
+
+function readSiblings(reader: SszReader, at: number): Uint8Array[] {
   const siblings: Uint8Array[] = [];
-  const length = reader.enterList(siblingsAt, reader.length, DIGEST_BYTES, MAX_PATH_SIBLINGS);
+  const length = reader.enterList(at, reader.length, DIGEST_BYTES, MAX_PATH_SIBLINGS);
   for (let i = 0; i < length; i++) siblings.push(reader.vector(DIGEST_BYTES));
-  return { certificate, decided, path: { position, count, siblings } };
+  return siblings;
 }

@@ -18,7 +18,7 @@ import { decodeEpochChain, verifyEpochLink } from './epoch-chain.ts';
 import { decodeEvidence, verifyEvidence } from './evidence.ts';
 import { checkModelProof, decodeModelProof } from './model-proof.ts';
 import { type Hallucination, hallucinationOf, type ModelState, stateHash } from './model-state.ts';
-import { certificateIn, checkPath, decodeProof } from './proof.ts';
+import { certificateIn, checkPath, decodePath, decodeProof } from './proof.ts';
 import {
   type ArchiveProof,
   checkArchivePaths,
@@ -36,6 +36,14 @@ interface CertificateCheck {
   readonly committee: Committee;
   readonly bytes: Uint8Array;
   readonly result: Promise<Certified>;
+}
+
+/** A certificate that several proofs of one answer share. */
+interface SharedCertificate {
+  readonly certificate: Certificate;
+  /** The newest known epoch when it was first seen. A later one may show that the certificate is outside its own epoch. */
+  readonly epoch: number;
+  commit?: Promise<VerifiedCommit>;
 }
 
 /** One member whose signature a certificate carries. */
@@ -139,6 +147,7 @@ export class Verifier {
   readonly #checkpoint: TrustedCheckpoint | undefined;
   /** The newest first. */
   readonly #checked: CertificateCheck[] = [];
+  readonly #shared = new WeakMap<Uint8Array, SharedCertificate>();
 
   /**
    * `genesis` and `checkpoint`: the parsed documents. Take them from a source that you trust, because every check relies on them. Throws
@@ -226,10 +235,32 @@ export class Verifier {
     if (isArchiveProof(bytes)) return this.#verifyArchived(bytes, id);
     const proof = decodeProof(bytes);
     const decision = decisionOf(proof.decided, id);
-    const committee = this.#committeeFor(proof.certificate);
     checkPath(this.#kernels, proof);
-    const certified = await this.#verifyOnce(committee, certificateIn(bytes, proof));
-    return { decision, position: proof.path.position, ...this.#report(committee, proof.certificate, certified) };
+    const commit = await this.#verifyCommit(proof.certificate, certificateIn(bytes, proof));
+    return { decision, position: proof.path.position, ...commit };
+  }
+
+  /**
+   * The same as {@link verifyProof} of the joined proof. The array `encoded` is decoded and checked once, so it must never change.
+   * @internal
+   */
+  async verifyPath(bytes: Uint8Array, encoded: Uint8Array, id: string): Promise<VerifiedDecision> {
+    let shared = this.#shared.get(encoded);
+    if (shared?.epoch !== this.epoch) {
+      shared = { certificate: decodeCertificate(encoded), epoch: this.epoch };
+      this.#shared.set(encoded, shared);
+    }
+    const { certificate } = shared;
+    const { decided, path } = decodePath(bytes, encoded.length);
+    const decision = decisionOf(decided, id);
+    checkPath(this.#kernels, { certificate, decided, path });
+    shared.commit ??= this.#verifyCommit(certificate, encoded);
+    return { decision, position: path.position, ...(await shared.commit) };
+  }
+
+  async #verifyCommit(certificate: Certificate, encoded: Uint8Array): Promise<VerifiedCommit> {
+    const committee = this.#committeeFor(certificate);
+    return this.#report(committee, certificate, await this.#verifyOnce(committee, encoded));
   }
 
   /** The result depends only on these two arguments. The end of the epoch may become known later, so {@link #report} tests it each time. */

@@ -21,7 +21,7 @@ import {
   encodeEpochLink,
   verifyEpochLink,
 } from '../../../src/protocol/proofs/epoch-chain.ts';
-import { encodeProof } from '../../../src/protocol/proofs/proof.ts';
+import { encodeProof, PROOF_FIXED_BYTES } from '../../../src/protocol/proofs/proof.ts';
 import { Verifier } from '../../../src/protocol/proofs/verifier.ts';
 import type { Certificate, Commit } from '../../../src/protocol/types.ts';
 import { makeBlock, makeCommit } from '../../support/chain.ts';
@@ -150,6 +150,17 @@ describe('the verifier', () => {
     await verifier.verifyProof(proof);
     await verifier.follow(chain);
     await expect(verifier.verifyProof(proof)).rejects.toMatchObject({ code: 'CERTIFICATE_OUTSIDE_EPOCH' });
+  });
+
+  it('refuses a shared certificate that it has accepted, once it knows that the epoch had ended before', async () => {
+    const verifier = new Verifier(kernels, signedGenesis);
+    const proof = await signedProof(0, 1);
+    const path = encodeProof(proof).subarray(0, PROOF_FIXED_BYTES);
+    const certificate = encodeCertificate(proof.certificate);
+    const verify = () => verifier.verifyPath(path, certificate, toHex(proof.decided.id));
+    await verify();
+    await verifier.follow(chain);
+    await expect(verify()).rejects.toMatchObject({ code: 'CERTIFICATE_OUTSIDE_EPOCH' });
   });
 
   it('follows only the chain that its checkpoint names', async () => {
