@@ -84,6 +84,13 @@ export const LABELS_FILE = 'labels.jsonl';
 
 export type HomePaths = { readonly [Name in keyof typeof HOME_LAYOUT]: string };
 
+/** A running validator asks for the same home several times a second. */
+let last: { readonly home: string; readonly paths: HomePaths } | undefined;
+
 export function homePaths(home: string): HomePaths {
-  return Object.fromEntries(Object.entries(HOME_LAYOUT).map(([name, path]) => [name, join(home, path)])) as HomePaths;
+  if (last?.home !== home) {
+    const entries = Object.entries(HOME_LAYOUT).map(([name, path]) => [name, join(home, path)]);
+    last = { home, paths: Object.freeze(Object.fromEntries(entries)) as HomePaths };
+  }
+  return last.paths;
 }

@@ -94,7 +94,7 @@ export class IdMap {
     for (let entry = this.#after(free); entries[entry + HASH] !== 0; entry = this.#after(entry)) {
       const first = entries[entry + HASH]! & this.#mask;
       if (((entry / ENTRY - first) & this.#mask) < ((entry / ENTRY - free / ENTRY) & this.#mask)) continue;
-      entries.copyWithin(free, entry, entry + ENTRY);
+      for (let i = 0; i < ENTRY; i++) entries[free + i] = entries[entry + i]!;
       free = entry;
     }
     entries[free + HASH] = 0;

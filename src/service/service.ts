@@ -168,12 +168,7 @@ export class NodeService {
     const lookup = new Lookup({ ...parts, archive, keys, pending, standings });
     const proofs = new Proofs(parts);
     this.proofs = proofs;
-    const outcomes = new Outcomes({
-      ...parts,
-      proofs,
-      standings,
-      problem: () => status().problem,
-    });
+    const outcomes = new Outcomes({ ...parts, proofs, standings, problem: oncePerTask(() => status().problem) });
     this.freshness = freshness;
     this.time = parts.timeWatch;
     this.windows = parts.windows;
@@ -399,4 +394,18 @@ export class NodeService {
     }
     if (added.length > 0) await store.sync(true);
   }
+}
+
+/** Calls of one task share a result. So the pending records of one answer cost one status. */
+function oncePerTask<Result>(compute: () => Result): () => Result {
+  let known: { readonly result: Result } | undefined;
+  return () => {
+    if (known === undefined) {
+      known = { result: compute() };
+      queueMicrotask(() => {
+        known = undefined;
+      });
+    }
+    return known.result;
+  };
 }

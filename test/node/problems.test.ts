@@ -23,6 +23,25 @@ test('the log tells once when a lasting problem begins and ends, and is silent o
   expect(lines).toEqual(['info PROBLEM_LASTS', 'warn WINDOWS_PROBLEM', 'info PROBLEM_ENDED']);
 });
 
+test('the log asks for the status less often without a problem, and still finds a lasting one', () => {
+  const lines = [];
+  const log = new ProblemLog(({ code }) => lines.push(code));
+  let asked = 0;
+  const lookAt = (problems) => {
+    for (let n = 0; n < 2 * LASTING_LOOKS; n++) {
+      log.lookIfDue(() => {
+        asked += 1;
+        return problems;
+      });
+    }
+  };
+  lookAt([]);
+  expect(asked).toBe(4);
+  lookAt([BEHIND]);
+  lookAt([]);
+  expect(lines).toEqual(['PROBLEM_LASTS', 'PROBLEM_ENDED']);
+});
+
 test.each(
   Object.entries({
     load: 'NODE_BUSY RATE_LIMITED MEMPOOL_FULL',

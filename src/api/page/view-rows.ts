@@ -40,7 +40,7 @@ type IsAttempt = (report: DecisionReport, commit: number) => boolean;
 type List = Exclude<keyof Rows, 'decided'>;
 type Row<Name extends List> = NonNullable<Rows[Name]>[number];
 
-export const VIEW_TOPICS: readonly Topic[] = ['dag', 'wave', 'prism', 'horizon', 'evidence', 'alarm'];
+export const VIEW_TOPICS: readonly Topic[] = ['dag', 'wave', 'prism', 'horizon', 'evidence', 'alarm', 'epoch'];
 /** Rows of one list in one message. A page cannot show more. */
 const MAX_ROWS = 500;
 /** Votes in one message. They bound how many blocks are followed: every validator votes on each. */

@@ -45,6 +45,8 @@ const INTERVAL_MS = 250;
 const MAX_KEPT = 240;
 /** Shared models change slowly and are told once in so many messages. */
 const LEARNED_EVERY = 4;
+/** While no page is open, the messages of this time share one status. Milliseconds. */
+const UNREAD_STATUS_MS = 5000;
 
 interface Kept {
   readonly number: number;
@@ -90,12 +92,14 @@ export class View {
   #states = '';
   #news = Promise.withResolvers<void>();
   #timer: NodeJS.Timeout | undefined;
+  #known: { readonly status: NodeStatus; readonly atMs: number } | undefined;
 
   constructor(service: NodeService, visibility?: Visibility) {
     this.#service = service;
     this.#visibility = visibility;
     this.#greet(service.status());
     const listener = (event: NodeEvent): void => {
+      if (event.type === 'epoch' || event.type === 'alarm') this.#known = undefined;
       this.#rows.isRead = this.#readers > 0;
       this.#rows.add(event);
       // The node ends right after it.
@@ -186,8 +190,15 @@ export class View {
     this.#kept = [];
   }
 
+  #status(): NodeStatus {
+    const atMs = this.#nowMs();
+    if (this.#known === undefined || this.#readers > 0 || atMs >= this.#known.atMs + UNREAD_STATUS_MS)
+      this.#known = { status: this.#service.status(), atMs };
+    return this.#known.status;
+  }
+
   #tell(): void {
-    const status = this.#service.status();
+    const status = this.#status();
     if (status.epoch !== this.#epoch) this.#greet(status);
     const { problem, modelProblems, problems = [] } = status;
     const number = this.#next++;

@@ -90,7 +90,7 @@ export function startReloadable(
     const problems = new ProblemLog(log);
     const looking = setInterval(() => {
       files.look();
-      problems.look(node.status().problems ?? []);
+      problems.lookIfDue(() => node.status().problems ?? []);
     }, POLICY_LOOK_MS).unref();
     void node.stopping.then(() => clearInterval(looking));
     return exited;

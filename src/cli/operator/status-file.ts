@@ -34,8 +34,8 @@ export function keepStatusFile(home: string, node: Pick<Node, 'status' | 'stats'
     }
   };
   const timer = setInterval(() => {
-    const status = node.status();
-    update(!status.ready && node.stats().signer?.isReachable === false ? status : undefined);
+    const status = node.stats().signer?.isReachable === false ? node.status() : undefined;
+    update(status?.ready === false ? status : undefined);
   }, WRITE_MS).unref();
   void node.exited.then(() => {
     clearInterval(timer);

@@ -47,6 +47,7 @@ export interface Insertion {
   readonly suspended: boolean;
 }
 
+const NO_VERTICES: readonly Vertex[] = [];
 const NO_REFS: ReadonlyMap<string, Ref> = new Map();
 const NOTHING: Insertion = { accepted: [], equivocations: [], suspended: false };
 
@@ -133,7 +134,9 @@ export class Dag {
   }
   /** The accepted block that `ref` names. Cheaper than making the key first. */
   find(ref: Ref): Vertex | undefined {
-    return this.slot(ref.round, ref.author).find((vertex) => equalBytes(vertex.block.ref.digest, ref.digest));
+    const slot = this.slot(ref.round, ref.author);
+    for (let i = 0; i < slot.length; i++) if (equalBytes(slot[i]!.block.ref.digest, ref.digest)) return slot[i];
+    return undefined;
   }
   /** True when the block is here already: accepted, or waiting for parents. */
   holds(key: string): boolean {
@@ -171,7 +174,7 @@ export class Dag {
     return this.#newest[author];
   }
   slot(round: number, author: number): readonly Vertex[] {
-    return this.#rounds.get(round)?.slots.get(author) ?? [];
+    return this.#rounds.get(round)?.slots.get(author) ?? NO_VERTICES;
   }
   *blocksOfRound(round: number): Iterable<Vertex> {
     for (const slot of this.#rounds.get(round)?.slots.values() ?? []) yield* slot;
@@ -357,7 +360,11 @@ export class Dag {
 
   #insert(block: VerifiedBlock): Vertex {
     const { round, author, digest } = block.ref;
-    const parents = block.header.parents.flatMap((parent) => this.find(parent) ?? []);
+    const parents: Vertex[] = [];
+    for (const ref of block.header.parents) {
+      const parent = this.find(ref);
+      if (parent !== undefined) parents.push(parent);
+    }
     const burdens = burdensAmong(parents, this);
     for (const parent of parents) {
       parent.holders.add(author);

@@ -4,6 +4,8 @@ import type { Problem } from '../problem.ts';
 
 /** A problem counts after so many looks. Starts and reloads have shorter ones, which need no action. */
 export const LASTING_LOOKS = 10;
+/** While there is no problem, only one of so many looks asks for the status, which costs as much as a third of a round. */
+const QUIET_LOOKS = 5;
 /** The parts that find other problems warn of them at once, and a second warning would be noise. */
 const UNANNOUNCED = ['POLICY_CHANGED', 'WINDOWS_PROBLEM', 'PART_LOST'];
 
@@ -11,9 +13,16 @@ export class ProblemLog {
   readonly #log: Log;
   /** The number of looks for each code. Messages are no keys, because their figures change. */
   #looks = new Map<string, number>();
+  #calls = 0;
 
   constructor(log: Log) {
     this.#log = log;
+  }
+
+  /** Call it at even intervals. It asks for the problems less often while there are none. */
+  lookIfDue(problems: () => readonly Problem[]): void {
+    this.#calls += 1;
+    if (this.#looks.size > 0 || this.#calls % QUIET_LOOKS === 0) this.look(problems());
   }
 
   look(problems: readonly Problem[]): void {

@@ -106,7 +106,10 @@ export class PolicyFiles {
 /** The state includes `ctime`, because some deployments give every file the same time of modification. */
 function stateOf(file: string): { readonly state: string; readonly isHashed: boolean } {
   try {
-    const { ctimeMs, mtimeMs, size } = statSync(file);
+    // Most cards and samples do not exist, and an exception costs more than the look.
+    const stats = statSync(file, { throwIfNoEntry: false });
+    if (stats === undefined) return { state: 'ENOENT', isHashed: false };
+    const { ctimeMs, mtimeMs, size } = stats;
     return { state: `${ctimeMs} ${mtimeMs} ${size}`, isHashed: size <= MAX_HASHED_BYTES };
   } catch (error) {
     return { state: String((error as NodeJS.ErrnoException).code), isHashed: false };
