@@ -58,8 +58,8 @@ export function singleCalls({ urls }: Target): Way {
 }
 
 /** Each validator has a connection, and so a verifier, of its own. */
-export async function verifiedCalls({ urls, genesis }: Target): Promise<Way> {
-  const connections = await Promise.all(urls.map((url) => connect(url, { genesis })));
+export async function verifiedCalls({ urls, genesis }: Target, open = connect): Promise<Way> {
+  const connections = await Promise.all(urls.map((url) => open(url, { genesis })));
   return () => repeat(connections.map(verifiedCall), UNDER_WAY, TURN_MS);
 }
 

@@ -90,6 +90,12 @@ export class RecordsNetwork {
     return Number(/^pq_round (\S+)/m.exec(text)?.[1]);
   }
 
+  /** The mean CPU time of the validators' main threads since their start, in milliseconds. It needs Linux. */
+  mainThreadMs(): number {
+    const times = this.#children.map(({ pid }) => Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'utf8'), 10));
+    return times.reduce((sum, ns) => sum + ns / 1e6, 0) / times.length;
+  }
+
   anonymousMb(): number {
     return anonymousMbOf(this.#children);
   }

@@ -1,0 +1,158 @@
+/**
+ * Compares the pace of two builds: `npm run build && npm run bench:pace -- --against FOLDER [--filter ROW,…] [--turns N]`. The folder has a
+ * built package, such as the last release. Both get the same loads in alternating turns. A ratio is the median of the turns' ratios, and
+ * every turn is printed. The rows are `cold`, `lone`, `rate`, `loaded`, `cpu`, `verified` and `ten`.
+ */
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { headline, report } from '../src/bench/report.ts';
+import { table } from '../src/cli/ui/table.ts';
+import { highestRates } from './consensus/records/highest-rate.ts';
+import { RecordsClient, type RecordsLoad } from './consensus/records/load.ts';
+import { medianOf } from './consensus/records/marks.ts';
+import { RecordsNetwork } from './consensus/records/network.ts';
+import { costsInTurns } from './consensus/records/record-cost.ts';
+import { THIS_BUILD, wholePolicy } from './pace/setup.ts';
+import { verifiedCalls } from './programs/ways.ts';
+
+const P99_LIMIT_MS = 1000;
+const FIRST_RATE = 1600;
+const COLD_SECONDS = 20;
+const WARM_RECORDS = 30_000;
+const TURN_SECONDS = 5;
+const LONE_RATE = 10;
+
+const { values: options } = parseArgs({
+  options: {
+    own: { type: 'string', default: THIS_BUILD },
+    against: { type: 'string' },
+    filter: { type: 'string', default: 'cold,lone,rate,loaded,cpu,verified,ten' },
+    turns: { type: 'string', default: '5' },
+    /** Records a second in the rows `cold`, `loaded` and `ten`. */
+    cold: { type: 'string', default: '1500' },
+    loaded: { type: 'string', default: '2400' },
+    ten: { type: 'string', default: '500' },
+  },
+});
+if (options.against === undefined) throw new Error('Give --against FOLDER, which has a built package.');
+
+/** The figures of one turn, by name. */
+type Figures = Record<string, number>;
+
+interface Running {
+  readonly build: string;
+  readonly network: RecordsNetwork;
+  readonly client: RecordsClient;
+}
+
+const builds = [options.own, options.against];
+const rows: string[][] = [];
+const wants = (row: string): boolean => options.filter.split(',').includes(row);
+
+if (wants('cold')) await inTurns(`first ${COLD_SECONDS} s at ${options.cold}/s`, builds, coldStart);
+if (['lone', 'rate', 'loaded', 'cpu', 'verified'].some(wants)) await withBoth(4, measureFour);
+if (wants('ten')) await withBoth(10, measureTen);
+console.log(`\n${table(['figure', 'this build', 'other build', 'ratio'], rows).join('\n')}\n${headline(report([]))}`);
+
+function run<Result>(build: string, validators: number, work: (running: Running) => Promise<Result>): Promise<Result> {
+  return RecordsNetwork.run(wholePolicy(build, validators), async (network) =>
+    work({ build, network, client: await RecordsClient.connect(network, build) }),
+  );
+}
+
+/** Both networks run at once. An idle one makes no blocks. */
+function withBoth(validators: number, work: (both: readonly Running[]) => Promise<void>): Promise<void> {
+  return run(builds[0]!, validators, (own) => run(builds[1]!, validators, (other) => work([own, other])));
+}
+
+function coldStart(build: string): Promise<Figures> {
+  return run(build, 4, async ({ client }) => figuresOf(await client.load(Number(options.cold), COLD_SECONDS)));
+}
+
+async function measureFour(both: readonly Running[]): Promise<void> {
+  const clients = both.map(({ client }) => client);
+  for (const client of clients) await client.saturate(WARM_RECORDS);
+  if (wants('lone')) await atRate('four validators', clients, LONE_RATE);
+  if (wants('rate')) await searchRates(clients);
+  if (wants('loaded')) await atRate('four validators', clients, Number(options.loaded));
+  if (wants('cpu')) addRow('CPU time of a record in a validator, µs', [await costsInTurns(clients, false)]);
+  if (wants('verified')) await inTurns('a verifying program', await Promise.all(both.map(programOf)), (turn) => turn());
+}
+
+async function measureTen(both: readonly Running[]): Promise<void> {
+  const clients = both.map(({ client }) => client);
+  for (const client of clients) await client.load(Number(options.ten), COLD_SECONDS);
+  await atRate('ten validators', clients, Number(options.ten));
+}
+
+function atRate(where: string, clients: readonly RecordsClient[], perSecond: number): Promise<void> {
+  return inTurns(`${where} at ${perSecond}/s`, clients, async (client) =>
+    figuresOf(await client.load(perSecond, TURN_SECONDS)),
+  );
+}
+
+async function searchRates(clients: readonly RecordsClient[]): Promise<void> {
+  const subjects = clients.map((client) => ({
+    firstStep: 0,
+    async holds(perSecond: number, seconds: number): Promise<boolean> {
+      const load = await client.load(perSecond, seconds);
+      console.log(`${client.name} at ${perSecond}/s: ${textOf(figuresOf(load))}`);
+      return load.approved === load.submitted && load.latencyMs.p99 <= P99_LIMIT_MS;
+    },
+  }));
+  addRow('highest rate with a p99 of one second', [await highestRates(subjects, FIRST_RATE, false)]);
+}
+
+/** The build's own client asks the build's network. */
+async function programOf({ build, network }: Running): Promise<() => Promise<Figures>> {
+  const { connect } = await import(pathToFileURL(join(resolve(build), 'build/connect.js')).href);
+  const urls = network.ports.map((port) => `http://127.0.0.1:${port}`);
+  const way = await verifiedCalls({ urls, genesis: network.genesis }, connect);
+  const turn = async (): Promise<Figures> => {
+    const before = process.cpuUsage();
+    const { approved, elapsedMs } = await way();
+    const { user, system } = process.cpuUsage(before);
+    return { 'decisions a second': (1000 * approved) / elapsedMs, 'its CPU µs': (user + system) / approved };
+  };
+  await turn();
+  return turn;
+}
+
+function figuresOf({ latencyMs, refused, lost, rounds, cpuUs }: RecordsLoad): Figures {
+  return { 'p50 ms': latencyMs.p50, 'p99 ms': latencyMs.p99, refused, lost, rounds, 'CPU µs of all': cpuUs };
+}
+
+/** Measures both subjects in each turn. The order alternates, so that neither is always the first. */
+async function inTurns<Subject>(
+  what: string,
+  subjects: readonly Subject[],
+  measure: (subject: Subject) => Promise<Figures>,
+): Promise<void> {
+  const turns: Figures[][] = [];
+  for (let turn = 0; turn < Number(options.turns); turn++) {
+    const pair: Figures[] = [];
+    for (const i of turn % 2 === 0 ? [0, 1] : [1, 0]) {
+      pair[i] = await measure(subjects[i]!);
+      console.log(`${what}, ${builds[i]}: ${textOf(pair[i])}`);
+    }
+    turns.push(pair);
+  }
+  for (const name of Object.keys(turns[0]![0]!)) {
+    const pairs = turns.map((pair) => pair.map((figures) => figures[name]!));
+    addRow(`${what}: ${name}`, pairs);
+  }
+}
+
+/** Each pair has the figure of this build, and that of the other. */
+function addRow(what: string, pairs: readonly (readonly number[])[]): void {
+  const medians = [0, 1].map((i) => medianOf(pairs.map((pair) => pair[i]!)).toFixed(0));
+  const ratio = medianOf(pairs.map(([own, other]) => (own === other ? 1 : own! / other!)));
+  rows.push([what, ...medians, ratio.toFixed(2)]);
+}
+
+function textOf(figures: Figures): string {
+  return Object.entries(figures)
+    .map(([name, value]) => `${name} ${Math.round(value)}`)
+    .join(', ');
+}
