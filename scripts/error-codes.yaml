@@ -482,9 +482,13 @@ topics:
       APPROVALS_FILE: The file of approvals cannot be read, so it approves nothing. | Check `approvals.txt` and its permissions.
       COMMITTEE_PAUSE: Too little stake would sign after the change, so the network would pause. | Bring back the members that are named, or accept the pause with `--allow-pause`.
       FILE_KEYS: The file has no keys with a consent. | Ask for the file of `pq committee consent` or `pq keys rotate`.
+      NEW_KEYS: The members agreed to the new keys, so the validator restarts with them. | Make a new backup, and destroy the earlier ones.
+      NEXT_KEYS_MISSING: The change gives this member keys that do not wait in its home. | Run `pq keys rotate`, and send its consent again.
+      NEXT_KEYS_PASSWORD: The waiting keys have another password than the home. | Export and import them with `--home HOME/next-keys`.
+      NEXT_KEYS_UNCONFIRMED: The validator keeps its old keys, because no other member confirms the new epoch. | Check that they run, or repeat `pq keys rotate` with a member's `--endpoint`.
       NEXT_KEYS_UNMARKED: The members agreed to the new keys, but the validator cannot note that. | Check the disk and the permissions of `next-keys/`, and restart.
       NOT_A_MEMBER: As far as it knows, this validator is no member. | Let the members approve its join or its new keys.
-      RESTART_NEEDED: The members agreed to the new keys, and the old ones no longer sign. | Restart the validator.
+      RESTART_NEEDED: The members agreed to the new keys, and the validator cannot take them by itself. | Restart the validator.
       UPGRADE_AUTHOR: The change concerns a validator that is no member, or that also leaves. | Correct the names in the change.
       UPGRADE_CHAIN: The change belongs to another network. | Make it with this network's genesis document.
       UPGRADE_CONSENT: The owner of a new key has not consented for this epoch. | Ask for a new consent.
@@ -552,6 +556,7 @@ topics:
       RECOVERY_CHAIN: The file belongs to another network. | Check the file and the home.
       RECOVERY_CHANGE: One member is changed twice. | Give it one `--rotate` or `--leave`.
       RECOVERY_INCOMPLETE: The plan says nothing about some members. | Add their reports. For lost members, give `--rotate` or `--leave`.
+      RECOVERY_KEYS_LOST: Too few members have their present keys to sign the plan. | Repeat `pq keys rotate` with newer backups.
       RECOVERY_NO_DATA: This home has no usable data, so it is no survivor. | Check that `data/` is mounted. If it is lost, take the steps of a lost member.
       RECOVERY_NO_SNAPSHOT: Too little stake could offer the snapshot that some members need. | Change the plan as the message says.
       RECOVERY_NOT_A_MEMBER: This home's key is no member of the epoch. | Name the home from before the disaster, or a copy of its backup.

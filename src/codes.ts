@@ -56,11 +56,15 @@ export const CODES = {
     READER_SLOW: ['too many events were unread', 'read faster, or take fewer topics'],
   }),
   ...described('Unavailable', {
-    NODE_STARTING: ['it is starting, or lacks history for the answer', 'wait, or ask another node', AWAY],
-    NODE_STOPPED: ['it is stopping', 'ask another node, and read the log', AWAY],
+    NODE_STARTING: [
+      'it is starting, or lacks history for the answer',
+      'wait; only a lookup may go to another node',
+      AWAY,
+    ],
+    NODE_STOPPED: ['it is stopping', 'wait for its start, and read the log', AWAY],
     NODE_NOT_SIGNING: [
       'it follows and does not sign',
-      'run pq doctor; another member takes records, but without your vetoes and masks',
+      'run pq doctor; another member would take records without your vetoes and masks',
       ['call'],
     ],
     CLOCK_SKEW: [
@@ -68,7 +72,11 @@ export const CODES = {
       'set the clock only if an independent clock shows that it is wrong',
       ['call'],
     ],
-    ARCHIVE_DAMAGED: ['it is restoring a damaged file', 'ask another node, and check the disk', ['call', 'stream']],
+    ARCHIVE_DAMAGED: [
+      'it is restoring a damaged file',
+      'check the disk; only a lookup may go to another node',
+      ['call', 'stream'],
+    ],
     HAND_OVER_OPEN: ['it may lack data of its previous home', 'complete the hand-over as pq doctor says'],
     REPORT_PENDING: ['the members have not approved the published label yet', 'report the label again', ['label']],
     STORE_BEHIND: ['its database does not keep up with the log', 'call again later', ['label']],
@@ -120,11 +128,15 @@ export const CODES = {
   ...described('InvalidArgument', { API_BIG: ['the request is too large', 'send fewer records at once'] }, 413),
   ...described('InvalidArgument', { API_TYPE: ['the content type is wrong', 'send application/json'] }, 415),
   ...described(null, {
-    API_UNREACHABLE: ['it does not answer', 'check the address, or ask another node', ['call', 'label']],
+    API_UNREACHABLE: [
+      'it does not answer',
+      'check the address; only a lookup may go to another node',
+      ['call', 'label'],
+    ],
     SIGNER_BUSY: ['too many signatures wait for its signer', 'try again later', ['label']],
     NODE_NO_QUORUM: ['too few validators are connected and sign', 'bring back the missing members', ['label']],
     NODE_FEW_VOTERS: ['too few validators sign for the votes that an approval needs', 'bring back the missing members'],
-    NODE_BEHIND: ['it is catching up', 'wait, or ask another node'],
+    NODE_BEHIND: ['it is catching up', 'wait; only a lookup may go to another node'],
     HISTORY_PRUNED: [
       'it cannot catch up without a snapshot, because its peers have deleted the history',
       'read its log, and do not set retain to all',

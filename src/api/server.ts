@@ -102,7 +102,8 @@ export async function openApi({
   const stopping = new AbortController();
   let service: NodeService | undefined;
   const serviceNow = (): NodeService => {
-    if (stopping.signal.aborted) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+    if (stopping.signal.aborted)
+      throw new PqError('NODE_STOPPED', 'This node is stopping: repeat the call after its start.');
     if (service === undefined) throw new PqError('NODE_STARTING', 'This node is starting: ask again soon.');
     return service;
   };

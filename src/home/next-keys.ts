@@ -1,13 +1,16 @@
 /**
- * Keys change in place. They wait in `next-keys/`, the running validator marks them as agreed, and the next start takes them. The
- * last-signed record stays: it belongs to an earlier epoch, so the new keys begin with an empty one.
+ * Keys change in place. They wait in `next-keys/`, the running validator marks them as agreed, and the next start takes them.
+ * `pq start` restarts by itself. The last-signed record stays: it belongs to an earlier epoch, so the new keys begin with an empty one.
  */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { identityFromSeed, type StoredKeys } from '../crypto/identity.ts';
+import { fromHex, toHex } from '../bytes.ts';
+import { identityFromSeed, nodeIdOf, type StoredKeys } from '../crypto/identity.ts';
+import { parseKeystore } from '../crypto/keystore-format.ts';
 import { removeDraftsOf, removeFolder } from '../disk/folders.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile, replaceJsonFile } from '../disk/replace-file.ts';
 import { parseUserJson } from '../json.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
 import { DirectoryLock } from '../store/directory-lock.ts';
 import { contentOf, jsonFileOf } from '../store/json-file.ts';
 import { decodeText } from '../text.ts';
@@ -20,7 +23,22 @@ export function nextKeyOf(home: string): string | undefined {
   return memberIn(homePaths(home).nextKeys)?.key;
 }
 
-/** Call it only when the end of the old keys' epoch is durable. Until then, the network may need another signature of these keys. */
+/** The waiting keys of a home. Undefined if there are none, or if their keystore is lost, unreadable or another one. */
+export function wholeNextKeys(home: string): { readonly name: string; readonly publicKey: Uint8Array } | undefined {
+  const { entry, keystore } = homePaths(homePaths(home).nextKeys);
+  try {
+    const keys = parseUserJson(decodeText(readFileSync(entry), entry)) as Genesis['validators'][number];
+    const publicKey = fromHex(keys.publicKey);
+    const nodeId = toHex(nodeIdOf(publicKey, fromHex(keys.ed25519Key), fromHex(keys.gateKey)));
+    const isWhole = parseKeystore(readFileSync(keystore, 'utf8'), keystore).pubkey === nodeId;
+    return isWhole ? { name: keys.name, publicKey } : undefined;
+  } catch {
+    // Every cause has the same effect: a start could not take these keys. The check of the home names the cause.
+    return undefined;
+  }
+}
+
+/** Call it only when the end of the old keys' epoch is durable, and other members have it. Until then, the network may need these keys. */
 export function markAgreed(home: string): void {
   replaceFile(homePaths(home).nextKeysAgreed, jsonFileOf({ key: nextKeyOf(home) }));
 }

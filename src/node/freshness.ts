@@ -61,7 +61,7 @@ export class Freshness {
     const { reader: archive, keys } = archivist;
     // Until the checkpoint is reached, old keys may have forged every commit of this node.
     if (isBeforeCheckpoint())
-      throw starting('This node has not reached its checkpoint: ask another node, or try later.');
+      throw starting('This node has not reached its checkpoint: try later. Only a lookup may go to another node.');
     switch (claim) {
       case 'this decision was made':
         return undefined;
@@ -87,7 +87,7 @@ export class Freshness {
         if (archive.keepsAllSince(claim.undecidedAtMs - LONGEST_OPEN_MS)) return undefined;
         throw new PqError(
           'PROPOSAL_EXPIRED',
-          'The expiry is in the past, and this node does not keep the decisions of that time: the record may have been approved. Ask another node.',
+          'The expiry is in the past, and this node does not keep the decisions of that time: the record may have been approved. Look up its id or key at another node, and do not send the record there.',
         );
     }
   }
@@ -152,7 +152,7 @@ export class Freshness {
 function requireKnown(isKnown: boolean): undefined {
   if (isKnown) return undefined;
   throw starting(
-    'This node may be behind the others, so it cannot tell whether the record was decided: repeat the same call, here or at another node.',
+    'This node may be behind the others, so it cannot tell whether the record was decided: repeat the same call here.',
   );
 }
 

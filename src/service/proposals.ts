@@ -104,7 +104,7 @@ export class ProposalService {
     // Only the peers can tell a clock that is behind from a commit time that is ahead.
     if (timeWatch.look()?.code === 'COMMIT_TIME_AHEAD') await timeWatch.peers.recheck();
     if (timeWatch.peers.comparison) await timeWatch.peers.comparison;
-    if (!isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+    if (!isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: repeat the call after its start.');
     if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
     const untimely = timeWatch.refusal();
     if (untimely !== undefined) return refuseAll(payload, untimely);

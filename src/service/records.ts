@@ -297,7 +297,7 @@ export class RecordService {
     if (found.state === 'unknown') {
       archivist.reader.requireComplete();
       const winner = toHex(found.id);
-      const message = `A record was approved under this key, as proposal ${winner}. This node no longer keeps the decision: ask another node.`;
+      const message = `A record was approved under this key, as proposal ${winner}. This node no longer keeps the decision: look up this id at another node.`;
       throw new PqError('KEY_TAKEN', message, { winner });
     }
     return { ...outcomes.of(found, { ...options, showsKey: true }), kind, key };

@@ -65,7 +65,7 @@ function resultsOf({ ids, refusals }: Submitted): SubmitResult[] {
 
 export const NOT_SIGNING: Refusal = {
   code: 'NODE_NOT_SIGNING',
-  message: 'This validator does not sign, so it cannot propose: submit to another one.',
+  message: 'This validator does not sign, so it cannot propose: try again here, and tell its operator if this lasts.',
 };
 
 /** The answer of a node at which every proposal would only expire. */

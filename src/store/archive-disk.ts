@@ -30,7 +30,7 @@ export interface ArchiveDisk {
 
 /** The error for a file of the archive whose bytes are not those that were written. `lost`: the part that the reader needs. */
 export function archiveDamaged(file: string, lost = 'a part', data: PqError['data'] = {}): PqError {
-  const message = `The file ${file} of the decision archive lacks ${lost}: ask another node until this one has restored it, and check the disk.`;
+  const message = `The file ${file} of the decision archive lacks ${lost}: check the disk. Until this node has restored it, only a lookup may go to another node.`;
   return new PqError('ARCHIVE_DAMAGED', message, { ...data, file });
 }
 

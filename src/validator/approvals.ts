@@ -3,6 +3,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { UpgradeGuard } from '../agent/modules.ts';
 import { homePaths } from '../disk/home-layout.ts';
+import { isPqError, PqError } from '../errors.ts';
+import { wholeNextKeys } from '../home/next-keys.ts';
+import { shortKey } from '../node/drive/upgrades.ts';
 import type { Log } from '../node/log.ts';
 import { PROTOCOL_DATA } from '../records/proposals.ts';
 import { decodeText } from '../text.ts';
@@ -24,15 +27,59 @@ export function hasApproval(text: string, line: string): boolean {
   return text.split(/\r?\n/).some((each) => each.trim() === line.trim());
 }
 
+/** The line by which a home remembers that it has made a key in place. It outlasts `next-keys/`. A proposal does not show the sort of a key. */
+export function inPlaceLine(publicKey: Uint8Array): string {
+  return inPlaceLineOf(shortKey(publicKey));
+}
+
+function inPlaceLineOf(key: string): string {
+  return `# The key ${key} was made in next-keys/, and is approved only while it waits there.`;
+}
+
+/** Throws `NEXT_KEYS_MISSING` unless this key waits in the home. `key`: see `shortKey`. */
+export function requireWaiting(home: string, key: string): void {
+  const waiting = wholeNextKeys(home);
+  if (waiting !== undefined && shortKey(waiting.publicKey) === key) return;
+  const message = `The key ${key} does not wait in ${homePaths(home).nextKeys}, so this member could not sign after the change. Run pq keys rotate, and send its consent.json to the members again.`;
+  throw new PqError('NEXT_KEYS_MISSING', message, { home, key });
+}
+
+/** Throws `NEXT_KEYS_MISSING` if the line of a change has a key that this home made in place, and no longer has. Throws `FILE_TEXT`. */
+export function requireKeysOf(home: string, line: string): void {
+  const text = approvalsOf(home);
+  for (const [, key] of line.matchAll(/ gets the new key ([0-9a-f]{32}), /g))
+    if (hasApproval(text, inPlaceLineOf(key!))) requireWaiting(home, key!);
+}
+
+function approvalsOf(home: string): string {
+  const file = approvalsFile(home);
+  return existsSync(file) ? decodeText(readFileSync(file), file) : '';
+}
+
+/** True if a change only gives this member the keys that wait in its home. Its operator has agreed to that by making them. */
+function isOwnRotation(home: string, { value }: { readonly value?: unknown }): boolean {
+  const waiting = wholeNextKeys(home);
+  return waiting !== undefined && value === `${waiting.name} gets the new key ${shortKey(waiting.publicKey)}`;
+}
+
 /** The operator's say on changes of the committee. The file is read for each change, so it may be written while the validator runs. */
 export function approvals(home: string, log: Log): UpgradeGuard {
   const file = approvalsFile(home);
   let lacked = { line: '', atMs: 0 };
+  /** The last change whose keys were missing. */
+  let lost: { readonly line: string; readonly error: PqError } | undefined;
   return {
     isApproved({ data }) {
+      const line = approvalLine(data);
       try {
-        return existsSync(file) && hasApproval(decodeText(readFileSync(file), file), approvalLine(data));
+        if (isOwnRotation(home, data)) return true;
+        requireKeysOf(home, line);
+        return hasApproval(approvalsOf(home), line);
       } catch (error) {
+        if (isPqError(error, 'NEXT_KEYS_MISSING')) {
+          lost = { line, error };
+          return false;
+        }
         const message = `Cannot read ${file}, so it approves no change of the committee: ${(error as Error).message}`;
         log({ level: 'warn', code: 'APPROVALS_FILE', message });
         return false;
@@ -42,6 +89,10 @@ export function approvals(home: string, log: Log): UpgradeGuard {
       const line = approvalLine(data);
       if (line === lacked.line && performance.now() < lacked.atMs + SAME_LINE_MS) return;
       lacked = { line, atMs: performance.now() };
+      if (lost?.line === line) {
+        const message = `This validator rejects a change of the committee. ${lost.error.message}`;
+        return log({ level: 'warn', code: lost.error.code, message, data: { line } });
+      }
       const message = `This validator rejects a change of the committee, because ${file} lacks the line "${line}". If you agree to the change, give this line to pq committee approve.`;
       log({ level: 'warn', code: 'APPROVAL_MISSING', message, data: { line } });
     },

@@ -226,7 +226,7 @@ export class LocalNode implements OwnNode {
 }
 
 function stopped(): PqError {
-  return new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+  return new PqError('NODE_STOPPED', 'This node is stopping: repeat the call after its start.');
 }
 
 function unusedMessage(count: number, kind: string, unread: readonly Unread[] | undefined): string {

@@ -1,25 +1,41 @@
-/** Marks the waiting keys of a home as agreed, once the running validator has reached their epoch. */
+/** Marks the waiting keys of a home as agreed, once the running validator and its peers have reached their epoch. */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { ConsensusEvent } from '../consensus/events.ts';
-import { markAgreed, nextKeyOf } from '../home/next-keys.ts';
+import { hasAgreedKeys, markAgreed, nextKeyOf } from '../home/next-keys.ts';
 import { noteChain } from '../node/known-network.ts';
 import type { Log } from '../node/log.ts';
 import type { Problem } from '../node/problem.ts';
 import type { Store } from '../store/store.ts';
 import type { RunningNode } from './running-node.ts';
 
-type WatchedNode = Pick<RunningNode, 'index' | 'members' | 'epochChain'>;
+/** The time between two questions to the members, and between two tries to take the keys. Milliseconds. */
+const ASK_MS = 250;
+const RETRY_MS = 5_000;
+/** The operator is warned when the members have not confirmed the epoch after so many questions. */
+const QUIET_ASKS = 60;
+
+const AGREED = 'The members have agreed to the new keys of this validator.';
+const UNCONFIRMED = `${AGREED} It keeps the old ones until other members have reached the new epoch: check that they run. If they no longer answer it, repeat pq keys rotate with a member's --endpoint.`;
+
+type WatchedNode = Pick<RunningNode, 'index' | 'members' | 'epochChain' | 'isEpochShared' | 'stopping'>;
+
+export interface NextKeysWatchParts {
+  readonly home: string;
+  readonly store: Pick<Store, 'sync'>;
+  readonly log: Log;
+  /** Restarts the validator with the agreed keys. It rejects if it cannot do that now. Without it, the operator is asked to restart. */
+  readonly restart: (() => Promise<void>) | undefined;
+}
 
 export class NextKeysWatch {
-  readonly #home: string;
-  readonly #store: Pick<Store, 'sync'>;
-  readonly #log: Log;
+  readonly #parts: NextKeysWatchParts;
   #node: WatchedNode | undefined;
   #problems: readonly Problem[] = [];
+  #hasBegun = false;
+  #isStopped = false;
 
-  constructor(home: string, store: Pick<Store, 'sync'>, log: Log) {
-    this.#home = home;
-    this.#store = store;
-    this.#log = log;
+  constructor(parts: NextKeysWatchParts) {
+    this.#parts = parts;
   }
 
   get problems(): readonly Problem[] {
@@ -27,9 +43,12 @@ export class NextKeysWatch {
   }
 
   /** Call it after the recovery, which passes through earlier committees. */
-  start(node: WatchedNode): Promise<void> {
+  start(node: WatchedNode): void {
     this.#node = node;
-    return this.#look();
+    void node.stopping.then(() => {
+      this.#isStopped = true;
+    });
+    void this.#look();
   }
 
   onEvent({ type }: ConsensusEvent): void {
@@ -38,26 +57,45 @@ export class NextKeysWatch {
   }
 
   async #look(): Promise<void> {
+    const { home, store } = this.#parts;
     const node = this.#node;
-    const key = node?.index === null ? nextKeyOf(this.#home) : undefined;
+    const key = node?.index === null && !this.#hasBegun ? nextKeyOf(home) : undefined;
     if (key === undefined || !node?.members().some(({ publicKey }) => publicKey.startsWith(key))) return;
+    this.#hasBegun = true;
     try {
       const chain = node.epochChain();
-      await this.#store.sync();
-      noteChain(this.#home, chain);
-      markAgreed(this.#home);
-      this.#report(
-        'RESTART_NEEDED',
-        'The members have agreed to the new keys of this validator. It signs nothing with the old ones: restart it.',
-      );
+      await store.sync();
+      noteChain(home, chain);
+      for (let asks = 1; !hasAgreedKeys(home) && !(await node.isEpochShared(key)); asks++) {
+        if (asks === QUIET_ASKS) this.#report('NEXT_KEYS_UNCONFIRMED', UNCONFIRMED);
+        await delay(ASK_MS, undefined, { ref: false });
+        if (this.#isStopped) return;
+      }
+      markAgreed(home);
     } catch (error) {
       const message = `The members have agreed to the new keys, but this validator cannot note that. Check the disk and the permissions of next-keys/, and restart. ${(error as Error).message}`;
-      this.#report('NEXT_KEYS_UNMARKED', message);
+      return this.#report('NEXT_KEYS_UNMARKED', message);
+    }
+    await this.#restart();
+  }
+
+  async #restart(): Promise<void> {
+    const { restart } = this.#parts;
+    const needed = `${AGREED} It signs nothing with the old ones: restart it.`;
+    if (restart === undefined) return this.#report('RESTART_NEEDED', needed);
+    while (!this.#isStopped) {
+      try {
+        return await restart();
+      } catch (error) {
+        this.#report('RESTART_NEEDED', `${needed} It cannot do that by itself: ${(error as Error).message}`);
+      }
+      await delay(RETRY_MS, undefined, { ref: false });
     }
   }
 
   #report(code: string, message: string): void {
+    if (this.#problems[0]?.message === message) return;
     this.#problems = [{ code, level: 'warn', about: 'keys', message }];
-    this.#log({ level: 'warn', code, message });
+    this.#parts.log({ level: 'warn', code, message });
   }
 }

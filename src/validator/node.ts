@@ -53,7 +53,7 @@ import { SnapshotFiles } from '../store/snapshot-files.ts';
 import { openStore } from '../store/store.ts';
 import { watchHandOver } from './hand-over-watch.ts';
 import { dialMembers, followKnownEpochs } from './member-addresses.ts';
-import { NextKeysWatch } from './next-keys-watch.ts';
+import { NextKeysWatch, type NextKeysWatchParts } from './next-keys-watch.ts';
 import { RunningNode } from './running-node.ts';
 
 export interface NodeOptions {
@@ -65,6 +65,8 @@ export interface NodeOptions {
   readonly listen: { readonly host: string; readonly port: number };
   /** Further problems for the status. */
   readonly problems?: (() => readonly Problem[]) | undefined;
+  /** Is called when the members have agreed to the keys that wait in the home. */
+  readonly restart?: NextKeysWatchParts['restart'];
   /** Address for clients alone. Default: that of `listen`. */
   readonly clientListen?: { readonly host: string; readonly port: number };
   /** Address that peers are told to dial, HOST:PORT. Default: the address of `listen`. */
@@ -180,7 +182,7 @@ export async function openNode(options: NodeOptions): Promise<Node> {
     await handOver.takeOver();
     access?.suspend(handOver.doubtfulTokens);
     const inventory = new Inventory(options.home);
-    const nextKeys = new NextKeysWatch(options.home, store, log);
+    const nextKeys = new NextKeysWatch({ home: options.home, store, log, restart: options.restart });
     const node = new RunningNode({
       windows: {
         sets: () => agent.policy.windows ?? [],
@@ -207,7 +209,7 @@ export async function openNode(options: NodeOptions): Promise<Node> {
     await node.recover();
     await markRecovery(store, false);
     await followKnownEpochs(node, options.home, log);
-    await nextKeys.start(node);
+    nextKeys.start(node);
     watchHandOver(node, handOver, { ...options, log });
     // An upgrade may have changed the window. A node that joins has yet to learn of it, and no upgrade may keep a node from restarting.
     if (options.joining !== true)

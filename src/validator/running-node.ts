@@ -9,6 +9,7 @@ import type { NodeParts } from '../member/host.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { committeeViewOf } from '../node/committee-view.ts';
 import { NodeCore } from '../node/core.ts';
+import { EpochWitnesses } from '../node/epoch-witnesses.ts';
 import type { Feature } from '../node/feature.ts';
 import { checkStoredHistory } from '../node/history/checkpoint-guard.ts';
 import { recover, recoveredText } from '../node/history/recovery.ts';
@@ -33,6 +34,7 @@ export class RunningNode implements Node {
   readonly service: NodeService;
   readonly #parts: NodeParts;
   readonly #core: NodeCore<Features, NodeParts>;
+  readonly #witnesses: EpochWitnesses;
   readonly #exit = Promise.withResolvers<0 | 1>();
   readonly #stopBegun = Promise.withResolvers<void>();
   readonly #startedMs: number;
@@ -58,6 +60,8 @@ export class RunningNode implements Node {
       createFeatures,
     );
     this.#core = core;
+    const { sessions, consensus } = core;
+    this.#witnesses = new EpochWitnesses({ channel: sessions.channel, consensus, peers: () => sessions.peers });
     const isSigning = (): boolean => core.isSigning;
     this.service = new NodeService({
       ...core.parts,
@@ -178,6 +182,12 @@ export class RunningNode implements Node {
   epochChain(): Uint8Array {
     const links = Array.from({ length: this.newestEpoch }, (_, epoch) => this.#core.epochs.link(epoch) ?? []);
     return encodeEpochChain(links.flat().map(encodeEpochLink));
+  }
+
+  /** True if the other members can reach the current epoch without this node. `key`: the beginning of its member's key in that epoch, hex. */
+  isEpochShared(key: string): Promise<boolean> {
+    const own = this.#core.consensus.committee.validators.find(({ publicKey }) => toHex(publicKey).startsWith(key));
+    return this.#witnesses.areEnough(own?.stake ?? 0);
   }
 
   /** Call it after {@link recover}. Throws the codes of a wrong chain. */

@@ -60,7 +60,7 @@ export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
    * else `origins`. A network with a genesis document must have them already.
    */
   readonly sharedModels?: readonly UntrainedModel[];
-  /** Opens the keystore in `home`. If the members have agreed to the keys of `pq keys rotate`, the start puts these in place. */
+  /** Opens the keystore in `home`. If the members have agreed to the keys of `pq keys rotate`, the start puts these in place. A running node does not take them. */
   readonly password?: string;
   /** The validator's master seed, 32 bytes, in place of a keystore. */
   readonly seed?: Uint8Array;

@@ -41,6 +41,8 @@ export interface ValidatorConfig extends StoredKeys {
   readonly apiToken?: string | undefined;
   /** Further problems for the status. */
   readonly problems?: NodeOptions['problems'];
+  /** Is called when the members have agreed to the keys that wait in the home. */
+  readonly restart?: NodeOptions['restart'];
   /** Faults and limits that a development network tries out. */
   readonly trial?: Pick<NodeOptions, 'clockOffsetMs' | 'learning'>;
 }
@@ -104,6 +106,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...picked(settings, 'advertise', 'peers', 'forests'),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       problems: config.problems,
+      restart: config.restart,
       expectsAllMembers: !isDevelopment(config),
       ...config.trial,
       learning: {

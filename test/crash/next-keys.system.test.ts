@@ -85,8 +85,12 @@ test('new keys survive a kill at each step of the command that makes them, and o
   await expectKill(alice.doomed('keys rotate --home alice', /consent\.json$/, 1));
   const key = await alice.prepare();
   expect(readFileSync(join(alice.home, 'next-keys/keystore.json'))).toEqual(keystore);
-  expect(await alice.pq(PROPOSE)).toMatchObject({ code: 0 });
   await alice.stop('alice');
+  // The validator is killed as it begins to take the keys by itself.
+  const taking = alice.doomed('start --home alice', /keystore\.json$/, 1);
+  await taking.says(/"STARTED"/);
+  expect(await alice.pq(PROPOSE)).toMatchObject({ code: 0 });
+  await expectKill(taking);
 
   const restore = saved(alice.home);
   for (const step of [1, 2, 3, 4, 5, 6]) {
@@ -114,7 +118,7 @@ test.each(['2', '3'])('under rules %s, new keys survive a kill at each step afte
     await expectKill(doomed).finally(() => proposer.stop('SIGKILL'));
     if (step === 1) {
       alice.start('alice');
-      await alice.running.get('alice').says(/RESTART_NEEDED/);
+      await alice.running.get('alice').says(/NEW_KEYS/);
       await alice.stop('alice', 'SIGKILL');
     }
     await alice.expectToSignWith(key);

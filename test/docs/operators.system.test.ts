@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -76,9 +76,7 @@ test("one network runs through the commands of the operators' guides", { timeout
   const rotation = find('--rotate alice=').command;
   await approve(rotation, others);
   await run(rotation.replace('approve --home HOME', 'propose --home bob'));
-  await expect.poll(async () => (await enter('pq status --home alice')).output).toMatch(/restart/i);
-  await run(stopping('alice'));
-  await start('pq start --home alice', 'alice');
+  await expect.poll(() => existsSync(join(folder, 'alice/next-keys'))).toBe(false);
   await ready('alice');
 
   // members.md: the consensus rules

@@ -12,9 +12,8 @@ import { releasedProgram } from '../support/released-program.ts';
 const ALLOWED_WARNINGS = {
   CLIENTS_OPEN: 'Add a client. This network has no tokens.',
   QZMQ_UNREACHABLE: 'Start the member that is down for its upgrade.',
-  QZMQ_NO_ANSWER: 'Restart the member whose new keys are agreed.',
+  QZMQ_NO_ANSWER: 'Wait for the member that takes its new keys.',
   POLICY_CHANGED: 'Reload the changed file.',
-  RESTART_NEEDED: 'Restart the validator, so that it takes its new keys.',
 };
 const NAMES = ['alice', 'bob', 'carol', 'dave'];
 const MODEL = { kind: 'loan', input: ['amount'], weights: [0.001], bias: -6 };
@@ -148,8 +147,9 @@ test('the chores of a year fail no command, and every good payment gets one YES'
   const rotation = '--rotate alice=alice/next-keys/consent.json';
   await Promise.all(NAMES.map((name) => pq(`committee approve --home ${name} ${rotation}`)));
   await pq(`committee propose --home alice ${rotation}`);
-  await members.running.get('alice').says(/RESTART_NEEDED/);
-  await restart('alice');
+  await members.running.get('alice').says(/NEW_KEYS.*STARTED/s);
+  await members.ready('alice');
+  await traffic.goesOn();
   // Only the longer window reaches the imported payment.
   expect(await traffic.pay(payment('over', { card: 'C-1' }))).toMatchObject({ code: 'RECORD_VETOED' });
   await pq('backup --home alice --out december');

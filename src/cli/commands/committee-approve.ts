@@ -19,6 +19,7 @@ import {
   changeOf,
   namesChange,
   reportRulesInForce,
+  requireOwnKeys,
   switchWarning,
 } from './committee-changes.ts';
 import { newestCommittee, print, type ReachOptions, reaching } from './committee-node.ts';
@@ -45,6 +46,7 @@ async function approve(given: string | undefined, options: ReachOptions & Change
   const { committee } = await newestCommittee(options);
   if (reportRulesInForce(committee, options, given)) return;
   const line = given === undefined ? (await changeOf(committee, options)).line : checkedLine(committee, given);
+  await requireOwnKeys(line, options);
   const isNew = await addApproval(home, line);
   const file = approvalsFile(home);
   if (options.json === true) return print({ line, epoch: committee.epoch, file, added: isNew });

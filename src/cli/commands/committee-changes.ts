@@ -1,9 +1,10 @@
 /** Reads a change of the committee from the command line and from files with keys. */
 import type { Command } from 'commander';
 import { fromHex } from '../../bytes.ts';
+import { memberIn } from '../../home/hand-over/previous-home.ts';
 import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { checkUpgrade, describeUpgrade } from '../../node/drive/upgrades.ts';
+import { checkUpgrade, describeUpgrade, shortKey } from '../../node/drive/upgrades.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ALL_LEAD, PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
 import type { Members } from '../../protocol/committee/members.ts';
@@ -20,7 +21,7 @@ import {
 import { encodeUpgrade } from '../../protocol/committee/upgrade-codec.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import type { AuthorIndex, Proposal } from '../../protocol/types.ts';
-import { approvalLine } from '../../validator/approvals.ts';
+import { approvalLine, requireKeysOf, requireWaiting } from '../../validator/approvals.ts';
 import { type ConsensusRules, consensusRules } from '../consensus-option.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
@@ -60,13 +61,13 @@ export interface Change {
 
 export function addChangeOptions(command: Command): Command {
   return command
-    .option('--join <file>', 'a new validator, with its consent: pq committee consent writes it')
+    .option('--join <file>', 'a new validator, with its consent: pq committee consent writes it', onlyJoin)
     .option('--leave <name>', 'a validator that leaves, e.g. node-4; may be given several times', collect(String), [])
     .option('--stake <name=s>', 'the new stake of a validator; may be given several times', collect(stakeOf), [])
     .option(
       '--rotate <name=file>',
       'new keys of a validator, with the consent: pq committee consent writes it',
-      renewal,
+      onlyRenewal,
     )
     .option('--consensus <3|2>', 'switch to these consensus rules; 3 answers sooner', consensusRules)
     .option('--parameter <name=value>', `one of ${PARAMETER_NAMES.join(', ')}`, collect(String), []);
@@ -159,6 +160,22 @@ export function renewal(text: string): Renewal {
   throw new UsageError('USAGE_ROTATE', `--rotate takes NAME=FILE, e.g. node-3=keys.json, not ${JSON.stringify(text)}.`);
 }
 
+/** Throws `USAGE_ROTATE`, also at the second use of the option. */
+function onlyRenewal(text: string, earlier: Renewal | undefined): Renewal {
+  if (earlier !== undefined) throw secondKey('USAGE_ROTATE', '--rotate');
+  return renewal(text);
+}
+
+/** Throws `USAGE_UPGRADE` at the second use of the option. */
+function onlyJoin(file: string, earlier: string | undefined): string {
+  if (earlier !== undefined) throw secondKey('USAGE_UPGRADE', '--join');
+  return file;
+}
+
+function secondKey(code: string, option: string): UsageError {
+  return new UsageError(code, `One change brings at most one new key: give ${option} once, and make a second change.`);
+}
+
 /** The place of a validator in the committee. Places change when a validator leaves, names do not. Throws `USAGE_VALIDATOR`. */
 export function authorNamed({ epoch, validators }: Committee, name: string): AuthorIndex {
   const found = validators.find((validator) => validator.name === name);
@@ -212,11 +229,28 @@ export async function keepsHistory({ rotate }: ChangeOptions): Promise<boolean> 
   return rotate !== undefined && (await joinOf(rotate.file)).keepsHistory;
 }
 
+/** True if the new keys were made from a home or backup that lacks the member's present key. Throws `FILE_KEYS`. */
+export async function lacksPresentKey({ file }: Renewal): Promise<boolean> {
+  return (await joinOf(file)).lacksPresentKey;
+}
+
+/** Throws `NEXT_KEYS_MISSING` if a change would give the member of a home keys in place that do not wait there. */
+export async function requireOwnKeys(line: string, options: ChangeOptions & { readonly home?: string }): Promise<void> {
+  const { home, rotate } = options;
+  if (home === undefined) return;
+  requireKeysOf(home, line);
+  if (rotate === undefined || rotate.name !== memberIn(home)?.name) return;
+  const keys = await joinOf(rotate.file);
+  if (keys.keepsHistory) requireWaiting(home, shortKey(keys.publicKey));
+}
+
 /** New keys from a file that `pq committee consent` wrote. Throws `FILE_KEYS`, and the errors of reading the file. */
-async function joinOf(path: string): Promise<Join & { readonly keepsHistory: boolean }> {
+async function joinOf(
+  path: string,
+): Promise<Join & { readonly keepsHistory: boolean; readonly lacksPresentKey: boolean }> {
   try {
     const json: unknown = parseUserJson(await readText(path, MAX_KEYS_FILE_BYTES));
-    const { name = '', stake = 1, keepsHistory, ...hex } = json as Readonly<Record<string, unknown>>;
+    const { name = '', stake = 1, keepsHistory, lacksPresentKey, ...hex } = json as Readonly<Record<string, unknown>>;
     const bytes = (field: string) => fromHex(String(hex[field]));
     return {
       name: String(name),
@@ -226,6 +260,7 @@ async function joinOf(path: string): Promise<Join & { readonly keepsHistory: boo
       gateKey: bytes('gateKey'),
       consent: bytes('consent'),
       keepsHistory: keepsHistory === true,
+      lacksPresentKey: lacksPresentKey === true,
     };
   } catch (cause) {
     if (cause instanceof UsageError) throw cause;

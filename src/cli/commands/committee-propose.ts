@@ -23,6 +23,7 @@ import {
   changeOf,
   keepsHistory,
   reportRulesInForce,
+  requireOwnKeys,
   switchWarning,
 } from './committee-changes.ts';
 import { print, type ReachOptions, reaching, withNode } from './committee-node.ts';
@@ -48,18 +49,18 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
     if (reportRulesInForce(committee, options)) return EXIT.OK;
     const { clock } = await client.status();
     const { next, fields, gate, line } = await changeOf(committee, options, clock?.blockMs);
+    await requireOwnKeys(line, options);
     const shortfall = await shortfallAt(client, committee, next);
-    if (shortfall !== undefined) {
+    const isInPlace = await keepsHistory(options);
+    // Keys in place start by themselves, so their pause needs no action.
+    if (shortfall !== undefined && !(isInPlace && shortfall.mayPropose === 'yes')) {
       const { error, mayPropose } = shortfall;
       const isAllowed = mayPropose === 'yes' || (mayPropose === 'with flag' && options.allowPause === true);
       if (!isAllowed && options.dryRun !== true) throw error;
       new Terminal(process.stderr, process.env).line(harmless(`warning ${error.code}: ${error.message}`));
     }
     const status = await client.status();
-    const lacks = [
-      !(await keepsHistory(options)) && lackOfHistory(status, committee, next),
-      gate && lackOfRules3(withoutRules3(status)),
-    ];
+    const lacks = [!isInPlace && lackOfHistory(status, committee, next), gate && lackOfRules3(withoutRules3(status))];
     for (const lack of lacks) {
       if (!lack) continue;
       if (options.dryRun !== true) throw lack;

@@ -43,6 +43,7 @@ import { harmless, Terminal } from '../ui/terminal.ts';
 import { examineTransfer, isListedBackup } from './doctor-transfer.ts';
 import { entryOfHome } from './entry.ts';
 import { listenAddress } from './listen-address.ts';
+import { requireSamePassword } from './next-keys.ts';
 import { unlock } from './password.ts';
 import { addressFile } from './running.ts';
 import { addSettings, givenSettings } from './settings.ts';
@@ -131,7 +132,11 @@ export async function examine(home: string, settingsOf: () => Settings): Promise
   let identity: Identity | undefined;
   if (passwordFile !== undefined || process.env.PQ_PASSWORD !== undefined) {
     await add('password', async () => {
-      const keys = await unlock(passwordFile, (password) => readHomeKeys(home, password));
+      const keys = await unlock(passwordFile, async (password) => {
+        const present = await readHomeKeys(home, password);
+        await requireSamePassword(home, password);
+        return present;
+      });
       if (canSign) identity = open(keys);
     });
   }

@@ -14,7 +14,7 @@ import { entryOfHome } from './entry.ts';
 import { addHandOverCommand } from './hand-over.ts';
 import { addSignerOptions } from './init.ts';
 import { type RotateOptions, rotateToNewHome } from './new-home.ts';
-import { requireInPlace, rotateInPlace } from './next-keys.ts';
+import { requireInPlace, requireSamePassword, rotateInPlace } from './next-keys.ts';
 import { keysOfHome, passwordFrom, unlock } from './password.ts';
 
 const PASSWORD = ['--password-file <file>', 'file with the password; default: PQ_PASSWORD, or you type it'] as const;
@@ -52,7 +52,7 @@ export function addKeysCommand(program: Command): void {
     if (options.to === undefined) await requireInPlace(options);
   });
   addSignerOptions(addNodeChoice(rotate, { worksOffline: true }))
-    .description('make new keys for a validator. The members must agree to them, and a restart puts them in place')
+    .description('make new keys for a validator. It takes them when the members have agreed to them')
     .option('--to <folder>', 'make a new home for them: after data/ was lost or damaged, or with a signer')
     .option(...PASSWORD)
     .option('--skip-damaged', 'use a damaged backup, without the files that are damaged')
@@ -93,10 +93,8 @@ async function importKeys(file: string, { home, passwordFile }: HomeOptions): Pr
     const message = `${file} has other keys than ${name} in ${home}: name its own home, or give the validator new keys with pq keys rotate.`;
     throw new UsageError('KEYSTORE_OTHER', message, { file, home });
   }
-  const { keystore, nextKeys } = homePaths(home);
+  const { keystore } = homePaths(home);
+  await requireSamePassword(home, password);
   await writeKeystore(keystore, keys.seed, password, { overwrite: true, signerKey: keys.signerKey });
-  const except = existsSync(nextKeys)
-    ? ` The keys in ${nextKeys} keep their password, and the start that takes them needs it.`
-    : '';
-  new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.${except}`);
+  new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.`);
 }

@@ -15,6 +15,7 @@ import {
 } from '../../home/hand-over/lone-move.ts';
 import { isRetired, memberIn, signsIn } from '../../home/hand-over/previous-home.ts';
 import { lossesOf, lossWarnings } from '../../home/losses.ts';
+import { wholeNextKeys } from '../../home/next-keys.ts';
 import { prepareNewHome } from '../../home/transfer.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { consentTo } from '../../node/drive/upgrades.ts';
@@ -56,7 +57,7 @@ export async function rotateToNewHome(to: string, options: RotateOptions): Promi
   }
   const backup = existsSync(home) && isBackup(home) ? checkBackup(home) : undefined;
   if (backup !== undefined && !options.skipDamaged) requireWhole(home, backup);
-  const { name, endpoint, stake } = await entryOfHome(home);
+  const { name, endpoint, stake, publicKey } = await entryOfHome(home);
   const settings = settingsOfHome(home);
   if (isSignerAddress(settings.signer) && options.signer === undefined) {
     const message = `The key of ${name} is in a signer. Name a new signer with --signer, or give --signer openssl for a key in the keystore.`;
@@ -81,6 +82,12 @@ export async function rotateToNewHome(to: string, options: RotateOptions): Promi
   if (isOutdated)
     warnings.push(
       `${home} has handed over to a later home. Unless that one is lost, make the new keys from it instead.`,
+    );
+  const waiting = wholeNextKeys(home);
+  const hasPresentKey = [publicKey, waiting && toHex(waiting.publicKey)].includes(presentKey);
+  if (!hasPresentKey && options.endpoint === undefined)
+    warnings.push(
+      `${home} lacks the present key of ${name}, so it cannot sign a recovery. Use a newer backup if you have one.`,
     );
   const isQuorum = committee.validators[author]!.stake >= committee.quorum;
   const fill = async (draft: string): Promise<void> => {
@@ -110,7 +117,8 @@ export async function rotateToNewHome(to: string, options: RotateOptions): Promi
         `Fill these parts in from your newest whole backup: pq keys hand-over --lost --home ${shellWord(to)} --from BACKUP. If there is none, leave out --from.`,
       );
     const signed = await consentTo(loadKernels(), committee, identity, { author });
-    replaceFile(homePaths(draft).consent, `${JSON.stringify(signed, null, 2)}\n`);
+    const consent = { ...signed, ...(!hasPresentKey && { lacksPresentKey: true }) };
+    replaceFile(homePaths(draft).consent, `${JSON.stringify(consent, null, 2)}\n`);
   };
   await makeFolder(to, fill, HOME_LAYOUT.keystore);
   const { consent, givenBudgets } = homePaths(to);

@@ -2,17 +2,18 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, chownSync, constants, existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { toHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../bytes.ts';
 import { identityFromSeed } from '../../crypto/identity.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { makeFolder } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
+import { isPqError } from '../../errors.ts';
 import { isBackup } from '../../home/backup-list.ts';
 import { refuseRetired, signsIn } from '../../home/hand-over/previous-home.ts';
 import { readHomeKeys } from '../../home/home.ts';
 import { entryOf, type ValidatorDetails } from '../../home/new-genesis.ts';
-import { hasAgreedKeys, markAgreed, nextKeyOf } from '../../home/next-keys.ts';
+import { markAgreed, nextKeyOf, wholeNextKeys } from '../../home/next-keys.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { consentTo } from '../../node/drive/upgrades.ts';
 import { giveNetwork } from '../../node/known-network.ts';
@@ -21,7 +22,9 @@ import type { Members } from '../../protocol/committee/members.ts';
 import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
 import { writeKeystore } from '../../store/keystore.ts';
 import { readSignedRecord } from '../../store/signed-record.ts';
+import { inPlaceLine } from '../../validator/approvals.ts';
 import { isSignerAddress } from '../../validator/signer.ts';
+import { addApproval } from '../commands/committee-approve.ts';
 import { authorNamed } from '../commands/committee-changes.ts';
 import { newestCommittee } from '../commands/committee-node.ts';
 import { UsageError } from '../exit.ts';
@@ -30,6 +33,8 @@ import { entryOfHome } from './entry.ts';
 import { printProposal, type RotateOptions } from './new-home.ts';
 import { addressesFor } from './new-member.ts';
 import { settingsOfHome, unlock } from './password.ts';
+
+const TAKING = 'A validator of pq start takes them by itself. Restart it only if pq status asks for it.';
 
 /** Throws `USAGE_NEW_HOME` if the keys of a home cannot change in place. It needs neither a node nor the password. */
 export async function requireInPlace({ home, signer }: RotateOptions): Promise<void> {
@@ -43,6 +48,17 @@ export async function requireInPlace({ home, signer }: RotateOptions): Promise<v
   if (fixed !== undefined) throw needsNewHome(`${fixed} is missing, read-only or a link`);
   if (isSignerAddress(signer) || parseKeystore(readFileSync(keystore, 'utf8'), keystore).signerKey !== undefined)
     throw needsNewHome('the old or the new key is in a signer');
+}
+
+/** Throws `NEXT_KEYS_PASSWORD` unless the waiting keys of a home have this password too. A start has only one password. */
+export async function requireSamePassword(home: string, password: string): Promise<void> {
+  if (wholeNextKeys(home) === undefined) return;
+  const { nextKeys } = homePaths(home);
+  await readHomeKeys(nextKeys, password).catch((error: unknown) => {
+    if (!isPqError(error, 'KEYSTORE_PASSWORD')) throw error;
+    const message = `The new keys in ${nextKeys} have another password, so the validator could not take them. Change their password first: run pq keys export and pq keys import with --home ${nextKeys}.`;
+    throw new UsageError('NEXT_KEYS_PASSWORD', message, { home }, error);
+  });
 }
 
 function needsNewHome(cause: string): UsageError {
@@ -74,11 +90,11 @@ export async function rotateInPlace(options: RotateOptions): Promise<void> {
     if (hasKey(decodeEpochChain(chain).at(-2)?.members, waiting)) {
       giveNetwork(home, { chain, addresses: await addressesFor(home, options) });
       markAgreed(home);
+      return terminal.line(`The members have agreed to the keys in ${nextKeys}. Restart the validator now.`);
     }
-    const when = hasAgreedKeys(home) ? 'now' : 'when pq status asks for it';
-    return terminal.line(`The members have agreed to the keys in ${nextKeys}. Restart the validator ${when}.`);
+    return terminal.line(`The members have agreed to the keys in ${nextKeys}. ${TAKING}`);
   }
-  const author = authorNamed(committee, entry.name);
+  authorNamed(committee, entry.name);
   if (!hasKey(committee, entry.publicKey)) throw needsNewHome(`the member has other keys than ${home}`);
   const isNew = !existsSync(homePaths(nextKeys).keystore);
   await unlock(options.passwordFile ?? settingsOfHome(home).passwordFile, async (password) => {
@@ -87,15 +103,25 @@ export async function rotateInPlace(options: RotateOptions): Promise<void> {
     if (isNew) await makeKeys(home, password, entry, committee);
     else await writePublicFiles(nextKeys, seed, entry, committee);
   });
+  await noteInPlace(home);
   const made = isNew ? `Made new keys for ${entry.name} in ${nextKeys}` : `Kept the new keys in ${nextKeys}`;
   terminal.line(harmless(`${made}. The members must agree to them in epoch ${committee.epoch}:`));
   printProposal(terminal, entry.name, homePaths(nextKeys).consent, options);
-  terminal.line('After the decision, restart the validator. It keeps all its data. Then make a new backup.');
-  // Members fetch the end of an epoch only from keys of that epoch.
-  if (committee.size > 1 && committee.total - committee.stakes[author]! < committee.quorum)
-    terminal.line(
-      `Every quorum needs this validator, so restart it only when another member is in epoch ${committee.epoch + 1}.`,
-    );
+  terminal.line(`Make a backup before the decision, because only this home has the new keys. ${TAKING}`);
+}
+
+async function noteInPlace(home: string): Promise<void> {
+  const { approvals, nextKeys } = homePaths(home);
+  const isFirst = !existsSync(approvals);
+  await addApproval(home, inPlaceLine(fromHex((await entryOfHome(nextKeys)).publicKey)));
+  if (isFirst) giveToValidator(home, [approvals]);
+}
+
+/** Under systemd, only root can read the password, and the validator runs as another user. */
+function giveToValidator(home: string, paths: readonly string[]): void {
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = statSync(homePaths(home).keystore);
+  for (const path of paths) chownSync(path, uid, gid);
 }
 
 /** `key`: a public key or its beginning, hex. */
@@ -113,10 +139,7 @@ async function makeKeys(
   const fill = async (draft: string): Promise<void> => {
     await writeKeystore(homePaths(draft).keystore, seed, password);
     await writePublicFiles(draft, seed, details, committee);
-    if (process.getuid?.() !== 0) return;
-    // Under systemd, only root can read the password, and the validator runs as another user.
-    const { uid, gid } = statSync(homePaths(home).keystore);
-    for (const name of [...readdirSync(draft), '.']) chownSync(join(draft, name), uid, gid);
+    giveToValidator(home, [...readdirSync(draft).map((name) => join(draft, name)), draft]);
   };
   await makeFolder(homePaths(home).nextKeys, fill, HOME_LAYOUT.keystore);
 }

@@ -7,7 +7,8 @@ import { verify } from '../../crypto/verify.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
-import { readGenesis } from '../../home/home.ts';
+import { readGenesis, readHomeKeys } from '../../home/home.ts';
+import { markAgreed, wholeNextKeys } from '../../home/next-keys.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { markRecovery, markStore, requireMark } from '../../node/chain-mark.ts';
 import { applyPlan, checkSigning, signPlan } from '../../node/disaster/agreement.ts';
@@ -29,14 +30,17 @@ import {
 import {
   type CheckedPlan,
   checkPlan,
+  isComplete,
   linkOf,
   type Network,
   type RecoveryPlan,
+  requireSigners,
   unsignedSurvivors,
 } from '../../node/disaster/plan.ts';
 import { checkAsSurvivor, makePlan, noData, reportOf, type Survivor } from '../../node/disaster/survivor.ts';
 import { Epochs } from '../../node/history/epochs.ts';
 import { chainIdOf } from '../../protocol/committee/genesis.ts';
+import type { Members } from '../../protocol/committee/members.ts';
 import { encodeEpochChain, encodeEpochLink } from '../../protocol/proofs/epoch-chain.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
 import { isBefore } from '../../store/last-signed.ts';
@@ -45,7 +49,7 @@ import { readSignedRecord } from '../../store/signed-record.ts';
 import { SnapshotFiles } from '../../store/snapshot-files.ts';
 import { openStore } from '../../store/store.ts';
 import { openIdentity } from '../../validator/signer.ts';
-import { authorNamed, type Renewal, renewal, rotationOf } from '../commands/committee-changes.ts';
+import { authorNamed, lacksPresentKey, type Renewal, renewal, rotationOf } from '../commands/committee-changes.ts';
 import { UsageError } from '../exit.ts';
 import { readText, requireFolderOf } from '../files.ts';
 import { collect } from '../options.ts';
@@ -53,7 +57,7 @@ import { shellWord } from '../ui/format.ts';
 import { describePlan } from '../ui/recovery-plan.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
-import { keysOfHome, settingsOfHome } from './password.ts';
+import { settingsOfHome, unlock } from './password.ts';
 
 interface HomeOptions {
   readonly home: string;
@@ -115,7 +119,7 @@ export function addRecoverCommand(program: Command): void {
 async function report({ home, out, epochsOut }: ReportOptions): Promise<void> {
   for (const file of [out, epochsOut ?? out]) requireFolderOf(file);
   requireUnsigned(home);
-  const { made, links } = await withData(home, async (survivor) => {
+  const { made, links } = await withData(home, undefined, async (survivor) => {
     if (survivor === undefined) throw noData('it has no last-signed record');
     const made = await reportOf(survivor);
     await holdAfterReport(home);
@@ -142,27 +146,41 @@ async function plan(files: readonly string[], { home, out, rotate, leave }: Plan
   const reports = await Promise.all(
     files.map(async (file) => parseReport(await readText(file, MAX_REPORT_BYTES), file)),
   );
-  await withData(home, async (survivor) => {
+  await withData(home, undefined, async (survivor) => {
     if (survivor === undefined) throw noData('it has no last-signed record');
     const made = await makePlan(survivor, reports, async (committee) => ({
       rotations: await Promise.all(rotate.map((each) => rotationOf(committee, each))),
       leaves: [...new Set(leave)].map((name) => authorNamed(committee, name)).sort((a, b) => a - b),
     }));
     const checked = await checkPlan(survivor, made);
+    const lacks = await Promise.all(rotate.map(lacksPresentKey));
+    requireSigners(
+      checked,
+      rotate.flatMap(({ name }, i) => (lacks[i] ? name : [])),
+    );
     writePlan(out, checked);
     print([
       ...describePlan(checked),
-      'Every survivor checks it with pq recover show. Compare the id and the new keys by telephone. Then sign in turn:',
+      'Every member that will sign checks it with pq recover show, a lost one in the copy of its backup. Compare the id and the new keys by telephone. Then sign in turn:',
     ]);
     terminal().command(`pq recover sign ${shellWord(out)} --id ${checked.id} --home HOME`);
   });
 }
 
 async function show(file: string, { home }: HomeOptions): Promise<void> {
-  const [checked, key] = [await readPlan(home, [file]), await keyOf(home)];
+  const checked = await readPlan(home, [file]);
+  const key = await keyOf(home, checked.committee);
   print(describePlan(checked));
+  const { name } = await entryOfHome(home);
+  const lost = checked.lost.find((member) => member.name === name);
+  if (lost !== undefined && !isComplete(checked)) {
+    const canSign =
+      equalBytes(lost.publicKey, key) && existsSync(homePaths(keysFolderOf(home, checked.committee)).keystore);
+    const lack = `${home} lacks the key with which ${name} must sign. If no backup has it, tell the survivors before they sign.`;
+    print([canSign ? `${home} has the key with which ${name} signs.` : lack]);
+  }
   if (!unsignedSurvivors(checked).some(({ publicKey }) => equalBytes(publicKey, key))) return;
-  await withData(home, async (survivor) => {
+  await withData(home, checked, async (survivor) => {
     if (survivor === undefined) return;
     const isChecked = await checkAsSurvivor(survivor, checked);
     print([isChecked ? `The plan fits the data of ${home}.` : `${home} is too far behind to check the plan.`]);
@@ -176,10 +194,14 @@ async function sign(file: string, { home, id, passwordFile, unchecked }: SignOpt
     throw new UsageError('RECOVERY_OTHER_PLAN', message, { file });
   }
   requireFolderOf(file);
-  await withData(home, async (survivor) => {
-    const member = await checkSigning(checked, { publicKey: await keyOf(home), survivor, isUnchecked: unchecked });
-    const { signer, signerTls } = settingsOfHome(home);
-    const { signing } = openIdentity(await keysOfHome(home, passwordFile), signer, () => undefined, signerTls);
+  const publicKey = await keyOf(home, checked.committee);
+  await withData(home, checked, async (survivor) => {
+    const member = await checkSigning(checked, { publicKey, survivor, isUnchecked: unchecked });
+    const { signer, signerTls, passwordFile: usualFile } = settingsOfHome(home);
+    const keys = await unlock(passwordFile ?? usualFile, (password) =>
+      readHomeKeys(keysFolderOf(home, checked.committee), password),
+    );
+    const { signing } = openIdentity(keys, signer, () => undefined, signerTls);
     try {
       await signing.check?.();
       await holdForPlan(home, checked);
@@ -197,7 +219,7 @@ async function sign(file: string, { home, id, passwordFile, unchecked }: SignOpt
 async function apply(files: readonly string[], { home }: HomeOptions): Promise<void> {
   const checked = await readPlan(home, files);
   const { members } = linkOf(checked);
-  const key = await keyOf(home);
+  const key = await keyOf(home, checked.committee);
   if (![...members.validators, ...checked.survivors].some(({ publicKey }) => equalBytes(publicKey, key))) {
     const message = `The key of ${home} has no place after this plan. A lost member applies only the plan that gives it new keys, in the home that has these.`;
     throw new UsageError('RECOVERY_OLD_HOME', message, { home });
@@ -207,6 +229,7 @@ async function apply(files: readonly string[], { home }: HomeOptions): Promise<v
     requireMark(store, checked.commit.chainId);
     await markStore(store, checked.commit.chainId);
     await applyPlan(checked, store);
+    if (keysFolderOf(home, checked.committee) !== home) markAgreed(home);
     await releaseAfterPlan(home, checked.id);
     const epoch = [...new Epochs(store).linksFrom(0)].length;
     print([`${home} has plan ${checked.id}, and continues in epoch ${epoch}:`]);
@@ -226,9 +249,10 @@ async function cancel({ home }: HomeOptions): Promise<void> {
 /** Runs `work` while no validator can start in the home. Its argument is undefined if the home has no last-signed record. */
 async function withData<Result>(
   home: string,
+  plan: CheckedPlan | undefined,
   work: (survivor: Survivor | undefined) => Promise<Result>,
 ): Promise<Result> {
-  const [network, publicKey, paths] = [await networkOf(home), await keyOf(home), homePaths(home)];
+  const [network, paths] = [await networkOf(home), homePaths(home)];
   if (!existsSync(paths.record)) {
     const lock = existsSync(paths.data) ? DirectoryLock.acquire(paths.data) : undefined;
     return work(undefined).finally(() => lock?.release());
@@ -243,6 +267,7 @@ async function withData<Result>(
     requireMark(store, chainIdOf(network.kernels, network.genesis));
     const [logged, copy] = [store.lastSigned(), (await readSignedRecord(paths.record).catch(unreadable))!.read()!];
     const record = logged === null || isBefore(logged, copy) ? copy : logged;
+    const publicKey = await keyOf(home, plan?.committee ?? [...new Epochs(store).linksFrom(0)].at(-1)?.members);
     return await work({ ...network, publicKey, store, record, snapshots: SnapshotFiles.openToRead(paths.snapshots) });
   } finally {
     await close();
@@ -253,8 +278,15 @@ async function networkOf(home: string): Promise<Network> {
   return { kernels: loadKernels(), genesis: await readGenesis(home), verify };
 }
 
-async function keyOf(home: string): Promise<Uint8Array> {
-  return fromHex((await entryOfHome(home)).publicKey);
+async function keyOf(home: string, members: Members | undefined): Promise<Uint8Array> {
+  return fromHex((await entryOfHome(keysFolderOf(home, members))).publicKey);
+}
+
+/** The folder with the home's keys among these members. A backup or a stopped validator may still have them in `next-keys/`. */
+function keysFolderOf(home: string, members: Members | undefined): string {
+  const waiting = wholeNextKeys(home)?.publicKey;
+  const isMember = members?.validators.some(({ publicKey }) => waiting && equalBytes(publicKey, waiting));
+  return isMember ? homePaths(home).nextKeys : home;
 }
 
 /** The plan in the first file, with the signatures of all files. */

@@ -2,15 +2,19 @@ import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { sendDoubtsTo, uncomparedNotes } from '../../agent/model-doubt.ts';
 import { equalBytes } from '../../bytes.ts';
+import type { StoredKeys } from '../../crypto/identity.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { readGenesis as genesisOfHome, refuseVersion1 } from '../../home/home.ts';
-import { hasAgreedKeys, keysForStart } from '../../home/next-keys.ts';
+import { PqError } from '../../errors.ts';
+import { readGenesis as genesisOfHome, readHomeKeys, refuseVersion1 } from '../../home/home.ts';
+import { keysForStart, nextKeyOf } from '../../home/next-keys.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import type { Log } from '../../node/log.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../qzmq/endpoint.ts';
 import { policyAdvice } from '../../records/policy-check.ts';
 import { Agent } from '../../validator/agent.ts';
 import { parseSettings, type Settings } from '../../validator/settings.ts';
+import type { Validator } from '../../validator/start.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { collectGarbageLessOften } from '../heap.ts';
 import { teach } from '../learning/member.ts';
@@ -19,7 +23,7 @@ import { Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { listenAddress } from './listen-address.ts';
 import { operatorLog, outliveLog } from './operator-log.ts';
-import { unlock } from './password.ts';
+import { passwordFrom, unlock } from './password.ts';
 import { startReloadable } from './reload.ts';
 import { announce } from './running.ts';
 import { addSettings, givenSettings, unsavedRetentionWarnings } from './settings.ts';
@@ -29,6 +33,15 @@ import { captureStderr } from './stderr-capture.ts';
 interface StartOptions extends Readonly<Record<string, unknown>> {
   readonly home: string;
   readonly genesis?: string;
+}
+
+/** The parts of a start that outlast a change of keys. */
+interface Start {
+  readonly options: StartOptions;
+  readonly genesis: Genesis;
+  readonly log: Log;
+  readonly readSettings: () => Settings;
+  readonly withPassword: (open: (password: string) => Promise<StoredKeys>) => Promise<StoredKeys>;
 }
 
 export function addStartCommand(program: Command): void {
@@ -57,7 +70,23 @@ async function start(options: StartOptions): Promise<ExitCode> {
     operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true),
   );
   sendDoubtsTo((message) => log({ level: 'warn', code: 'MODEL_DOUBT', message }));
-  const keys = await unlock(settings.passwordFile, (password) => keysForStart(home, password));
+  // A file is read again for new keys. Nobody may be there to type a password again.
+  const given = settings.passwordFile === undefined ? await passwordFrom(undefined) : undefined;
+  const withPassword: Start['withPassword'] = (open) =>
+    given === undefined ? unlock(readSettings().passwordFile, open) : open(given);
+  // Without a listener, a reload between two runs would end the process.
+  process.on('SIGHUP', () => undefined);
+  for (;;) {
+    const end = await run({ options, genesis, log, readSettings, withPassword });
+    if (end !== 'new keys') return end;
+  }
+}
+
+/** Runs the validator until it stops, or until the members have agreed to its new keys. */
+async function run({ options, genesis, log, readSettings, withPassword }: Start): Promise<ExitCode | 'new keys'> {
+  const { home } = options;
+  const settings = readSettings();
+  const keys = await withPassword((password) => keysForStart(home, password));
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));
   const agent = new Agent();
@@ -69,12 +98,30 @@ async function start(options: StartOptions): Promise<ExitCode> {
   }
   const defaults = { joining: true, advertise: endpoint };
   const rulesFile = givenSettings(home, options, process.env).find(({ name }) => name === 'rules')?.source;
-  const config = { home, genesis, ...keys, waitsForSigner: true, agent, log };
+  const running = Promise.withResolvers<Validator>();
+  let isRestarting = false;
+  let isStopping = false;
+  const restart = async (): Promise<void> => {
+    const { node, stop } = await running.promise;
+    await withPassword((password) => readHomeKeys(homePaths(home).nextKeys, password));
+    // A restart would take changes that the operator has not finished, or that a reload has refused.
+    const unread = node.status().problems?.find(({ code }) => code === 'POLICY_CHANGED');
+    if (unread !== undefined) throw new PqError(unread.code, unread.message);
+    if (isStopping) return;
+    isRestarting = true;
+    log({ level: 'info', code: 'NEW_KEYS', message: `The members have agreed to the new keys, so ${name} restarts.` });
+    // The old keys can get nothing decided, so waiting calls would only make the pause longer.
+    await stop({ drain: false });
+  };
+  const config = { home, genesis, ...keys, waitsForSigner: true, agent, log, restart };
   const validator = await startReloadable({ ...config, settings: { ...defaults, ...settings, listen } }, readSettings, {
     rulesFile,
   });
   const { node, api } = validator;
-  const stop = (): void => void validator.stop();
+  const stop = (): void => {
+    isStopping = true;
+    void validator.stop();
+  };
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
     announce(home, node, { ...settings, ...(api && { api: { ...settings.api, port: api.port } }) });
@@ -89,7 +136,9 @@ async function start(options: StartOptions): Promise<ExitCode> {
     for (const message of policyAdvice(agent.readers.policy)) log({ level: 'warn', code: 'POLICY_DOUBTFUL', message });
     for (const message of unsavedRetentionWarnings(givenSettings(home, options, process.env)))
       log({ level: 'warn', code: 'RETENTION_UNSAVED', message });
-    if (node.index === null && !hasAgreedKeys(home)) {
+    const nextKey = nextKeyOf(home);
+    const hasNextKey = nextKey !== undefined && node.members().some(({ publicKey }) => publicKey.startsWith(nextKey));
+    if (node.index === null && !hasNextKey) {
       const message =
         'This validator is no member, as far as it knows. The members answer it once they have let it in, and then it signs.';
       // A home with a consent is expected to wait for the members.
@@ -100,12 +149,15 @@ async function start(options: StartOptions): Promise<ExitCode> {
       for (const message of lines) log({ level: 'info', code: 'LEARNING', message });
       for (const message of warnings) log({ level: 'warn', code: 'LEARNING', message });
     }
+    running.resolve(validator);
     // After an error, the error must stay the last line of the log.
     if ((await validator.exited) !== 0) return EXIT.NEGATIVE;
+    if (isRestarting && !isStopping) return 'new keys';
     log({ level: 'info', code: 'STOPPED', message: `${name} has stopped.` });
     return EXIT.OK;
   } finally {
     await validator.stop({ drain: false });
+    process.off('SIGINT', stop).off('SIGTERM', stop);
   }
 }
 

@@ -236,7 +236,8 @@ export class Admission {
     const screened = screening?.screen(payload, valid, client, refusals);
     if (screened !== undefined) {
       await screened;
-      if (!this.#parts.isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+      if (!this.#parts.isServing())
+        throw new PqError('NODE_STOPPED', 'This node is stopping: repeat the call after its start.');
     }
     const passed = screened === undefined ? valid : valid.filter((i) => !refusals.has(i));
     const isLate = checks instanceof Promise || screened !== undefined;

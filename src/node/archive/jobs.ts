@@ -28,7 +28,8 @@ export class Jobs {
   /** Waits for a promise. Rejects with `NODE_STOPPED` as soon as the node stops. */
   until<Value>(promise: Promise<Value>): Promise<Value> {
     return new Promise((resolve, reject) => {
-      const abort = (): void => reject(new PqError('NODE_STOPPED', 'This node is stopping: ask another.'));
+      const abort = (): void =>
+        reject(new PqError('NODE_STOPPED', 'This node is stopping: repeat the call after its start.'));
       this.#aborts.add(abort);
       void promise.then(resolve, reject).finally(() => this.#aborts.delete(abort));
       if (this.#isStopped) abort();

@@ -308,7 +308,7 @@ export class ArchiveReader {
 
   /** The error that names what is wanted. `unkept`: the reader has reached commits that other members have deleted. The error then names their end. */
   wanting(unkept?: Range): PqError {
-    const message = `This node lacks ${wantedText(this.#archive.wanted.list)}, so it cannot say: ask another node, or try later.`;
+    const message = `This node lacks ${wantedText(this.#archive.wanted.list)}, so it cannot say: try later. Only a lookup may go to another node.`;
     return new PqError('NODE_STARTING', message, unkept && { unkeptUpTo: unkept.last });
   }
 

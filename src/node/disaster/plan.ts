@@ -162,6 +162,14 @@ export function parametersFor({ parameters }: Committee, size: number): Members[
   return { ...parameters, leadersPerRound: Math.min(parameters.leadersPerRound, size) };
 }
 
+/** Throws `RECOVERY_KEYS_LOST` if a plan can never be complete, because these lost members cannot sign it. */
+export function requireSigners({ committee, lost }: CheckedPlan, withoutKeys: readonly string[]): void {
+  const unable = lost.filter(({ name }) => withoutKeys.includes(name));
+  if (committee.total - stakeOf(unable) >= committee.quorum) return;
+  const message = `This plan could never get the signatures of a quorum, because the backups of these members lack their present keys: ${namesOf(unable)}. They must repeat pq keys rotate with a newer backup.`;
+  throw new PqError('RECOVERY_KEYS_LOST', message, { names: unable.map(({ name }) => name) });
+}
+
 /** The survivors whose signatures are missing. */
 export function unsignedSurvivors({ survivors, signatures }: CheckedPlan): Validator[] {
   return survivors.filter(({ name }) => !signatures.has(name));

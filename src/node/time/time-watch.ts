@@ -22,8 +22,7 @@ const CONFIRM = 'pq clock confirm';
 
 export const CLOCK_SKEW = {
   code: 'CLOCK_SKEW',
-  message:
-    'The clock of this validator differs from those of the others: submit to another one, and tell its operator.',
+  message: 'The clock of this validator differs from those of the others: tell its operator, and try again here.',
 } as const;
 
 interface TimeWatchParts extends ClockWatchParts {

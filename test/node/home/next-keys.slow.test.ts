@@ -1,14 +1,19 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
+import { fromHex } from '../../../src/bytes.ts';
 import { requireInPlace } from '../../../src/cli/operator/next-keys.ts';
 import { identityFromSeed } from '../../../src/crypto/identity.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { checkKeys } from '../../../src/home/file-checks.ts';
 import { validatorEntry } from '../../../src/home/new-genesis.ts';
 import { keysForStart } from '../../../src/home/next-keys.ts';
+import { shortKey } from '../../../src/node/drive/upgrades.ts';
 import { DirectoryLock } from '../../../src/store/directory-lock.ts';
 import { writeKeystore } from '../../../src/store/keystore.ts';
+import { approvals, inPlaceLine } from '../../../src/validator/approvals.ts';
+import { runPq } from '../../cli/members.ts';
 import { filesOf } from '../../compatibility/release.ts';
 import { temporaryDirectory } from '../temporary.ts';
 
@@ -49,6 +54,36 @@ test('the check of a home finds damage in the waiting keys', async () => {
   const { home, nextKeys } = agreedHome();
   writeFileSync(homePaths(nextKeys).entry, '{');
   expect(await checkKeys(home)).toEqual([expect.stringContaining('next-keys/validator.json')]);
+});
+
+test('the password of a home changes only after that of its waiting keys, and the doctor sees a difference', async () => {
+  const { home, nextKeys } = agreedHome();
+  const pq = (line, password) =>
+    runPq(dirname(home), line, undefined, { PQ_PASSWORD: password, PQ_NEW_PASSWORD: 'new password' });
+  const change = async (folder, file) => {
+    await pq(`keys export --home ${folder} --out ${file}`, PASSWORD);
+    return pq(`keys import ${file} --home ${folder}`, 'new password');
+  };
+  expect((await change(home, 'early')).stderr).toContain('NEXT_KEYS_PASSWORD');
+  expect(await change(nextKeys, 'waiting')).toMatchObject({ code: 0 });
+  expect((await pq(`doctor --home ${home}`, PASSWORD)).stdout).toMatch(/wrong +password: .*next-keys/);
+  expect(await change(home, 'present')).toMatchObject({ code: 0 });
+  await keysForStart(home, 'new password');
+  expect(existsSync(nextKeys)).toBe(false);
+});
+
+test('a validator approves its waiting keys by itself, but nothing more, and not without their keystore', () => {
+  const { home, nextKeys, approvals: file } = agreedHome();
+  const publicKey = fromHex(jsonIn(homePaths(nextKeys).entry).publicKey);
+  const own = `alice gets the new key ${shortKey(publicKey)}`;
+  const isApproved = (value) => approvals(home, () => {}).isApproved({ data: { value, description: 'ends epoch 7' } });
+  expect(isApproved(own)).toBe(true);
+  expect(isApproved(`bob leaves, ${own}`)).toBe(false);
+  writeFileSync(file, `${inPlaceLine(publicKey)}\nbob leaves, ${own}, ends epoch 7\n`);
+  expect(isApproved(`bob leaves, ${own}`)).toBe(true);
+  rmSync(homePaths(nextKeys).keystore);
+  expect(isApproved(own)).toBe(false);
+  expect(isApproved(`bob leaves, ${own}`)).toBe(false);
 });
 
 function linkKeystore({ home, keystore }) {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { addApproval } from '../../../src/cli/commands/committee-approve.ts';
 import { FindingLog } from '../../../src/member/review/finding-log.ts';
 import { readStoreOf } from '../../../src/member/stored/stored-values.ts';
-import { SOON, startMembers } from '../../cli/members.ts';
+import { startMembers } from '../../cli/members.ts';
 import { unlistedIn } from './unlisted.ts';
 
 const WINDOWS = { kind: 'loan', windows: { n: { by: 'customer', over: '1d', value: 'count' } } };
@@ -21,7 +21,8 @@ test('members change their keys in place, also if they are down during the decis
   const members = await startMembers({ a: {}, b: {}, c: {}, d: {} }, { configOf, genesis: ['--consensus', '3'] });
   const { folder, names, running } = members;
   const keyOf = (home) => JSON.parse(readFileSync(join(folder, home, 'validator.json'), 'utf8')).publicKey;
-  const warningsOf = (name) => running.get(name).output.match(/(?<="level":"(?:warn|error)","code":")\w+/g) ?? [];
+  const warningsOf = (name) => warningsIn(running.get(name).output);
+  const warningsIn = (log) => log.match(/(?<="level":"(?:warn|error)","code":")\w+/g) ?? [];
   const pq = async (line) => {
     const { code, stdout, stderr } = await members.pq(line);
     expect(code, `${line}\n${stdout}${stderr}`).toBe(0);
@@ -41,7 +42,7 @@ test('members change their keys in place, also if they are down during the decis
   const expectQuietApproval = async (name) => {
     await members.ready(name);
     expect(await (await members.client(name)).propose(loan(name))).toMatchObject({ accepted: true });
-    expect(warningsOf(name)).toEqual(usualWarnings);
+    expect(warningsIn(running.get(name).output.split('NEW_KEYS')[1])).toEqual(usualWarnings);
   };
 
   const usualWarnings = warningsOf('a');
@@ -53,22 +54,21 @@ test('members change their keys in place, also if they are down during the decis
   const oldKey = keyOf('a');
   const change = await rotate('a');
   const newKey = keyOf('a/next-keys');
-  await agree(change);
-  await expect.poll(async () => (await members.pq('status --home a')).stdout, SOON).toContain('restart it');
-  expect(await pq('keys rotate --home a')).toContain('Restart the validator now');
   expect(await unlistedIn(join(folder, 'a'))).toEqual([]);
+  await pq('backup --home a --out restored');
+  await agree(change);
+  await running.get('a').says(/NEW_KEYS.*STARTED/s);
+  await expectQuietApproval('a');
 
   // A restored backup finds its new keys too, and signs with neither.
-  await pq('backup --home a --out restored');
   expect(readdirSync(join(folder, 'restored/next-keys'))).toEqual(['consent.json', 'keystore.json', 'validator.json']);
   await restart('a', 'restored');
-  await running.get('a').says(/RESTART_NEEDED/);
-  await restart('a', 'restored');
+  await running.get('a').says(/NEW_KEYS.*STARTED/s);
   expect(keyOf('restored')).toBe(newKey);
   expect(warningsOf('a')).toContain('SIGNED_RECORD_MISSING');
 
   await restart('a');
-  await expectQuietApproval('a');
+  await members.ready('a');
   expect(keyOf('a')).toBe(newKey);
   await expect(a.propose(loan('busy'))).rejects.toMatchObject({ code: 'RECORD_VETOED' });
   expect((await a.getReview(id)).finding).toMatchObject({ source: 'PERSON' });
@@ -90,8 +90,7 @@ test('members change their keys in place, also if they are down during the decis
   await members.stop('c', 'SIGKILL');
   await agree(ofC);
   await restart('c');
-  await running.get('c').says(/RESTART_NEEDED/);
-  await restart('c');
+  await running.get('c').says(/NEW_KEYS.*STARTED/s);
   await expectQuietApproval('c');
 
   // Without d, a quorum needs all three new keys.
