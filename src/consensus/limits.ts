@@ -130,10 +130,20 @@ export const SYNC_LAG_ROUNDS = 16;
 /** A validator that is further behind makes no blocks until it has caught up. A distant validator may always be half as many rounds behind. */
 export const AWAY_ROUNDS = 2 * GC_DEPTH_ROUNDS;
 /**
- * Blocks that commit sync requests from a peer at once, in messages of MAX_FETCH_REFS. A distant validator can follow a fast network only
+ * The most blocks that commit sync requests from a peer at once, in messages of MAX_FETCH_REFS. A distant validator can follow a fast network only
  * if few round trips bring many blocks.
  */
 export const MAX_SYNC_BLOCKS = 800;
+/** Commit sync requests as many blocks at once as the line brings in this many timeouts. */
+export const SYNC_REQUEST_TIMEOUTS = 2;
+/** A block with few proposals has about this size, most of which is its signature. */
+export const SMALL_BLOCK_BYTES = 4096;
+/** A peer gets a new timeout for each of this many equal parts of the requested blocks. So a slow liar can use at most as many timeouts. */
+export const SYNC_ANSWER_PARTS = 8;
+/** The timeout of commit sync is this many times as long as a range of commits took to arrive. */
+export const SYNC_TIMEOUT_RANGES = 4;
+/** The timeout of commit sync grows up to this limit. Milliseconds. */
+export const MAX_SYNC_TIMEOUT_MS = 10_000;
 /**
  * Tolerance for clocks that differ, in milliseconds. Commit sync accepts a block without the bodies of its records this much earlier than
  * this node would delete them itself.

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { MAX_SYNC_TIMEOUT_MS, SYNC_ANSWER_PARTS } from '../../src/consensus/limits.ts';
 import type { CommitDigest, CommitIndex, Ref, Round } from '../../src/protocol/types.ts';
 import { makeBlock, makeProposals } from '../support/chain.ts';
 import { committee, driver, kernels, recordOf, submit } from '../support/consensus-bench.ts';
@@ -17,18 +18,19 @@ describe('commit sync', () => {
     const consensus = driver(options);
     consensus.start(recordOf(history.rounds[79]![0]!));
     consensus.connect(1, 2, 3);
-    for (const peer of [1, 2, 3]) {
-      const { ref } = history.rounds[79]![peer]!;
-      consensus.tell(peer, {
-        kind: 'status',
-        epoch: 0,
-        index: index as CommitIndex,
-        digest: history.commits[index - 1]!.digest,
-        highestRound: 80 as Round,
-        last: ref,
-      });
-    }
+    for (const peer of [1, 2, 3]) report(consensus, peer, index);
     return consensus;
+  }
+  function report(consensus: ConsensusDriver, peer: number, index = last): void {
+    const { ref } = history.rounds[79]![peer]!;
+    consensus.tell(peer, {
+      kind: 'status',
+      epoch: 0,
+      index: index as CommitIndex,
+      digest: history.commits[index - 1]!.digest,
+      highestRound: 80 as Round,
+      last: ref,
+    });
   }
   /** What commit sync asked for, in order; the blocks that a STATUS names are of round 80. */
   function requests(consensus: ConsensusDriver) {
@@ -215,10 +217,10 @@ describe('commit sync', () => {
   test('keeps the blocks of a range that takes long over a slow connection', () => {
     const consensus = behind();
     reply(consensus);
-    for (let second = 0; second < 30 && consensus.consensus.status().executedIndex === 0; second++) {
+    for (let turn = 0; turn < 30 && consensus.consensus.status().executedIndex === 0; turn++) {
       let sent = 0;
       sendBlocks(consensus, () => sent++ < 8);
-      consensus.pass(1_001);
+      consensus.pass(MAX_SYNC_TIMEOUT_MS + 1);
     }
     expectDigests(consensus, 32);
     expect(consensus.sent('fetchCommits').filter(({ message }) => message.from === 1)).toHaveLength(1);
@@ -233,6 +235,64 @@ describe('commit sync', () => {
       consensus.tell(first.to, { kind: 'blockReply', bytes: history.block(ref).bytes });
     }
     expect(askedBlocks(consensus).to).not.toBe(first.to);
+  });
+
+  test('leaves a liar that sends each part of the blocks just in time after a fixed number of timeouts', () => {
+    const consensus = behind();
+    reply(consensus);
+    const { to, refs } = askedBlocks(consensus);
+    const part = Math.ceil(refs.length / SYNC_ANSWER_PARTS);
+    let timeouts = 0;
+    for (let left = refs.length; left > 0; timeouts++) {
+      consensus.pass(999);
+      expect(askedBlocks(consensus).to).toBe(to);
+      do consensus.tell(to, { kind: 'blockReply', bytes: history.block(refs[--left]!).bytes });
+      while (left % part > 0);
+    }
+    expect(timeouts).toBe(SYNC_ANSWER_PARTS);
+    expectDigests(consensus, 32);
+    expect(asked(consensus).to).not.toBe(to);
+  });
+
+  test.each([
+    ['just in time', 999],
+    ['late', 1_001],
+  ])('takes a range that comes %s, and asks another peer for its blocks', (_, ms) => {
+    const consensus = behind();
+    const slow = asked(consensus).to as number;
+    consensus.pass(ms);
+    consensus.tell(slow, rangeUpTo(32));
+    expect(askedBlocks(consensus).to).not.toBe(slow);
+    serve(consensus, 32);
+    expectDigests(consensus, 32);
+  });
+
+  test('takes no range from a peer that was not asked', () => {
+    const consensus = behind();
+    consensus.tell(((asked(consensus).to as number) % 3) + 1, rangeUpTo(32));
+    expect(requests(consensus)).toHaveLength(1);
+  });
+
+  test('asks a peer that is far ahead for rounds only after it has sent no range in time', () => {
+    const consensus = behind();
+    expect(consensus.sent('fetchRounds')).toEqual([]);
+    const silent = asked(consensus).to as number;
+    consensus.pass(1_001);
+    for (const peer of [1, 2, 3]) report(consensus, peer);
+    expect(consensus.sent('fetchRounds').map(({ to }) => to)).toEqual([silent]);
+  });
+
+  test('asks for rounds once for each own status, if only one peer is far ahead', () => {
+    const consensus = driver();
+    consensus.start();
+    consensus.connect(1, 2, 3);
+    submit(consensus);
+    for (const requested of [1, 2]) {
+      consensus.pass(1_000);
+      report(consensus, 1);
+      report(consensus, 1);
+      expect(consensus.sent('fetchRounds')).toHaveLength(requested);
+    }
   });
 
   test('gives a peer that sends a few commits at a time no more time than the others', () => {

@@ -22,7 +22,7 @@ import type {
   Ref,
   VerifiedBlock,
 } from '../../protocol/types.ts';
-import { MAX_SYNC_BLOCKS } from '../limits.ts';
+import { MAX_SYNC_BLOCKS, SYNC_ANSWER_PARTS } from '../limits.ts';
 
 export type CommitsReply = Extract<Message, { kind: 'commitsReply' }>;
 
@@ -62,11 +62,15 @@ export class CommitSync {
   readonly #committee: Committee;
   #peer: AuthorIndex | null = null;
   #from = 0;
+  /** The peers that owe the range from `#from` on, and when each was first asked. A late answer is as good as one that was requested later. */
+  readonly #owing = new Map<AuthorIndex, number>();
   #deadlineMs = Number.POSITIVE_INFINITY;
   #range: Range | null = null;
   readonly #wanted = new Map<string, OrderedRef>();
   readonly #blocks = new Map<string, VerifiedBlock>();
   #isMoving = false;
+  /** The number of blocks in one part of the newest request. */
+  #partBlocks = 1;
 
   constructor(kernels: Kernels, committee: Committee) {
     this.#kernels = kernels;
@@ -97,6 +101,9 @@ export class CommitSync {
   get isMoving(): boolean {
     return this.#isMoving;
   }
+  owedSinceMs(peer: AuthorIndex): number | undefined {
+    return this.#owing.get(peer);
+  }
   wants(key: string): boolean {
     return this.#wanted.has(key);
   }
@@ -106,9 +113,11 @@ export class CommitSync {
   }
 
   /** Starts a sync. Returns the request to send to `peer`, for the commits from index `from` on. */
-  start(peer: AuthorIndex, from: number, deadlineMs: number): Message {
+  start(peer: AuthorIndex, from: number, deadlineMs: number, nowMs = 0): Message {
     this.stop();
     this.#peer = peer;
+    if (from !== this.#from) this.#owing.clear();
+    if (!this.#owing.has(peer)) this.#owing.set(peer, nowMs);
     this.#from = from;
     this.#deadlineMs = deadlineMs;
     return { kind: 'fetchCommits', from: from as CommitIndex, count: MAX_SYNC_COMMITS };
@@ -127,7 +136,7 @@ export class CommitSync {
    * a coded error for a wrong one. There is no deadline while this node checks the signatures.
    */
   take(peer: AuthorIndex, reply: CommitsReply): boolean {
-    if (peer !== this.#peer || this.#range) return false;
+    if (!this.active || this.#range || !this.#owing.delete(peer)) return false;
     const commits = reply.commits.map(({ commit, refs }) => ({
       commit,
       refs,
@@ -151,6 +160,7 @@ export class CommitSync {
     const refs = commits.flatMap(({ commit, refs: ordered }) =>
       ordered.map((ref) => ({ ref, committedMs: commit.timestampMs })),
     );
+    this.#peer = peer;
     this.#range = { commits, certificate, refs, unchecked: certificate.entries.length, asked: 0 };
     this.#deadlineMs = Number.POSITIVE_INFINITY;
     return true;
@@ -168,16 +178,22 @@ export class CommitSync {
     this.#peer = peer;
     this.#deadlineMs = deadlineMs;
     this.#isMoving = false;
+    this.#partBlocks = Math.ceil(this.#wanted.size / SYNC_ANSWER_PARTS);
+  }
+
+  /** Moves the deadline if the block that was delivered last has completed a part of the request. */
+  extend(deadlineMs: number): void {
+    if (this.#wanted.size % this.#partBlocks === 0) this.#deadlineMs = deadlineMs;
   }
 
   /**
-   * The blocks to request next, at most `MAX_SYNC_BLOCKS`. These are requested blocks that have not arrived, or else the next blocks of the
+   * The blocks to request next. These are requested blocks that have not arrived, or else the next `limit` blocks of the
    * range that `held` does not find. Empty when no block is missing.
    */
-  missing(held: HeldBlock): Ref[] {
+  missing(held: HeldBlock, limit = MAX_SYNC_BLOCKS): Ref[] {
     const range = this.#range;
     if (!range || this.#wanted.size > 0) return this.#wantedRefs();
-    while (range.asked < range.refs.length && this.#wanted.size < MAX_SYNC_BLOCKS) {
+    while (range.asked < range.refs.length && this.#wanted.size < limit) {
       const ordered = range.refs[range.asked] as OrderedRef;
       const key = refKey(ordered.ref);
       range.asked += 1;

@@ -177,7 +177,9 @@ export class StartCheck {
     own: Status,
   ): void {
     const { committee, dag, out } = this.#parts;
-    const lowest = Math.max(signedRound, dag.gcRound) + 1;
+    // A validator whose record is at or below gcRound always skips to the highest round with a quorum.
+    const isLeftBehind = dag.gcRound > 0 && signedRound <= dag.gcRound;
+    const lowest = isLeftBehind ? Math.max(dag.gcRound + 1, dag.highestQuorumRound()) : signedRound + 1;
     if (epoch !== committee.epoch || highestRound < lowest || this.#answeredAtMs.has(peer)) return;
     this.#answeredAtMs.set(peer, Number.POSITIVE_INFINITY);
     this.#askedMs = nowMs;

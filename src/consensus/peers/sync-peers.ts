@@ -58,6 +58,17 @@ export class SyncPeers {
     this.#waited(peer, nowMs);
   }
 
+  /**
+   * The peer for the next blocks of a range that ends at commit `last`. `peer` has sent the previous answer. Its turn ends after `turnMs`
+   * or a failure, and the best peer that has the whole range follows.
+   */
+  next(peer: AuthorIndex, nowMs: number, range: { index: number; last: number; turnMs: number }): AuthorIndex {
+    if (this.failures(peer) === 0 && nowMs - this.#askedMs < range.turnMs) return peer;
+    this.#waited(peer, nowMs);
+    this.asked(nowMs);
+    return this.ahead(range.index, 0).find((each) => this.#peers.indexOf(each) >= range.last) ?? peer;
+  }
+
   #waited(peer: AuthorIndex, nowMs: number): void {
     this.#waitedMs.set(peer, (this.#waitedMs.get(peer) ?? 0) + nowMs - this.#askedMs);
   }

@@ -8,6 +8,7 @@ import { checkSize } from '../../qzmq/session/batch.ts';
 import type { CommitteeChange, MessageKind, Transport, TransportHandlers } from '../../qzmq/transport.ts';
 import type { Life } from '../life.ts';
 import type { SimWorld } from '../world.ts';
+import { SimLine } from './line.ts';
 
 /** Milliseconds from dialing to a session. */
 const HANDSHAKE_MS = [2, 8] as const;
@@ -48,6 +49,8 @@ export class SimNetwork {
   readonly #lags: { readonly lag: Lag; readonly always: boolean }[] = [];
   /** Arrival time of the newest message of each link. Later messages arrive after it, so that they stay in order. */
   readonly #lastArrivalMs = new Map<number, number>();
+  /** The limited lines, by the place that receives through them. */
+  readonly #lines = new Map<number, SimLine>();
   #deadUntilMs = 0;
   tamper: Tamper = (_from, bytes) => bytes;
 
@@ -127,6 +130,15 @@ export class SimNetwork {
     this.#lags.push({ lag, always });
   }
 
+  /** Limits the line through which a process receives. */
+  limit(index: number, kbitPerSecond: number): void {
+    this.#lines.set(index, new SimLine(this.#world.clock, kbitPerSecond));
+  }
+
+  receivedBytes(index: number): number {
+    return this.#seats[index]?.counters.bytesIn ?? 0;
+  }
+
   /** Sends a message of a liar. Liars have the fastest links: it arrives at once, before all messages that are still on their way. */
   whisper(from: number, to: number, bytes: Uint8Array): void {
     const { counters, clock } = this.#world;
@@ -168,7 +180,9 @@ export class SimNetwork {
     if (overtakes && arrivesMs < lastMs) counters.reordered += 1;
     const atMs = overtakes ? arrivesMs : Math.max(arrivesMs, lastMs);
     this.#lastArrivalMs.set(link, Math.max(lastMs, atMs));
-    clock.at(atMs, () => this.#arrive(from, to, bytes, session));
+    const arrive = (): void => this.#arrive(from, to, bytes, session);
+    const line = this.#lines.get(to);
+    clock.at(atMs, line ? () => line.carry(from, bytes.length, arrive) : arrive);
   }
 
   #arrive(from: number, to: number, bytes: Uint8Array, session: number | undefined): void {
