@@ -5,6 +5,7 @@ import type { PeerNumber } from '../../src/protocol/types.ts';
 import { makeCommittee, makeFullRounds } from '../support/chain.ts';
 import { committee, driver, kernels, recordOf, submit } from '../support/consensus-bench.ts';
 import type { ConsensusDriver } from '../support/consensus-driver.ts';
+import { makeHistory } from '../support/history.ts';
 
 const full = makeFullRounds(kernels, committee, 8);
 const own = (round: number) => full[round - 1]![0]!;
@@ -83,6 +84,21 @@ describe('after a start, a validator', () => {
     consensus.pass(START_QUIET_MS - 1);
     consensus.tell(3, { kind: 'blockReply', bytes: own(3).bytes });
     expect([hasSigned(consensus), consensus.alarms]).toEqual([false, ['OWN_BLOCK_UNKNOWN']]);
+  });
+
+  test('asks only for the rounds in which it may sign, if its record is far below them', () => {
+    const everybody = committee.validators.map(({ index }) => index);
+    const { rounds } = makeHistory(kernels, committee, 100, everybody.slice(1), 100);
+    const consensus = driver({ checksStart: true });
+    consensus.start();
+    consensus.connect(1, 2, 3);
+    for (const block of rounds.flat()) consensus.deliver(block, 1);
+    expect(consensus.consensus.status().gcRound).toBeGreaterThan(0);
+    for (const peer of [1, 2, 3]) consensus.tell(peer, status(peer, 100));
+    expect(consensus.sent('fetchRounds').map(({ message }) => message.fromRound)).toEqual([100, 100, 100]);
+    submit(consensus);
+    consensus.pass(3 * START_WAIT_MS);
+    expect(consensus.all('seal')[0]!.block.ref.round).toBeGreaterThanOrEqual(100);
   });
 
   test('waits for the end of an answer that pauses between two blocks', () => {
