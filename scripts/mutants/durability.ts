@@ -5,7 +5,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'new keys: the old ones go before the end of their epoch is durable',
     file: 'validator/next-keys-watch.ts',
-    from: 'await this.#store.sync();',
+    from: 'await store.sync();',
     to: '',
     tests: ['crash/next-keys.system'],
   },
