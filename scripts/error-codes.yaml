@@ -265,13 +265,14 @@ topics:
       POLICY_APPROVES_NOTHING: The new policy could approve no record of a kind. | Correct the cause that the message names, and reload.
       POLICY_DOUBTFUL: The policy lacks a protection, or its parts do not fit together. | Change it as the message says.
       RELOAD_UNANSWERED: The validator did not answer the request to reload. | Read its log, and check that it runs this release.
+      MASK_NEW: The home has a new secret for a mask. | Make a new backup.
       RULE_OUTVOTED: The network approved a record against a rule of this member. | Check the record before you act on it. Only a [veto](../rules.md) binds your clients.
       RULES_DOUBTFUL: A rule will not do what it seems to do. | Change the rule or the setting that the message names.
       SCHEMA_INVALID: The schema is malformed, too large or uses an unsupported pattern. | Correct it. `pq schema` writes one from a table.
       SCHEMA_MISMATCH: A model, rule or window reads a field in a way that the schema does not allow. | Correct one of the two.
       THRESHOLDS_INVALID: The thresholds are malformed or out of order. | Give each kind `approveBelow` and `rejectAbove`, ascending from 0 to 1.
       THRESHOLDS_UNUSED: The thresholds name a kind that no model judges. | Check the spelling.
-      VETO_UNCHECKED: This validator cannot check some decisions against its vetoes. | Check the approved records of that time before you act on them.
+      VETO_UNCHECKED: This validator cannot check some decisions against its vetoes. | Check the approved records that the warning names before you act on them.
 
   - title: Windows
     codes:
@@ -509,7 +510,7 @@ topics:
       ARCHIVE_KEYS_LOST: The node may lack approved keys that no member can supply, so it approves no new key. | Run `pq store give-up --keys` only if your own records prevent a second use of old keys.
       ARCHIVE_MISSING: The folder has no archive of decisions. | Name the home of a validator that has run this release.
       ARCHIVE_UNCHECKED: The archive does not yet say what it lacks. | Run the validator until `pq status` shows that, and stop it again.
-      ARCHIVE_WANTED: The archive lacks decisions, and the node asks its peers for them. | Wait, and see [missing history](../history.md#missing-history).
+      ARCHIVE_WANTED: The archive lacks decisions, and no peer has supplied them yet. | Wait, and see [missing history](../history.md#missing-history).
       DISK_STALLED: A write to `data/` hangs or fails, so the validator cannot sign. | Check the disk.
       SNAPSHOT_DAMAGED: A snapshot is damaged. An older one is used, if there is one. | Check the disk.
       SNAPSHOT_FAILED: A snapshot could not be written. | Check the disk and its free space.

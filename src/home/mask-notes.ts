@@ -6,6 +6,7 @@ import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { isJsonObject } from '../json.ts';
+import type { MaskDoubt, MaskDoubts } from '../member/masks/feature.ts';
 import type { HomePart } from '../member/stored/part.ts';
 import { type KindUse, kindUsesIn } from '../node/archive/plain-kinds.ts';
 import type { Mask, Mode } from '../records/mask.ts';
@@ -13,6 +14,8 @@ import type { Schemas } from '../records/schema.ts';
 import { findPrevious, jsonIn, previousHomesOf } from './hand-over/previous-home.ts';
 
 const FORMAT = 1;
+/** The format of a file with `doubts`. Release 0.4.0 would overlook them, so it must refuse such a file. */
+const FORMAT_WITH_DOUBTS = 2;
 
 /** For `box`, `key` and each `data.PATH`: the mode, the id of the secret, and the name of the pseudonyms. */
 type Pins = Readonly<Record<string, string>>;
@@ -23,6 +26,8 @@ interface MaskNotes {
   /** Kinds whose records are all deleted. The next start takes them for plain, unless their schema describes masked records. */
   readonly unreadKinds?: readonly string[];
   readonly masks: Readonly<Record<string, Pins>>;
+  /** The kinds whose masks are not known to fit this member's earlier records. */
+  readonly doubts?: Readonly<Record<string, MaskDoubt>>;
 }
 
 export const MASKS_PART: HomePart = {
@@ -41,9 +46,14 @@ export function checkMasks(home: string, schemas: Schemas): MaskNotes | undefine
   if (notes === undefined) return undefined;
   const unread = notes.unreadKinds?.filter((kind) => !schemas.get(kind)?.fields.has(MASK_FIELD)) ?? [];
   const masks = { ...notes.masks };
+  const doubts = { ...notes.doubts };
   for (const mask of used) {
     const { kind } = mask;
     const pins = pinsOf(mask);
+    // A refused mask has made no record, so the right one may replace it.
+    const isRefused = (doubts[kind] ?? 'unchecked') !== 'unchecked';
+    if (isRefused && changeOf(masks[kind] ?? {}, pins) !== undefined) delete masks[kind];
+    if (masks[kind] === undefined) doubts[kind] = 'unchecked';
     const change = notes.plainKinds.includes(kind) ? 'the records were plain' : changeOf(masks[kind] ?? {}, pins);
     if (change !== undefined) {
       const message = `In ${kind}, ${change}. Windows would begin at 0, and a payment could be approved twice. Restore the secret or the setting, or agree on a new kind. If none of your records of this kind was approved or imported yet, remove the kind from ${homePaths(home).masks}.`;
@@ -51,7 +61,35 @@ export function checkMasks(home: string, schemas: Schemas): MaskNotes | undefine
     }
     masks[kind] = { ...masks[kind], ...pins };
   }
-  return { format: FORMAT, plainKinds: [...notes.plainKinds, ...unread], masks };
+  return withDoubts({ plainKinds: [...notes.plainKinds, ...unread], masks }, doubts);
+}
+
+/** The request for a backup, if {@link keepMasks} would note a new secret. */
+export function newSecretsText(home: string, schemas: Schemas): string | undefined {
+  const before = jsonIn(homePaths(home).masks)?.masks as MaskNotes['masks'] | undefined;
+  const kinds = [...schemas].flatMap(([kind, { mask }]) =>
+    mask && before?.[kind]?.box !== pinsOf(mask).box ? kind : [],
+  );
+  if (kinds.length === 0) return undefined;
+  return `This home has a new secret for ${kinds.join(', ')}. Make a new backup, and keep a copy of each secret that lies outside the home.`;
+}
+
+export function maskDoubtsOf(home: string): MaskDoubts {
+  return {
+    of: (kind) => notesOf(home)?.doubts?.[kind],
+    settle(kind, result) {
+      const notes = notesOf(home);
+      if (notes === undefined) return;
+      const { [kind]: _, ...others } = notes.doubts ?? {};
+      const doubts = result === 'equal' ? others : { ...others, [kind]: result };
+      replaceJsonFile(homePaths(home).masks, withDoubts(notes, doubts));
+    },
+  };
+}
+
+function withDoubts({ plainKinds, masks }: Omit<MaskNotes, 'format'>, doubts: Record<string, MaskDoubt>): MaskNotes {
+  if (Object.keys(doubts).length === 0) return { format: FORMAT, plainKinds, masks };
+  return { format: FORMAT_WITH_DOUBTS, plainKinds, masks, doubts };
 }
 
 /** Call it before these masks are used. Returns the kinds that stay plain. Throws as {@link checkMasks}, and the errors of the disk. */
@@ -84,9 +122,10 @@ function changeOf(before: Pins, now: Pins): string | undefined {
 function notesOf(home: string): MaskNotes | undefined {
   if (existsSync(homePaths(home).masks)) {
     const notes = jsonIn(homePaths(home).masks) ?? {};
-    const { format, plainKinds, unreadKinds = [], masks } = notes;
+    const { format, plainKinds, unreadKinds = [], masks, doubts = {} } = notes;
     const hasPins = isJsonObject(masks) && Object.values(masks).every(isJsonObject);
-    const isWhole = format === FORMAT && Array.isArray(plainKinds) && Array.isArray(unreadKinds) && hasPins;
+    const isKnown = (format === FORMAT || format === FORMAT_WITH_DOUBTS) && isJsonObject(doubts);
+    const isWhole = isKnown && Array.isArray(plainKinds) && Array.isArray(unreadKinds) && hasPins;
     return isWhole ? (notes as unknown as MaskNotes) : undefined;
   }
   const previous = previousFoldersOf(home);

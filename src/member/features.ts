@@ -14,6 +14,7 @@ import { LABELS_PART } from './labels/home-part.ts';
 import { createLearning, learningFeature } from './learning/feature.ts';
 import { LEARNING_PART, PRIVACY_PART } from './learning/home-part.ts';
 import type { NodeLearning } from './learning/node-learning.ts';
+import { MaskGuard } from './masks/feature.ts';
 import { createOwners, ownersFeature } from './owners/feature.ts';
 import { OWNERS_PART } from './owners/home-part.ts';
 import type { Owners } from './owners/owners.ts';
@@ -37,6 +38,7 @@ interface Shared {
   readonly forests: Forests | undefined;
   readonly reviews: Reviews;
   readonly asJudged: AsJudged;
+  readonly masks: MaskGuard;
   readonly screening: Screening;
 }
 
@@ -58,19 +60,22 @@ const FEATURES: readonly ListedFeature[] = [
   { parts: [WINDOWS_PART], connect: (core, { windows }) => windowsFeature(core, windows) },
   { parts: [FORESTS_PART], connect: (core, { forests }) => forests && forestsFeature(core, forests) },
   { parts: [REVIEW_PART], connect: (_, { reviews }) => reviewsFeature(reviews) },
+  { parts: [], connect: (_, { masks }) => masks },
 ];
 
 export const FEATURE_PARTS: readonly HomePart[] = FEATURES.flatMap(({ parts }) => parts);
 
 export function createFeatures(core: FeatureHost): Features {
   const policies = createPolicies(core);
-  const windows = createWindows(core);
+  const masks: MaskGuard = new MaskGuard(core, () => reviews.rulings);
+  const windows = createWindows(core, masks);
   const asJudged = asJudgedBy(core, windows, policies);
   const owners = createOwners(core);
   const publisher = createPublisher(core);
   const forests = createForests(core, () => learning.learner.withholds());
   const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged });
   const screening = new Screening({
+    maskRefusalOf: (mask) => masks.refusalOf(mask),
     onVetoed: (vetoed) => policies?.rules?.vetoed(vetoed),
     plainKinds: core.parts.plainKinds,
     clock: core.parts.clock,
@@ -83,7 +88,7 @@ export function createFeatures(core: FeatureHost): Features {
   });
   const reviews = createReviews(core, { owners, policies, screening, asJudged });
   const voter = createReviewVoter(core, reviews, publisher);
-  const shared = { owners, policies, windows, learning, forests, reviews, asJudged, screening };
+  const shared = { owners, policies, windows, learning, forests, reviews, asJudged, masks, screening };
   return {
     ...shared,
     all: FEATURES.flatMap(({ connect }) => connect(core, shared) ?? []),

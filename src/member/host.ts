@@ -7,6 +7,7 @@ import type { WindowSet } from '../records/windows/window-set.ts';
 import type { ArchiveDisk } from '../store/archive-disk.ts';
 import type { ForestHost, Forests } from './forests/forests.ts';
 import type { LearningOptions } from './learning/learner.ts';
+import type { MaskDoubts } from './masks/feature.ts';
 import type { PolicyParts } from './policies/policies.ts';
 import type { ReviewOptions } from './review/reviews.ts';
 import type { ReviewVoter } from './review/votes.ts';
@@ -40,6 +41,8 @@ export interface NodeParts extends CoreParts {
   readonly forests?: ((host: ForestHost) => Forests) | undefined;
   /** Without it, the node gives no reasons. */
   readonly policies?: Pick<PolicyParts, 'agent' | 'disk' | 'models'>;
+  /** Default: no mask is compared with earlier records. */
+  readonly maskDoubts?: MaskDoubts;
   readonly learning?: LearningOptions;
   readonly review?: ReviewOptions | undefined;
   /** Default: the home lacks nothing of a previous one. */

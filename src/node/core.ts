@@ -74,7 +74,7 @@ interface CoreOwner {
 export type CoreHost<Parts extends CoreParts = CoreParts> = Pick<
   NodeCore<FeatureHooks, Parts>,
   | ('parts' | 'application' | 'reading' | 'consensus' | 'hub' | 'certificates' | 'epochs' | 'sessions' | 'archivist')
-  | ('post' | 'submit' | 'isPending' | 'committeeOf' | 'mayLackCommits' | 'alarm' | 'warn' | 'metrics')
+  | ('post' | 'submit' | 'isPending' | 'committeeOf' | 'mayLackCommits' | 'isSigning' | 'alarm' | 'warn' | 'metrics')
 >;
 
 /** Builds and connects the parts that every node has: consensus, sessions, archive, history and admission. */

@@ -14,7 +14,7 @@ import { Inventory } from '../disk/inventory.ts';
 import { PqError } from '../errors.ts';
 import { HandOver } from '../home/hand-over/hand-over.ts';
 import { memberIn, refuseRetired } from '../home/hand-over/previous-home.ts';
-import { keepMasks } from '../home/mask-notes.ts';
+import { keepMasks, maskDoubtsOf, newSecretsText } from '../home/mask-notes.ts';
 import { checkRestored } from '../home/transfer.ts';
 import { loadKernels } from '../kernels/load.ts';
 import type { ForestSettings } from '../member/forests/setting.ts';
@@ -173,7 +173,10 @@ export async function openNode(options: NodeOptions): Promise<Node> {
     const { epochs, review } = options;
     const checks = { checkDisk: () => checkDisk(paths.diskCheck) };
     const settings = { review, forests: options.forests, windows: agent.policy.windows, privacy: learning.privacy };
+    const newSecrets = newSecretsText(options.home, agent.readers.policy.schemas);
     const plainKinds = keepMasks(options.home, agent.readers.policy.schemas);
+    // A home without commits awaits its first backup anyway.
+    if (newSecrets) log({ level: store.lastCommitIndex > 0 ? 'warn' : 'info', code: 'MASK_NEW', message: newSecrets });
     for (const kind of plainKinds) {
       const message = `This home used ${kind} before there were masks, so all members read its records.`;
       log({ level: 'info', code: 'MASK_UNUSED', message });
@@ -198,6 +201,7 @@ export async function openNode(options: NodeOptions): Promise<Node> {
       labels: new ArchiveDirectory(paths.labels, inventory),
       randomSalt,
       plainKinds,
+      maskDoubts: maskDoubtsOf(options.home),
       checkpoint,
       epochs,
       review,

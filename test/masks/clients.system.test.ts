@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'csv-parse/sync';
 import { chromium } from 'playwright-core';
@@ -212,7 +212,9 @@ test('the page shows plain values at the owner, and marks them as hidden at anot
 });
 
 test('a member that masks keys in another mode gets no second approval for a key', async () => {
-  rmSync(join(network.homes[1], 'masks.json'));
+  // These notes lift the member's own guard, so only the others can stop it.
+  const notes = { format: 1, plainKinds: [], masks: { [KIND]: {} } };
+  writeFileSync(join(network.homes[1], 'masks.json'), JSON.stringify(notes));
   await network.restart(1, { masks: { [KIND]: { ...network.masksOf(1)[KIND], key: 'own' } }, review: undefined });
   await network.nodes[1].ready(SOON);
   const { id, decision } = await network.nodes[1].propose(payment('secret-1'));

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SOON, startMembers } from '../cli/members.ts';
@@ -44,4 +44,35 @@ test('the secrets of a mask survive new keys in place, and a backup that is rest
   expect(table).toContain(`${record.key},50,${record.data.terminal},${record.data.customer}\n`);
   writeFileSync(join(members.folder, 'restored/own.secret'), '02'.repeat(32));
   expect((await members.pq('mask schema --home restored')).stderr).toContain('MASK_CHANGED');
+});
+
+test('a home from a backup that is older than its mask refuses a new secret, and takes the right one', async () => {
+  const plain = 'rules: {loan: [{otherwise: approve}]}';
+  const members = await startMembers({ a: {}, b: {} }, { configOf: () => plain });
+  const { folder, pq } = members;
+  const addMask = async (home, secret) => {
+    const file = join(folder, home, 'config.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(plain, configOf(home, folder)));
+    writeFileSync(join(folder, home, 'own.secret'), secret.repeat(32));
+    const { code, stdout, stderr } = await pq(`model reload --force --home ${home}`);
+    expect(code, stderr).toBe(0);
+    return stdout + stderr;
+  };
+  await pq('backup --home a --out backup');
+  expect(await addMask('a', '01')).toContain('Make a new backup');
+  await addMask('b', '02');
+  expect(await addMask('a', '01')).not.toContain('backup');
+  const pay = async () => (await members.client('a')).propose(payment('W-1'));
+  const { id } = await pay();
+
+  await pq(`keys rotate --home backup --to a2 --endpoint ${members.endpointOf('b')}`);
+  for (const home of ['a', 'b']) await pq(`committee approve --home ${home} --rotate a=a2/consent.json`);
+  expect(await pq('committee propose --home b --rotate a=a2/consent.json')).toMatchObject({ code: 0 });
+  await members.stop('a');
+  members.start('a', 'a2');
+  await members.ready('a');
+  await addMask('a2', '03');
+  await expect(pay()).rejects.toMatchObject({ code: 'MASK_CHANGED' });
+  await addMask('a2', '01');
+  expect(await pay()).toMatchObject({ id, act: 'YES' });
 });

@@ -2,7 +2,7 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { recordText } from '../../src/app/record-format.ts';
-import { keepMasks, MASKS_PART } from '../../src/home/mask-notes.ts';
+import { keepMasks, MASKS_PART, maskDoubtsOf } from '../../src/home/mask-notes.ts';
 import { schemaOf } from '../../src/records/schema.ts';
 import { openMasks } from '../../src/validator/policy/masks.ts';
 import { PolicyFiles } from '../../src/validator/policy/policy-files.ts';
@@ -40,9 +40,12 @@ async function checkOf(fields, document) {
   return { schema, breachOf: (data) => schema.breachOf(schema.mask.apply({ kind: KIND, data }).record.data) };
 }
 
-function fixtureHome() {
+function fixtureHome(format = 1) {
   const home = temporaryDirectory();
-  copyFileSync(new URL('../compatibility/fixtures/masks-1/masks.json', import.meta.url), join(home, 'masks.json'));
+  copyFileSync(
+    new URL(`../compatibility/fixtures/masks-${format}/masks.json`, import.meta.url),
+    join(home, 'masks.json'),
+  );
   return home;
 }
 
@@ -153,6 +156,22 @@ test.each([
 ])('a home refuses another %s', async (_, change) => {
   const schemas = await schemasOf({ ...MASK, ...change() });
   expect(() => keepMasks(fixtureHome(), schemas)).toThrow(expect.objectContaining({ code: 'MASK_CHANGED' }));
+});
+
+test('a mask in masks.json of format 1 needs no comparison with earlier records', async () => {
+  const home = fixtureHome();
+  keepMasks(home, await schemasOf(MASK));
+  expect(maskDoubtsOf(home).of(KIND)).toBeUndefined();
+});
+
+test('masks.json of format 2 keeps a mask refused, and lets only a refused one be replaced', async () => {
+  const home = fixtureHome(2);
+  const first = await schemasOf(MASK);
+  expect(keepMasks(home, first)).toEqual(new Set(['masked.old']));
+  expect(maskDoubtsOf(home).of(KIND)).toBe('different');
+  keepMasks(home, await schemasOf({ ...MASK, secret: fileOf('ab'.repeat(32)) }));
+  expect(maskDoubtsOf(home).of(KIND)).toBe('unchecked');
+  expect(() => keepMasks(home, first)).toThrow(expect.objectContaining({ code: 'MASK_CHANGED' }));
 });
 
 test('a damaged masks.json stops only a validator that has masks', async () => {

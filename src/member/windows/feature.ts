@@ -3,10 +3,11 @@ import { problemsOf } from '../../node/problem.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';
 import { withWindows } from '../../records/windows/window-values.ts';
 import type { FeatureHost } from '../host.ts';
+import type { MaskGuard } from '../masks/feature.ts';
 import type { Policies } from '../policies/policies.ts';
 import { type AsJudged, isReadBy, Windows } from './windows.ts';
 
-export function createWindows(core: FeatureHost): Windows {
+export function createWindows(core: FeatureHost, masks: MaskGuard): Windows {
   const { parts, consensus } = core;
   const { keepDecisions } = parts.history;
   const { keepBodiesMs = Number.POSITIVE_INFINITY } = core.application;
@@ -26,6 +27,7 @@ export function createWindows(core: FeatureHost): Windows {
     isPending: (id) => core.isPending(id),
     readers: () => parts.agent.readers,
     plainKinds: parts.plainKinds,
+    maskRefusalOf: (mask) => masks.refusalOf(mask),
     keepMs: keepDecisions === 'all' ? keepBodiesMs : Math.min(keepBodiesMs, keepDecisions),
     networkKeepMs: keepBodiesMs,
     name: () => consensus.committee.validators[consensus.self ?? -1]?.name,

@@ -53,6 +53,7 @@ export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts,
   /** Deletes the closed database. Returns false if it must stay. */
   readonly discard?: (() => boolean) | undefined;
   readonly plainKinds?: ReadonlySet<string> | undefined;
+  readonly maskRefusalOf?: (mask: Mask) => { readonly code: string; readonly message: string } | undefined;
   readonly randomBytes: () => Uint8Array;
   /** The time for which this node keeps records, milliseconds; infinite for ever. */
   readonly keepMs: number;
@@ -436,9 +437,12 @@ export class Windows {
     return importer.import(() => this.#require(kind).imports, records, run, table);
   }
 
-  /** Throws `RECORD_UNMASKED` if the kind needs a mask and has none. Plain values would match no record, and would be stored. */
+  /** Throws `MASK_CHANGED`, and `RECORD_UNMASKED` if the kind needs a mask and has none. Plain values would match no record, and would be stored. */
   #maskOf(kind: string): Mask | undefined {
     const mask = this.#parts.readers().maskOf(kind);
+    const refusal = mask && this.#parts.maskRefusalOf?.(mask);
+    // A newcomer imports its history before it is a member, so an import cannot wait for the comparison of a new mask.
+    if (refusal?.code === 'MASK_CHANGED') throw new PqError(refusal.code, refusal.message, { kind });
     if (mask !== undefined || !isMaskedKind(kind) || this.#parts.plainKinds?.has(kind)) return mask;
     throw new PqError('RECORD_UNMASKED', `This member has no mask for ${kind}: add one to its setting masks.`, {
       kind,

@@ -9,6 +9,7 @@ import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { LABELS_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { KindReaders } from '../../records/kind-readers.ts';
+import type { Mask } from '../../records/mask.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import type { Rulebook } from '../../records/rules/rulebook.ts';
 import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
@@ -41,6 +42,8 @@ export interface ScreeningParts {
   readonly onVetoed?: (vetoed: Vetoed) => Promise<void> | undefined;
   readonly readers: () => KindReaders;
   readonly plainKinds?: ReadonlySet<string> | undefined;
+  /** The reason why this member must not send records with this mask. */
+  readonly maskRefusalOf?: (mask: Mask) => Refusal | undefined;
   readonly reading: Pick<RecordReading, 'scan'>;
   readonly windows: {
     readonly isLeapHeld: boolean;
@@ -218,9 +221,12 @@ export class Screening {
   /** The refusal that a valid record gets now. It changes nothing, apart from reporting a veto. */
   refusalOf(proposal: IdentifiedProposal, client: Submitter, record = this.#read(proposal)): Refusal | undefined {
     const { readers, windows, plainKinds } = this.#parts;
+    const mask = readers().maskOf(record.kind);
+    const ofMask = mask && this.#parts.maskRefusalOf?.(mask);
+    if (ofMask !== undefined) return ofMask;
     const plain = readers().plainOf(record);
     if (plain === undefined && isMaskedKind(record.kind)) {
-      if (readers().maskOf(record.kind) !== undefined) return UNMASKED;
+      if (mask !== undefined) return UNMASKED;
       if (!plainKinds?.has(record.kind)) return NO_MASK;
     }
     // A misspelt kind must not send plain records to all members.

@@ -14,6 +14,8 @@ import { commitsText, wantedText } from './wanted.ts';
 const LAST_POSITION = 2 ** 24 - 1;
 /** Ranges that a message names. */
 const NAMED_RANGES = 4;
+/** Rows that one call of `proposedBefore` reads. */
+const SEARCHED_ROWS = 1024;
 const NO_DECISIONS = ([] as ArchivedDecision[]).values();
 
 /** The cursor between a commit and the next one. */
@@ -227,6 +229,36 @@ export class ArchiveReader {
       }
       end = cursorBehind(first - 1);
     }
+  }
+
+  /**
+   * Reads some rows before a cursor (default: the newest ones), final or not. Gives a member's records of a kind among them, the newest
+   * first. `next` is undefined behind the oldest file. Leaves out gaps and damaged rows. Throws `NODE_STARTING` while kinds are wanted.
+   */
+  proposedBefore(
+    cursor = cursorBehind(this.#archive.lastCommit),
+    { member, kind }: { readonly member: string; readonly kind: string },
+  ): { readonly decisions: ArchivedDecision[]; readonly next?: Cursor } {
+    const { catalog, openHead, wanted } = this.#archive;
+    const isReached = ({ first }: Range): boolean => first <= cursor.commit;
+    const head = openHead && isReached(openHead) ? openHead : catalog.parts[catalog.countWhile(isReached) - 1];
+    const decisions: ArchivedDecision[] = [];
+    if (head === undefined) return { decisions };
+    const segment = this.#archive.segmentAt(head.first)!;
+    const author = this.#sources.committeeOf(head.epoch)?.validators.findIndex(({ name }) => name === member) ?? -1;
+    const mayHaveKind =
+      segment.footer.names.includes(kind) || wanted.details.overlaps(head) || wanted.givenUp.overlaps(head);
+    const end = author >= 0 && mayHaveKind ? segment.countBefore(cursor) : 0;
+    for (const [number, row] of segment.scan(end, true)) {
+      if (row === undefined) continue;
+      if (row.readUInt16LE(ENTRY_AT.proposer) === author) {
+        const found = new ArchivedDecision(this.#sources, segment, row);
+        if (!found.isKindKnown) this.requireWhole('details', found.cursor.commit);
+        if (found.kind === kind) decisions.push(found);
+      }
+      if (end - number >= SEARCHED_ROWS) return { decisions, next: cursorIn(row) };
+    }
+    return { decisions, next: cursorBehind(head.first - 1) };
   }
 
   /** A cursor between two commits. The decisions after it have a commit time of at least `timeMs`, and those before it an earlier one. */

@@ -6,7 +6,7 @@ import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { doubtsOf, uncomparedNotes } from '../../agent/model-doubt.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
 import { isPqError } from '../../errors.ts';
-import { checkMasks, keepMasks } from '../../home/mask-notes.ts';
+import { checkMasks, keepMasks, newSecretsText } from '../../home/mask-notes.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { errorText } from '../../records/budget.ts';
 import { KindReaders } from '../../records/kind-readers.ts';
@@ -97,7 +97,9 @@ export async function reload(
           requireApprovals(agent.readers.policy, { ...policy, models: added }, recent([]), isJudged);
           await service.windows.prepare(new KindReaders({ ...policy, models: added, forests: agent.forestReaders() }));
         }
+        const newSecrets = newSecretsText(home, schemas);
         if (settings.masks) keepMasks(home, schemas);
+        if (newSecrets) warnings.push(newSecrets);
       },
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
