@@ -2,6 +2,7 @@
  * The core of a node: this folder drives the consensus, and keeps its history. It may import the agent, the client's formats and the
  * folders above them. It knows the features of `src/member` only by the types of `feature.ts`.
  */
+
 import { randomBytes } from 'node:crypto';
 import { pooledKindsOf } from '../app/decision-rules.ts';
 import { equalBytes, toHex } from '../bytes.ts';
@@ -322,7 +323,11 @@ export class NodeCore<Features extends FeatureHooks, Parts extends CoreParts> {
     if (typeof peer !== 'number') return this.#quorum.notice(notice);
     const { validators, epoch } = this.consensus.committee;
     const member = validators[this.consensus.authorsOf([peer])[0] ?? -1];
-    const isFormer = member === undefined && this.snapshotSync.newest.committee.epoch === epoch;
+    const newest = this.snapshotSync.newest.committee;
+    // A node that catches up passes epochs with keys that nobody uses any more, such as the previous keys of its own member.
+    const isFormer = member
+      ? !newest.validators.some(({ publicKey }) => equalBytes(publicKey, member.publicKey))
+      : newest.epoch === epoch;
     this.#quorum.notice(notice, member?.name, isFormer);
   }
 

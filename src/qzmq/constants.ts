@@ -113,6 +113,8 @@ export const RECONNECT_MIN_MS = 50;
 export const RECONNECT_MAX_MS = 2_000;
 /** An address is reported when it has been unreachable for this long. Shorter gaps are usual during a restart. */
 export const UNREACHABLE_AFTER_MS = 5_000;
+/** A member that has answered before is reported after this long a silence. A new address or a broken link takes less time to mend. */
+export const SILENT_AFTER_MS = 60_000;
 /** Of two validators that learn of each other by gossip, the one with the larger nodeId dials this much later. */
 export const POLITE_DIAL_MS = 1_000;
 

@@ -9,6 +9,7 @@ import {
   PEER_MESSAGE_BYTES_MAX,
   POLITE_DIAL_MS,
   RENEWALS_PER_TICK,
+  SILENT_AFTER_MS,
   TICK_MS,
 } from './constants.ts';
 import { Counters, type TransportStats } from './counters.ts';
@@ -252,8 +253,22 @@ export class Hub implements Transport {
       detach: (connection) => this.#switchboard.detach(connection),
       open: (established, dial) => this.#openDialed(established, dial),
       discard: (session) => this.#switchboard.discard(session),
-      onFailed: (dial, error) => this.#notice(`${error.code} ${dial.endpoint}`, error),
+      onFailed: (dial, error) => this.#onDialFailed(dial, error),
     };
+  }
+
+  /** A member that has answered before has the right genesis document, so its silence needs other advice than a stranger's. */
+  #onDialFailed({ endpoint }: Dial, error: PqError): void {
+    const { code, data } = error;
+    const topic = `${code} ${endpoint}`;
+    const seat = code === 'QZMQ_NO_ANSWER' ? this.#seats.get(data.member as number) : undefined;
+    const silenceMs = seat?.silenceMs(this.#options.clock.monotonicMs());
+    if (silenceMs === undefined) return this.#notice(topic, error);
+    if (silenceMs < SILENT_AFTER_MS) return;
+    const message =
+      `no answer from ${endpoint} for ${Math.round(silenceMs / 1000)} s; check the network between both, and that the validator runs there. ` +
+      'If both are right, a clock, a release or the committee has changed: see pq status at both';
+    this.#notice(topic, new PqError(code, message, data));
   }
 
   #openDialed(established: Established, dial: Dial): Session | undefined {

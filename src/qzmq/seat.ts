@@ -29,6 +29,8 @@ export class Seat {
   #endpoint: string | undefined;
   #dialAtMs = Number.NEGATIVE_INFINITY;
   #dial: Dial | undefined;
+  /** The last time at which a session with the member was up. */
+  #upMs: number | undefined;
   /** An earlier dial, whose session may still carry records. */
   #replaced: Dial | undefined;
 
@@ -56,6 +58,11 @@ export class Seat {
 
   get endpoint(): string | undefined {
     return this.#endpoint;
+  }
+
+  /** Milliseconds since the last session with the member; undefined if there never was one. */
+  silenceMs(nowMs: number): number | undefined {
+    return this.#upMs === undefined ? undefined : nowMs - this.#upMs;
   }
 
   get member(): Member {
@@ -92,6 +99,7 @@ export class Seat {
 
   tick(nowMs: number): void {
     this.link.tick(nowMs);
+    if (this.link.up) this.#upMs = nowMs;
     if (this.#replaced !== undefined && !this.#inUse(this.#replaced)) this.#closeReplaced();
     const dial = this.#dial;
     if (dial !== undefined && this.link.up && !this.#inUse(dial)) this.#closeDial();

@@ -236,6 +236,22 @@ describe('what is refused, with a code', () => {
     expect(a.up.size + stranger.up.size).toBe(0);
   });
 
+  it('a member that has answered and falls silent: reported only after a minute, and not as a stranger', async () => {
+    let aheadMs = 0;
+    const clock = { wallMs: () => Date.now(), monotonicMs: () => performance.now() + aheadMs };
+    const [a, b] = [await startNode(0, { clock }), await startNode(1)];
+    const listen = { host: '127.0.0.1', port: portOf(b.transport.address) };
+    a.transport.connect(1, b.transport.address);
+    await until(() => a.up.has(1) && b.up.has(0));
+    await pause(300);
+    await b.transport.close();
+    await startNode(1, { listen, chainId: new Uint8Array(32).fill(1) });
+    const silences = () => a.notices.filter(({ code }) => code === 'QZMQ_NO_ANSWER');
+    for (; silences().length === 0; aheadMs += 3000) await pause(100);
+    const [, seconds] = /^no answer from \S+ for (\d+) s; check the network/.exec(silences()[0].message);
+    expect(Number(seconds)).toBeGreaterThanOrEqual(60);
+  });
+
   it('a caller of protocol version 1: told here, and answered with our version', async () => {
     const a = await startNode(0);
     const { hellos } = await initiatorOf(1, [0]);
