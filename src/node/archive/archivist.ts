@@ -38,8 +38,10 @@ const REST_SHARE = 1 / 20;
 /** Milliseconds until peers are asked again. The time doubles with each round that leaves work. */
 const FIRST_RETRY_MS = 250;
 const LAST_RETRY_MS = 60_000;
-/** Milliseconds that something may be wanted without a warning, and between two warnings. Peers must connect first. */
+/** Milliseconds that something may be wanted without progress and without a warning. Peers must connect first. */
 const WARN_AFTER_MS = 5000;
+/** The same time while peers are supplying history. A large segment takes minutes on a slow line. */
+const WARN_WHILE_FETCHING_MS = 10 * 60_000;
 /** Set in the store once its node has an archive. A store without it was written by an older release. */
 const HAS_ARCHIVE = 'archive';
 
@@ -89,6 +91,9 @@ export class Archivist {
   #busyMs = 0;
   /** The wants that the last warning has named. */
   #warned = '';
+  /** The number of wanted commits at the last look, and the time when it last fell or began. */
+  #progress = { commits: 0, atMs: 0 };
+  #isFetching = false;
 
   /** Opens the archive. Throws `STORE_FORMAT` and the codes of the disk. */
   constructor(parts: ArchivistParts) {
@@ -302,7 +307,9 @@ export class Archivist {
     const scrubber = new Scrubber(this.#context, seals);
     const retried = (name: 'fetch' | 'seal') =>
       jobs.scheduled(async () => {
+        if (name === 'fetch') this.#isFetching = true;
         const isDone = await rounds[name].round();
+        if (name === 'fetch') this.#isFetching = false;
         this.#wake.warn(WARN_AFTER_MS);
         if (!isDone) return Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#retries[name]++);
         this.#retries[name] = 0;
@@ -344,24 +351,33 @@ export class Archivist {
     this.#wake.sync(SYNC_AFTER_MS);
   }
 
-  /** Says what is wanted, whenever that has changed. The copy of a block log and a new index need nobody's help. */
-  #warn(): void {
+  /**
+   * Says what is wanted, once the peers have stopped supplying it. The copy of a block log and a new index need nobody's help. Returns the
+   * milliseconds until the next look.
+   */
+  #warn(): number | undefined {
     const { wanted } = this.#archive;
     const list = wanted.list.filter(
       ({ what, ...range }) => what !== 'index' && wanted.copying.outside([range]).length > 0,
     );
     const text = wantedText(list);
-    if (text === this.#warned) return;
+    const commits = countOf(list);
+    const nowMs = this.#parts.clock.now();
+    const before = this.#progress;
+    if (commits !== before.commits) this.#wake.sync();
+    this.#progress = { commits, atMs: commits < before.commits || before.commits === 0 ? nowMs : before.atMs };
+    if (text === this.#warned) return undefined;
+    const isSupplied =
+      commits < before.commits || (this.#isFetching && nowMs < this.#progress.atMs + WARN_WHILE_FETCHING_MS);
+    if (text !== '' && isSupplied) return WARN_AFTER_MS;
     this.#warned = text;
-    this.#wake.sync();
-    if (text === '')
-      return this.#parts.log({
-        level: 'info',
-        code: 'ARCHIVE_RESTORED',
-        message: 'The archive lacks nothing any more.',
-      });
+    if (text === '') {
+      this.#parts.log({ level: 'info', code: 'ARCHIVE_RESTORED', message: 'The archive lacks nothing any more.' });
+      return undefined;
+    }
     const message = `The archive lacks ${text}. This node asks every member that connects, and answers 503 where it needs them.${refusalText(list)} If no member has them, stop it and run pq store give-up.`;
     this.#parts.log({ level: 'warn', code: 'ARCHIVE_WANTED', message, data: { wanted: list } });
+    return undefined;
   }
 
   /** Continues after commit `index`, if the archive has not come so far by executing commits. */

@@ -407,3 +407,19 @@ test.each([0, 1, 2])('a newcomer shows the true votes although member %i changes
   await network.wait(5000);
   expect([shown(newcomer), newcomer.wanted]).toEqual([shown(network.members[0]!), []]);
 });
+
+test.each([
+  ['slow members supply it', 700, []],
+  ['no member answers', undefined, ['ARCHIVE_WANTED']],
+])('missing history gets a warning only if it stays missing: %s', async (_, delayMs, warnings) => {
+  const network = await new Archives().run([0, 1, 2], 60);
+  for (const peer of network.members.slice(0, 3))
+    peer.tamper = (_, answer) =>
+      new Promise((resolve) => delayMs && network.clock.after(delayMs, () => resolve(answer)));
+  const member = install(network, 60);
+  await network.wait(6000);
+  expect(member.wanted).not.toEqual([]);
+  await network.wait(11 * 60_000);
+  expect(member.wanted.length).toBe(warnings.length);
+  expect(member.lines.filter(({ level }) => level === 'warn').map(({ code }) => code)).toEqual(warnings);
+});
