@@ -56,7 +56,11 @@ const FEATURES: readonly ListedFeature[] = [
   { parts: [OWNERS_PART], connect: (_, { owners }) => ownersFeature(owners) },
   { parts: [LEARNING_PART, PRIVACY_PART], connect: (core, { learning }) => learningFeature(core, learning) },
   { parts: [LABELS_PART], connect: (_, { learning }) => labelsFeature(learning.labeller) },
-  { parts: [POLICIES_PART], connect: (_, { policies, screening }) => policies && policiesFeature(policies, screening) },
+  {
+    parts: [POLICIES_PART],
+    connect: ({ parts }, { policies, screening }) =>
+      policies && policiesFeature(policies, screening, () => parts.store.lastCommitIndex),
+  },
   { parts: [WINDOWS_PART], connect: (core, { windows }) => windowsFeature(core, windows) },
   { parts: [FORESTS_PART], connect: (core, { forests }) => forests && forestsFeature(core, forests) },
   { parts: [REVIEW_PART], connect: (_, { reviews }) => reviewsFeature(reviews) },

@@ -37,7 +37,13 @@ export function createPolicies({
   return new Policies({ ...policies, clock: stamping, log, oldestMs, commit, decisionOn, rules });
 }
 
-export function policiesFeature(policies: Policies, screening: Pick<Screening, 'hasVetoes' | 'vetoAgainst'>): Feature {
+/** `lastCommit` gives the newest commit of the store. */
+export function policiesFeature(
+  policies: Policies,
+  screening: Pick<Screening, 'hasVetoes' | 'vetoAgainst'>,
+  lastCommit: () => number,
+): Feature {
+  let executed = 0;
   return {
     check: () => policies.checkStart(),
     open() {
@@ -45,10 +51,14 @@ export function policiesFeature(policies: Policies, screening: Pick<Screening, '
       return policies.settled();
     },
     recovered(from) {
-      if (from === 'snapshot' && screening.hasVetoes) policies.outvoted.skipped();
+      // The votes of a backup show how far the lost home had checked the decisions.
+      const first = Math.max(executed, policies.votes.reachedCommit) + 1;
+      executed = lastCommit();
+      if (from === 'snapshot' && screening.hasVetoes) policies.outvoted.skipped({ first, last: executed });
     },
     onEvent(event) {
       if (event.type !== 'executed' || event.replayed) return;
+      executed = event.commit.index;
       const vetoAt = (i: number): string | undefined => {
         const veto = screening.vetoAgainst(event.decided.proposals[i]!);
         if (veto === null) policies.outvoted.foundDeleted();

@@ -2,6 +2,8 @@
 import type { Basis } from '../../agent/reasons/grounds.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
+import type { Range } from '../../node/archive/ranges.ts';
+import { commitsText } from '../../node/archive/wanted.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { JudgedRecord } from '../../node/drive/judge.ts';
 import type { Log } from '../../node/log.ts';
@@ -137,9 +139,10 @@ export class OutvotedRules {
     log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { id, verdict } });
   }
 
-  /** Call it when this node has vetoes, and takes a snapshot in place of commits. */
-  skipped(): void {
-    this.#warnUnchecked('a snapshot has replaced them');
+  /** Call it when this node has vetoes, and takes a snapshot in place of commits. `commits`: those that its member has never executed. */
+  skipped(commits: Range): void {
+    if (commits.first <= commits.last)
+      this.#warnUnchecked('a snapshot has replaced them', `in ${commitsText(commits)}`);
   }
 
   /** Call it when this node has vetoes, and learns of an approval whose record is deleted. It warns once a minute. */
@@ -147,7 +150,9 @@ export class OutvotedRules {
     const nowMs = this.#parts.clock.systemMs();
     if (Math.abs(nowMs - this.#uncheckedMs) < MINUTE_MS) return;
     this.#uncheckedMs = nowMs;
-    this.#warnUnchecked('their records are deleted');
+    const since =
+      this.#commitMs === undefined ? 'while it was away' : `since ${new Date(this.#commitMs).toISOString()}`;
+    this.#warnUnchecked('their records are deleted', since);
   }
 
   /** Logs the counts that are open. */
@@ -155,10 +160,8 @@ export class OutvotedRules {
     for (const verdict of this.#minutes.keys()) this.#endMinute(verdict);
   }
 
-  #warnUnchecked(cause: string): void {
-    const since =
-      this.#commitMs === undefined ? 'while it was away' : `since ${new Date(this.#commitMs).toISOString()}`;
-    const message = `This validator cannot check some decisions against its vetoes, because ${cause}. If a record was approved ${since}, check it before you act on it.`;
+  #warnUnchecked(cause: string, period: string): void {
+    const message = `This validator cannot check some decisions against its vetoes, because ${cause}. If a record was approved ${period}, check it before you act on it.`;
     this.#parts.log({ level: 'warn', code: 'VETO_UNCHECKED', message });
   }
 

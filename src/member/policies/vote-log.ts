@@ -67,6 +67,11 @@ export class VoteLog {
       .sort();
   }
 
+  /** A commit that this member had reached when it last voted, also in a previous home; 0 without a vote. */
+  get reachedCommit(): number {
+    return Number(NAME.exec(this.#names.at(-1) ?? '')?.[1] ?? 0);
+  }
+
   /** `policy`: its id in hex. Throws the errors of the disk. */
   add(policy: string, votes: readonly NewVote[], nowMs: number): void {
     const frame = frameOf(policy, votes);

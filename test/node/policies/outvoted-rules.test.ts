@@ -84,11 +84,12 @@ test.each([
   expect(messages[0].includes('may have counted later records')).toBe(isAdmitted);
 });
 
-test('each snapshot warns, and names the time of the last commit before it', async () => {
+test('a warning about deleted records names the time of the last commit before them', async () => {
   const { outvoted, messages } = await watching(true);
-  outvoted.skipped();
+  outvoted.foundDeleted();
   outvoted.executed(DecisionList.of([]), Date.UTC(2030, 0));
-  outvoted.skipped();
+  vi.advanceTimersByTime(60_000);
+  outvoted.foundDeleted();
   expect(messages).toEqual(['while it was away', 'since 2030-01-01'].map((text) => expect.stringContaining(text)));
 });
 
@@ -108,8 +109,13 @@ test.each([
   const [agent, logged] = [new Agent(), []];
   agent.useRules(await Rulebook.of([{ kind: 'card', name: 'mine', when: 'x > 0', verdict }], new Map()));
   const outvoted = new OutvotedRules({ clock: clockAtZero(), log: ({ code }) => logged.push(code) });
-  const policies = { outvoted, noteDecisions: (...commit) => outvoted.executed(...commit) };
-  const feature = policiesFeature(policies, new Screening({ readers: () => agent.readers }));
+  let commit = 0;
+  const policies = {
+    outvoted,
+    votes: { reachedCommit: 0 },
+    noteDecisions: (...commit) => outvoted.executed(...commit),
+  };
+  const feature = policiesFeature(policies, new Screening({ readers: () => agent.readers }), () => (commit += 5000));
   const id = randomBytes(32);
   const decisions = DecisionList.of([{ id, decision: 'APPROVED', reason: 'QUORUM', confidence: 1 }]);
   const decided = { proposals: [{ id, proposal: { kind: 64, body: new Uint8Array(32) } }] };
@@ -120,3 +126,20 @@ test.each([
   }
   expect(logged).toEqual(Array(count).fill('VETO_UNCHECKED'));
 });
+
+test.each([
+  ['has never voted', 0, ['in commits 201 to 10000']],
+  ['had voted before its backup', 7000, ['in commits 7001 to 10000']],
+  ['had passed the snapshot before its backup', 10_000, []],
+])(
+  'a snapshot leaves only the commits unchecked that a member did not execute, if it %s',
+  (_, reachedCommit, periods) => {
+    const logged = [];
+    const outvoted = new OutvotedRules({ clock: clockAtZero(), log: ({ message }) => logged.push(message) });
+    const policies = { outvoted, votes: { reachedCommit }, noteDecisions: () => undefined };
+    const feature = policiesFeature(policies, { hasVetoes: true }, () => 10_000);
+    feature.onEvent({ type: 'executed', commit: { index: 200, timestampMs: 0 }, replayed: false });
+    feature.recovered('snapshot');
+    expect(logged).toEqual(periods.map((period) => expect.stringContaining(period)));
+  },
+);
