@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { cors } from '@connectrpc/connect';
+import { VETOES_HEADER } from '../client/http/http-node.ts';
 import { PqError } from '../errors.ts';
 import { type Access, type Caller, isLoopback, type Secret } from '../node/access/access.ts';
 import { cookieOf } from '../node/access/clients-file.ts';
@@ -9,7 +10,7 @@ import { hostOf } from '../qzmq/endpoint.ts';
 import { ERROR_HEADERS } from './problems.ts';
 
 const PREFLIGHT_SECONDS = 7200;
-const EXPOSED_HEADERS = [...cors.exposedHeaders, ...ERROR_HEADERS].join(', ');
+const EXPOSED_HEADERS = [...cors.exposedHeaders, ...ERROR_HEADERS, VETOES_HEADER].join(', ');
 
 export interface DoorOptions {
   readonly host: string;

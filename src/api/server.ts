@@ -4,6 +4,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { crc32 } from 'node:zlib';
 import {
   create,
   type DescMessage,
@@ -17,6 +18,7 @@ import {
 import { type Empty, EmptySchema, type StringValue, StringValueSchema } from '@bufbuild/protobuf/wkt';
 import { type ConnectError, createContextKey, createContextValues, type HandlerContext } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
+import { VETOES_HEADER } from '../client/http/http-node.ts';
 import { MAX_REQUEST_BYTES, REQUEST_TIMEOUT_MS } from '../client/limits.ts';
 import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
@@ -159,6 +161,8 @@ export async function openApi({
       throw new PqError('API_METHOD', 'Send the message as JSON in a POST request, such as {"id": "…"}.');
     }
     if (page !== undefined) return page({ serviceNow, caller, request, response, stopping: stopping.signal });
+    // A client with several URLs learns from a change of this header that a reload has added a veto.
+    if (service !== undefined) response.setHeader(VETOES_HEADER, crc32(service.vetoKinds.join()).toString(16));
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
     if (method === null) return connect(request, response);

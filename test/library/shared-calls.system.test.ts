@@ -5,6 +5,7 @@ import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 let network: TestNetwork;
 let slow = Promise.withResolvers<void>();
 const order = (key: string, amount = 1, kind = 'order') => ({ kind, key, data: { amount } });
+const STATUS_CALL = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
 const YES = { act: 'YES', verified: true };
 
 beforeAll(async () => {
@@ -224,6 +225,59 @@ test('records stay at the first URL while its rate limit hides the vetoes', asyn
   );
   expect(await connection.propose(order('hidden vetoes'))).toMatchObject(YES);
   expect(calls.map(({ host }) => host)).toEqual(['first.test']);
+});
+
+test("a vetoed record outlasts nginx's rate limit, which answers a new client with 503", async () => {
+  let failures = 8;
+  const { connection, calls } = await watched(
+    async (_, send, host) => (host === 'first.test' && failures-- > 0 ? page(503) : send()),
+    { failover: undefined },
+  );
+  await expect(connection.propose(order('behind 503', 5000))).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  expect(new Set(calls.map(({ host }) => host))).toEqual(new Set(['first.test']));
+});
+
+test('a kind stays at the first URL once any answer has shown that the vetoes have changed', async () => {
+  const other = await startTestNetwork({ validators: 1, api: true, rules: { loan: [{ otherwise: 'approve' }] } });
+  onTestFinished(() => other.stop());
+  const withoutVetoes = (method) => fetch(`${other.urls[0]}/pq.v1.Decisions/${method}`, STATUS_CALL);
+  let state = 'before the reload';
+  const { connection, calls } = await watched(
+    async (method, send, host) => {
+      if (host === 'first.test' && state === 'down') return page(502);
+      return method === 'Status' && state === 'before the reload' ? withoutVetoes(method) : send();
+    },
+    { genesis: undefined },
+  );
+  state = 'reloaded';
+  await connection.listReviews();
+  state = 'down';
+  const sent = connection.propose(order('after a reload', 5000));
+  await vi.waitFor(() => expect(calls.filter(({ method }) => method === 'Propose').length).toBeGreaterThan(2), 10_000);
+  state = 'reloaded';
+  await expect(sent).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  expect(new Set(calls.map(({ host }) => host))).toEqual(new Set(['first.test']));
+});
+
+test('the records of a refused call share a call again', async () => {
+  let failures = 4;
+  const { connection, calls } = await watched(async (method, send) =>
+    method !== 'Status' && failures-- > 0 ? page(502) : send(),
+  );
+  const expiryMs = Date.now() + 25_000;
+  const keys = Array.from({ length: 30 }, (_, i) => `together ${i}`);
+  const outcomes = await Promise.all(keys.map((key) => connection.propose(order(key, 1, 'loan'), { expiryMs })));
+  expect(outcomes).toMatchObject(keys.map(() => YES));
+  expect(calls.length).toBeLessThan(12);
+});
+
+test('a record with a key gets a new expiry if a node that stood still refuses the first one', async () => {
+  const { connection, calls } = await watched();
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() - 45_000 });
+  const sent = connection.propose(order('after a freeze'));
+  vi.useRealTimers();
+  expect(await sent).toMatchObject(YES);
+  expect(calls).toHaveLength(2);
 });
 
 test('a call that waits for nothing outlasts a short rate limit, and a wrong server fails at once', async () => {

@@ -41,7 +41,7 @@ import { lapsedOf, lapsedSourceOf } from './lapsed.ts';
 import { listedOutcome } from './listed-outcome.ts';
 import { MaskCalls } from './mask-calls.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
-import { isOverload, pause, TRY_MS } from './overload.ts';
+import { isOverload, jitterOf, pause, TRY_MS } from './overload.ts';
 import { fitsPlainKey, foundByPlainKey, withoutPlain } from './plain-keys.ts';
 import { RecordSender } from './record-sender.ts';
 import { VetoKinds } from './veto-kinds.ts';
@@ -371,8 +371,8 @@ export class Connection implements Decisions, Reviewing {
     try {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
         // The first node may have got a veto since its last status, and may be unable to apply it now.
-        staysAtFirst ||= this.#masks.staysHome(record.kind) || (await this.#vetoes.has(record.kind, next !== first));
-        const node = staysAtFirst ? first : next;
+        staysAtFirst ||= this.#masks.staysHome(record.kind);
+        const node = staysAtFirst || (await this.#vetoes.has(record.kind, next !== first)) ? first : next;
         if (node !== first) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
         const isUntaken = calls === refusals;
@@ -388,7 +388,8 @@ export class Connection implements Decisions, Reviewing {
           if (isOverload(error)) refusals += 1;
           if (node === first) this.#vetoes.refused(record.kind, error);
           this.#masks.refused(record.kind, error);
-          throw error;
+          const isRenewable = record.key !== undefined && options.expiryMs === undefined && Date.now() > expiryMs;
+          throw isRenewable && isPqError(error, 'PROPOSAL_EXPIRED') ? tooLate(node, error) : error;
         });
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;
         const made = answer.id === id ? !isChosen && { salt, expiryMs } : madeOf(outcomeOf(answer));
@@ -454,7 +455,7 @@ export class Connection implements Decisions, Reviewing {
         if (tries % this.#nodes.length !== 0) continue;
         const limitMs = isForOthers ? 0 : code === 'PROPOSAL_UNKNOWN' ? untilMs : patientUntilMs;
         if (performance.now() >= limitMs) throw error;
-        await pause(tries / this.#nodes.length - 1, signal);
+        await pause(tries / this.#nodes.length - 1, signal, jitterOf(error));
       }
     }
   }
@@ -468,6 +469,11 @@ function madeOf({ salt, expiryMs }: Outcome): Pick<Outcome, 'salt' | 'expiryMs'>
 /** It is rounded down to a second, because only records with the same expiry can share a call. */
 function defaultExpiryMs(): number {
   return 1000 * Math.floor((Date.now() + EXPIRY_MS) / 1000);
+}
+
+/** A node that stood still has read the call after its expiry. Like a call without an answer, it is repeated with a new one. */
+function tooLate({ url }: HttpNode, error: PqError): PqError {
+  return new PqError('API_UNREACHABLE', `${url} did not answer in time: repeat the call.`, { url }, error);
 }
 
 /** The node that took the record may be gone with the answer. */

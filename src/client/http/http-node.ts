@@ -8,6 +8,8 @@ import { isRepeatedAtProxy, proxyError } from './proxy-answers.ts';
 const GRACE_MS = 5_000;
 /** A stream counts as lost after so many milliseconds without a byte. A node sends a heartbeat every 15 s. */
 export const SILENCE_MS = 45_000;
+/** The value of this header changes when other kinds have a veto at the node. */
+export const VETOES_HEADER = 'pq-vetoes';
 /** The code at the beginning of an error message. */
 const CODE = /^([A-Z][A-Z0-9_]+): (.*)$/s;
 /** The codes with which Node.js reports a failed TLS handshake. */
@@ -29,6 +31,8 @@ export type Fetch = (
 /** The API of one node, as JSON over HTTP. */
 export class HttpNode {
   readonly url: string;
+  /** The newest value of {@link VETOES_HEADER}. Releases before 0.5.0 send none. */
+  vetoesDigest: string | undefined;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #fetch: Fetch;
 
@@ -111,6 +115,7 @@ export class HttpNode {
 
   async #read(response: Response, signal: AbortSignal | undefined): Promise<unknown> {
     const text = await response.text().catch((cause: unknown) => this.#gone(cause, signal));
+    this.vetoesDigest = response.headers.get(VETOES_HEADER) ?? this.vetoesDigest;
     const body = parse(text);
     if (response.ok && body != null) return body;
     const [, code, message] = CODE.exec(String(body?.message ?? '')) ?? [];

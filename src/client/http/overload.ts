@@ -19,11 +19,20 @@ export function pauseMs(repeated: number, random: number): number {
   return Math.min(PAUSE_MIN_MS * 2 ** repeated, PAUSE_MAX_MS) * (1 - random / 2);
 }
 
+const jitters = new WeakMap<object, number>();
+
+/** A random number for {@link pauseMs}. The records of one call get the same error, so they come back together and share a call again. */
+export function jitterOf(error: unknown): number {
+  if (!isPqError(error)) return Math.random();
+  if (!jitters.has(error)) jitters.set(error, Math.random());
+  return jitters.get(error)!;
+}
+
 /** Waits for {@link pauseMs}. */
-export function pause(repeated: number, signal: AbortSignal | undefined): Promise<void> {
+export function pause(repeated: number, signal: AbortSignal | undefined, random = Math.random()): Promise<void> {
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const timer = setTimeout(resolve, pauseMs(repeated, Math.random()));
+  const timer = setTimeout(resolve, Math.round(pauseMs(repeated, random)));
   const onAbort = (): void => reject(signal?.reason);
   signal?.addEventListener('abort', onAbort);
   return promise.finally(() => {

@@ -28,10 +28,15 @@ export function isRateLimited(error: unknown): boolean {
   return isPqError(error, 'API_UNREACHABLE') && error.data.status === 429;
 }
 
-/** True if a call goes to the same proxy again. nginx limits rates with 503, but other proxies send 503 after the node got the call. */
+/** nginx limits rates with 503. Other proxies send it while their node is down, also after the node got the call. */
+export function mayBeRateLimited(error: unknown): boolean {
+  return isPqError(error, 'API_UNREACHABLE') && error.data.status === 503;
+}
+
+/** True if a call goes to the same proxy again. */
 export function isRepeatedAtProxy(error: unknown, method: string, repeats: number): boolean {
-  if (repeats >= MAX_REPEATS || !isPqError(error, 'API_UNREACHABLE')) return false;
-  return isRateLimited(error) || (error.data.status === 503 && !COUNTED_METHODS.includes(method));
+  if (repeats >= MAX_REPEATS) return false;
+  return isRateLimited(error) || (mayBeRateLimited(error) && !COUNTED_METHODS.includes(method));
 }
 
 export function isRefusedByGateway(error: unknown): boolean {

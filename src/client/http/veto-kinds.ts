@@ -5,7 +5,8 @@
 
 import { isPqError } from '../../errors.ts';
 import type { HttpNode } from './http-node.ts';
-import { isRateLimited } from './proxy-answers.ts';
+import { TRY_MS } from './overload.ts';
+import { isRateLimited, mayBeRateLimited } from './proxy-answers.ts';
 
 /** A record waits so long for the status of the first node. Its answer holds for as long. Milliseconds. */
 const STATUS_MS = 1000;
@@ -27,8 +28,10 @@ export class VetoKinds {
   #kinds = new Set<string>();
   #status: Status | undefined;
   #hasTold = false;
-  /** True while only a rate limit has kept the node from telling its vetoes. Any kind may have one then. */
-  #isWithheld = false;
+  /** The node's digest of its vetoes when it told them. */
+  #digest: string | undefined;
+  /** Until then, a rate limit may be keeping the node from telling its vetoes. By `performance.now()`. */
+  #withheldUntilMs: number | undefined;
   #asking: Promise<void> | undefined;
   /** By `performance.now()`. */
   #nextMs = 0;
@@ -41,12 +44,20 @@ export class VetoKinds {
     this.#kinds = new Set(status.vetoKinds);
     this.#status = status;
     this.#hasTold = true;
-    this.#isWithheld = false;
+    this.#digest = this.#node.vetoesDigest;
+    this.#withheldUntilMs = undefined;
   }
 
   /** Call it with the error of a call of `Status` at the node. */
   notTold(error: unknown): void {
-    this.#isWithheld ||= !this.#hasTold && isRateLimited(error);
+    if (this.#hasTold) return;
+    if (isRateLimited(error)) this.#withheldUntilMs = Number.POSITIVE_INFINITY;
+    else if (mayBeRateLimited(error)) this.#withheldUntilMs ??= performance.now() + TRY_MS;
+  }
+
+  /** True while the node runs, and may have a veto that it has not told. Any kind may have one then. */
+  get #areUnknown(): boolean {
+    return this.#node.vetoesDigest !== this.#digest || performance.now() < (this.#withheldUntilMs ?? 0);
   }
 
   /** Takes the status of another node. Members agree on their masks, so it counts until the first node answers. */
@@ -61,11 +72,11 @@ export class VetoKinds {
 
   /** `isAway`: calls go to another node now, so the first one cannot refuse them. It is asked for its vetoes then. */
   async has(kind: string, isAway: boolean): Promise<boolean> {
-    if ((isAway || this.#isWithheld) && performance.now() >= this.#nextMs) {
+    if ((isAway || this.#areUnknown) && performance.now() >= this.#nextMs) {
       this.#asking ??= this.#ask();
       await this.#asking;
     }
-    return this.#isWithheld || this.#kinds.has(kind) || isUndeclared(kind, this.#status ?? {});
+    return this.#areUnknown || this.#kinds.has(kind) || isUndeclared(kind, this.#status ?? {});
   }
 
   async #ask(): Promise<void> {
