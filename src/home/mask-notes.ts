@@ -71,7 +71,7 @@ export function newSecretsText(home: string, schemas: Schemas): string | undefin
     mask && before?.[kind]?.box !== pinsOf(mask).box ? kind : [],
   );
   if (kinds.length === 0) return undefined;
-  return `This home has a new secret for ${kinds.join(', ')}. Make a new backup, and keep a copy of each secret that lies outside the home.`;
+  return `This home has a new secret for ${kinds.join(', ')}. Make a new backup, and keep a copy of each secret that lies outside the home. Keep the earlier backups until a record of each kind is approved.`;
 }
 
 export function maskDoubtsOf(home: string): MaskDoubts {

@@ -40,7 +40,7 @@ function inPlaceLineOf(key: string): string {
 export function requireWaiting(home: string, key: string): void {
   const waiting = wholeNextKeys(home);
   if (waiting !== undefined && shortKey(waiting.publicKey) === key) return;
-  const message = `The key ${key} does not wait in ${homePaths(home).nextKeys}, so this member could not sign after the change. Run pq keys rotate, and send its consent.json to the members again.`;
+  const message = `The key ${key} does not wait in ${homePaths(home).nextKeys}, so this member could not sign after the change. Remove that folder if it is damaged. Run pq keys rotate, and send its consent.json to the members again.`;
   throw new PqError('NEXT_KEYS_MISSING', message, { home, key });
 }
 

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SOON, startMembers } from '../cli/members.ts';
@@ -28,9 +28,7 @@ test('the secrets of a mask survive new keys in place, and a backup that is rest
   const [change] = /--rotate \S+/.exec(await pq('keys rotate --home a'));
   await pq(`committee approve --home a ${change}`);
   await pq(`committee propose --home a ${change}`);
-  await expect.poll(async () => (await members.pq('status --home a')).stdout, SOON).toContain('restart it');
-  await members.stop('a');
-  members.start('a');
+  await expect.poll(() => existsSync(join(members.folder, 'a/next-keys')), SOON).toBe(false);
   await members.ready('a');
   const client = await members.client('a');
   expect(await client.propose(payment('P-1'))).toMatchObject({ id: before.id, act: 'YES' });
@@ -71,8 +69,9 @@ test('a home from a backup that is older than its mask refuses a new secret, and
   await members.stop('a');
   members.start('a', 'a2');
   await members.ready('a');
-  await addMask('a2', '03');
+  expect(await addMask('a2', '03')).toContain('Keep the earlier backups');
   await expect(pay()).rejects.toMatchObject({ code: 'MASK_CHANGED' });
+  expect((await pq('doctor --home a2')).stdout).toContain('MASK_CHANGED');
   await addMask('a2', '01');
   expect(await pay()).toMatchObject({ id, act: 'YES' });
 });

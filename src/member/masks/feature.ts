@@ -75,7 +75,7 @@ export class MaskGuard implements Feature {
       const { state } = this.#checkOf(mask);
       return state === 'equal' || state === 'unchecked' ? [] : changedText(mask.kind, state);
     });
-    return problemsOf({ code: 'MASK_CHANGED', level: 'error', about: 'home' }, messages);
+    return problemsOf({ code: 'MASK_CHANGED', level: 'error', about: 'masks' }, messages);
   }
 
   recovered(): void {
