@@ -44,6 +44,7 @@ import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-
 import { isOverload, jitterOf, pause, TRY_MS } from './overload.ts';
 import { fitsPlainKey, foundByPlainKey, withoutPlain } from './plain-keys.ts';
 import { RecordSender } from './record-sender.ts';
+import { randomSalt } from './salts.ts';
 import { VetoKinds } from './veto-kinds.ts';
 
 /** Nodes take an expiry of up to 30 s ahead of their clock. The rest is for clocks that differ. Milliseconds. */
@@ -362,7 +363,7 @@ export class Connection implements Decisions, Reviewing {
     requireExpiry(options.expiryMs);
     let { expiryMs = defaultExpiryMs() } = options;
     const wasLate = Date.now() > expiryMs;
-    const salt = options.salt ?? crypto.getRandomValues(new Uint8Array(SALT_BYTES));
+    const salt = options.salt ?? randomSalt();
     // Also throws for a record that no node takes.
     let id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
     let [calls, refusals] = [0, 0];

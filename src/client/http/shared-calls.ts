@@ -3,7 +3,8 @@
 import { halvesAfter } from './proxy-answers.ts';
 
 /** Browsers have no `setImmediate`. There, the calls of one synchronous loop are shared. */
-const afterTurn = (globalThis as { setImmediate?: (work: () => void) => void }).setImmediate ?? queueMicrotask;
+export const afterTurn: (work: () => void) => void =
+  (globalThis as { setImmediate?: (work: () => void) => void }).setImmediate ?? queueMicrotask;
 
 /** Returns one result for each item, in order. `signal` aborts when all callers have given up. */
 type Send<Item, Result> = (items: readonly Item[], signal: AbortSignal) => Promise<readonly Result[]>;
