@@ -218,11 +218,20 @@ export class RecordService {
     const hasResult = (): boolean => ids.some((id) => id === undefined || !admission.isPending(id));
     const limit =
       options.lingerMs === undefined ? undefined : waiting.limit(hasResult, options.lingerMs, options.signal);
-    for (const id of ids) if (id !== undefined) await waiting.wait(id, leftMs(), (limit ?? options).signal);
-    limit?.abort();
-    return results.map((result, i) =>
-      result.taken ? this.#outcomeOfTaken(ids[i]!, result.earlier, visibility) : undefined,
-    );
+    const { signal } = limit ?? options;
+    const outcomeAt = (result: RecordResult, i: number): Outcome | undefined =>
+      result.taken ? this.#outcomeOfTaken(ids[i]!, result.earlier, visibility) : undefined;
+    try {
+      // Records of one call mostly become final together. So the decided ones are looked up only once, for their outcomes.
+      for (const id of ids) if (id && admission.isPending(id)) await waiting.wait(id, leftMs(), signal, ids.length);
+      const outcomes = results.map(outcomeAt);
+      const open = ids.filter((_, i) => outcomes[i] !== undefined && outcomes[i].state !== 'FINAL');
+      if (open.length === 0 || leftMs() <= 0 || signal?.aborted) return outcomes;
+      for (const id of open) await waiting.wait(id!, leftMs(), signal, ids.length);
+      return results.map(outcomeAt);
+    } finally {
+      limit?.abort();
+    }
   }
 
   /**

@@ -7,6 +7,8 @@ import type { ProposalService } from './proposals.ts';
 
 /** Time between two tests of {@link WaitingCalls.until}. */
 const POLL_MS = 200;
+/** Answers that are made in one turn of the event loop. One certificate may end thousands of waits, and blocks must not wait behind them. */
+export const ANSWERS_PER_TURN = 256;
 
 /** Calls that wait until a proposal is final. */
 export class WaitingCalls {
@@ -14,6 +16,9 @@ export class WaitingCalls {
   readonly #proposals: Pick<ProposalService, 'answer' | 'follow' | 'followers'>;
   readonly #wakes = new Set<() => void>();
   #stopped = false;
+  /** The newest turn for answers, and the number of answers that it has. */
+  #turn = Promise.resolve();
+  #answers = 0;
 
   constructor(clock: Clock, proposals: Pick<ProposalService, 'answer' | 'follow' | 'followers'>) {
     this.#clock = clock;
@@ -28,8 +33,11 @@ export class WaitingCalls {
     return this.#wakes.size >= MAX_WAITING;
   }
 
-  /** Resolves when the proposal is final, the time is over, the caller gives up, or the node stops. At once when {@link isFull}. */
-  async wait(id: ProposalId, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  /**
+   * Resolves when the proposal is final, the time is over, the caller gives up, or the node stops. At once when {@link isFull}. `answers`:
+   * the number of answers that the caller makes afterwards.
+   */
+  async wait(id: ProposalId, timeoutMs: number, signal?: AbortSignal, answers = 1): Promise<void> {
     if (timeoutMs <= 0 || signal?.aborted || this.#stopped || this.isFull) return;
     const answer = this.#proposals.answer(id);
     if (isFinal(answer)) return;
@@ -54,8 +62,18 @@ export class WaitingCalls {
     await promise;
     cancel();
     signal?.removeEventListener('abort', wake);
-    this.#wakes.delete(wake);
     this.#proposals.followers.drop(follower);
+    await this.#turnFor(answers);
+    this.#wakes.delete(wake);
+  }
+
+  #turnFor(answers: number): Promise<void> {
+    this.#answers += answers;
+    if (this.#answers > ANSWERS_PER_TURN && !this.#stopped) {
+      this.#answers = answers;
+      this.#turn = this.#turn.then(() => new Promise((resolve) => this.#clock.after(0, resolve)));
+    }
+    return this.#turn;
   }
 
   /** As {@link wait}, until `isDone` returns true. It is for calls that know no id to follow. */

@@ -36,10 +36,10 @@ import type { RecordReading } from './record-reading.ts';
 /** Proposals of one author that may wait for an opinion: eight full payloads. Further lists get no opinion. */
 const MAX_WAITING_PER_AUTHOR = 32_768;
 /**
- * Work that is started in one turn of the event loop. A signature may be checked on this thread, so a signed proposal counts as several
+ * Work that is started in one turn of the event loop, while blocks wait. A signature may be checked on this thread, so a signed proposal counts as several
  * others. One piece of signed proposals fills a turn.
  */
-const TURN_WORK = 2048;
+const TURN_WORK = 512;
 const SIGNED_WORK = TURN_WORK / PIECE_PROPOSALS;
 /** Voting windows that the models get for a block that stays undecided. When rounds are slow, votes count for longer than one window. */
 const MAX_WINDOWS = 4;

@@ -196,7 +196,7 @@ test('proposals without a signature are begun in larger numbers', async () => {
   const { judge, asked } = setUp({ clock: new ManualClock() });
   const unsigned = makeProposals(kernels, 2100).map((each) => signedWith(new Uint8Array(0), each));
   void judge.judge(payloadOf(...unsigned), AUTHOR);
-  expect(asked).toEqual(new Array(16).fill(128));
+  expect(asked).toEqual(new Array(4).fill(128));
 });
 
 test('upgrades count as signed, because they carry signed consents', async () => {

@@ -5,7 +5,7 @@ import { wallClock } from '../../../src/node/clock.ts';
 import type { Follower } from '../../../src/node/notifications/followers.ts';
 import { NO_DECISIONS } from '../../../src/protocol/blocks/decisions.ts';
 import type { ProposalId } from '../../../src/protocol/types.ts';
-import { WaitingCalls } from '../../../src/service/waiting-calls.ts';
+import { ANSWERS_PER_TURN, WaitingCalls } from '../../../src/service/waiting-calls.ts';
 
 const ID = new Uint8Array(32) as ProposalId;
 
@@ -38,6 +38,22 @@ describe('a call that waits for a decision', () => {
     follower!.certified(8);
     await waiting;
     expect([calls.size, followers.size]).toEqual([0, 0]);
+  });
+
+  it('lets other work run between the answers of one certificate', async () => {
+    const { calls, followers } = waitAtNode();
+    let ended = 0;
+    const waiting = Array.from({ length: 6 }, async () => {
+      await calls.wait(ID, 60_000, undefined, ANSWERS_PER_TURN / 2);
+      ended += 1;
+    });
+    for (const follower of followers) follower.decided(0, NO_DECISIONS);
+    const seen = new Set();
+    while (ended < waiting.length) {
+      await new Promise(setImmediate);
+      seen.add(ended);
+    }
+    expect([...seen]).toEqual([2, 4, 6]);
   });
 
   it.each([
