@@ -15,6 +15,9 @@ const [BLANK, QUOTE, COLON, LIST, BACKSLASH, LIST_END, OBJECT, OBJECT_END] = [
 ];
 /** The first character of a stand-in. A true name that begins with it gets a stand-in too. */
 const MARK = 0x7f;
+const NEEDS_RESPELLING = /[\\\x7f]/;
+/** In a text without escapes, this matches all but brackets, colons and a quote that is not closed. */
+const CONTENT = /"[^"]*"|[^"{}[\]:]+/g;
 const NEEDS_STAND_IN = /^\x7f|["\\]|[^ -\uffff]/;
 
 /** Replaces a number or a text, and must return objects unchanged. `source`: its spelling, where the engine gives it. */
@@ -67,7 +70,11 @@ function read(json: string, reviver: Reviver | undefined, isStrict: boolean): un
   const root: unknown[] = [];
   let written: number;
   try {
-    const { text, members } = respell(json, names, isStrict || reviver ? MAX_DEPTH : Number.POSITIVE_INFINITY);
+    const maxDepth = isStrict || reviver ? MAX_DEPTH : Number.POSITIVE_INFINITY;
+    // A pattern is fast at its first use, and a loop over all characters only after many requests.
+    const { text, members } = NEEDS_RESPELLING.test(json)
+      ? respell(json, names, maxDepth)
+      : { text: json, members: respell(json.replace(CONTENT, ''), names, maxDepth).members };
     written = members;
     root.push(
       JSON.parse(

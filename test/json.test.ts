@@ -69,6 +69,12 @@ test.each([String.raw`{"\u00f6":1,}`, String.raw`{"\x":1}`, '{"\\t\n":1}', '{"a\
   },
 );
 
+test('colons and brackets in texts count neither as members nor as levels', () => {
+  const value = { 'a:b': `${'[{'.repeat(300)}:`, c: [':'] };
+  expect(parseUserJson(JSON.stringify(value))).toEqual(value);
+  expect(() => parseUserJson('{"a":":","b":{"a":1},"a":2}')).toThrow('twice');
+});
+
 test('deep nesting and long texts do not overflow the stack', () => {
   const deep = `${'{"\\n":['.repeat(100_000)}7${']}'.repeat(100_000)}`;
   let value = parseJson(deep);

@@ -3,6 +3,7 @@ import { isPlainOf } from '../../src/app/masked-format.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { looseForm } from '../../src/records/loose-form.ts';
 import { Mask } from '../../src/records/mask.ts';
+import { seeded } from '../support/random.ts';
 // Stored records depend on these values. Never make this file again.
 import vectors from './mask-vectors.json' with { type: 'json' };
 
@@ -14,6 +15,15 @@ const edited = (record, data) => ({ ...record, data: { ...record.data, ...data }
 
 test.each(vectors.looseForms)('the loose form of %s stays %s', (id, loose) => {
   expect(looseForm(id)).toBe(loose);
+});
+
+test('the quick way to the loose form of a simple id equals the general one', () => {
+  const random = seeded(1);
+  for (let i = 0; i < 5000; i++) {
+    const id = Array.from({ length: random.below(7) }, () => '001aZif_ -'[random.below(10)]).join('');
+    // The general way removes this accent before all else.
+    expect(looseForm(id), id).toBe(looseForm(`${id}\u0301`));
+  }
 });
 
 test.each(vectors.records)('the masked form is frozen for $name', (vector) => {
