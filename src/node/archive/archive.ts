@@ -41,6 +41,8 @@ import { Wanted } from './wanted.ts';
 
 /** Records of an index that wait in memory. A start reads as many entries again. */
 const MAX_WAITING_RECORDS = 32_768;
+/** From this number on, a job writes them between two commits, so that no block waits behind both. */
+export const FLUSH_DUE_RECORDS = 16_384;
 /** Commits whose records may wait in memory. A start opens their files. */
 const MAX_WAITING_COMMITS = 200_000;
 /** Entries that are indexed again in one step. */
@@ -348,6 +350,10 @@ export class Archive {
       if (!isKept) this.#parts.disk.remove(name);
       return isKept;
     });
+  }
+
+  get isFlushDue(): boolean {
+    return this.indexes.all.some(({ waiting }) => waiting >= FLUSH_DUE_RECORDS);
   }
 
   /** Writes the indexes' records to files once too many are in memory. */

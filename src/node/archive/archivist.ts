@@ -165,7 +165,7 @@ export class Archivist {
     if (isEnd) this.#uncertified = commit.index;
     if (!this.#isStarted) return;
     if (isEnd || decisions.length > 0) this.#wake.sync(SYNC_AFTER_MS);
-    if (runs !== archive.indexes.ids.runs) this.#wake.index();
+    if (runs !== archive.indexes.ids.runs || archive.isFlushDue) this.#wake.index();
   }
 
   /** Call it when a commit was certified. */

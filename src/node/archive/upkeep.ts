@@ -39,8 +39,13 @@ export class Upkeep {
       indexes.all.filter((index) => index !== indexes.approved || archive.damagedKeys.size === 0);
     const merge = (): boolean =>
       mergeable().some((index) => archive.using(index, () => indexes.mergeStep(index, oldest())));
+    const flush = (): boolean => {
+      const { isFlushDue } = archive;
+      if (isFlushDue) archive.flushIndexes();
+      return isFlushDue;
+    };
     let steps = 0;
-    for (; merge() || archive.reindexStep(); steps++) await jobs.pause();
+    for (; flush() || merge() || archive.reindexStep(); steps++) await jobs.pause();
     return steps > 0;
   }
 
