@@ -1,7 +1,6 @@
 /**
  * Limits and habits of this node. Changing one affects no other node. The numbers that all validators must share are in
  * `protocol/constants.ts`.
- * docs/security.md lists the attacks that these limits stop.
  */
 import { GC_DEPTH_ROUNDS } from '../protocol/constants.ts';
 
