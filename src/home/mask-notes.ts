@@ -6,7 +6,7 @@ import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { isJsonObject } from '../json.ts';
-import type { MaskDoubt, MaskDoubts } from '../member/masks/feature.ts';
+import { changedText, type MaskDoubt, type MaskDoubts } from '../member/masks/feature.ts';
 import type { HomePart } from '../member/stored/part.ts';
 import { type KindUse, kindUsesIn } from '../node/archive/plain-kinds.ts';
 import type { Mask, Mode } from '../records/mask.ts';
@@ -62,6 +62,14 @@ export function checkMasks(home: string, schemas: Schemas): MaskNotes | undefine
     masks[kind] = { ...masks[kind], ...pins };
   }
   return withDoubts({ plainKinds: [...notes.plainKinds, ...unread], masks }, doubts);
+}
+
+/** Throws as {@link checkMasks}, and `MASK_CHANGED` for a mask that the validator has refused. A start goes on with the other kinds. */
+export function requireNoRefusedMask(home: string, schemas: Schemas): void {
+  for (const [kind, doubt] of Object.entries(checkMasks(home, schemas)?.doubts ?? {})) {
+    if (doubt !== 'unchecked' && schemas.get(kind)?.mask !== undefined)
+      throw new PqError('MASK_CHANGED', changedText(kind, doubt), { kind });
+  }
 }
 
 /** The request for a backup, if {@link keepMasks} would note a new secret. */

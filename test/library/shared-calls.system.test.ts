@@ -259,6 +259,24 @@ test('a kind stays at the first URL once any answer has shown that the vetoes ha
   expect(new Set(calls.map(({ host }) => host))).toEqual(new Set(['first.test']));
 });
 
+test('a client asks for changed vetoes at once, so that other kinds can still fail over', async () => {
+  let digest = 'before';
+  let isDown = false;
+  let statuses = 0;
+  const { connection, calls } = await watched(async (method, send, host) => {
+    if (host === 'first.test' && isDown) return page(502);
+    const body = await (await send()).text();
+    if (method === 'Status') statuses += 1;
+    return new Response(body, { headers: { 'pq-vetoes': digest } });
+  });
+  digest = 'after';
+  await connection.propose(order('shows the change', 1, 'loan'));
+  await vi.waitFor(() => expect(statuses).toBe(2));
+  isDown = true;
+  expect(await connection.propose(order('fails over', 1, 'loan'))).toMatchObject(YES);
+  expect(calls.at(-1).host).toBe('second.test');
+});
+
 test('the records of a refused call share a call again', async () => {
   let failures = 4;
   const { connection, calls } = await watched(async (method, send) =>

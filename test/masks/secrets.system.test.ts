@@ -71,7 +71,8 @@ test('a home from a backup that is older than its mask refuses a new secret, and
   await members.ready('a');
   expect(await addMask('a2', '03')).toContain('Keep the earlier backups');
   await expect(pay()).rejects.toMatchObject({ code: 'MASK_CHANGED' });
-  expect((await pq('doctor --home a2')).stdout).toContain('MASK_CHANGED');
+  const refused = { code: 1, stdout: expect.stringMatching(/wrong +masks.*Keep your earlier backups/) };
+  expect(await pq('doctor --home a2')).toMatchObject(refused);
   await addMask('a2', '01');
   expect(await pay()).toMatchObject({ id, act: 'YES' });
 });

@@ -14,6 +14,7 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { checkHome } from '../../home/check-home.ts';
 import { readGenesis, readHomeKeys } from '../../home/home.ts';
+import { requireNoRefusedMask } from '../../home/mask-notes.ts';
 import { hasAgreedKeys } from '../../home/next-keys.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { closesQzmq, openPortWarning } from '../../node/access/access.ts';
@@ -215,6 +216,8 @@ async function examineSettings(home: string, settings: Settings, genesis: Genesi
   } finally {
     await Promise.all([agent, ...reviewers.values()].map((each) => each.close()));
   }
+  if (checks.passed.has('masks'))
+    await checks.run('masks', () => requireNoRefusedMask(home, agent.readers.policy.schemas));
   if (checks.errors === 0) checks.warn('POLICY_DOUBTFUL', 'records', policyAdvice(agent.readers.policy));
   if (learn !== undefined && genesis !== undefined)
     await checks.run('table to learn from', () => tryTeaching(sharedModelsOf(genesis), learn, settings));

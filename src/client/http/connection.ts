@@ -392,6 +392,8 @@ export class Connection implements Decisions, Reviewing {
           const isRenewable = record.key !== undefined && options.expiryMs === undefined && Date.now() > expiryMs;
           throw isRenewable && isPqError(error, 'PROPOSAL_EXPIRED') ? tooLate(node, error) : error;
         });
+        // Until the first node has told of a new veto, no kind could fail over.
+        if (this.#nodes.length > 1) void this.#vetoes.update();
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;
         const made = answer.id === id ? !isChosen && { salt, expiryMs } : madeOf(outcomeOf(answer));
         if (this.#checker === null) return { ...outcomeOf(answer), ...made };

@@ -5,7 +5,6 @@
 
 import { isPqError } from '../../errors.ts';
 import type { HttpNode } from './http-node.ts';
-import { TRY_MS } from './overload.ts';
 import { isRateLimited, mayBeRateLimited } from './proxy-answers.ts';
 
 /** A record waits so long for the status of the first node. Its answer holds for as long. Milliseconds. */
@@ -30,8 +29,8 @@ export class VetoKinds {
   #hasTold = false;
   /** The node's digest of its vetoes when it told them. */
   #digest: string | undefined;
-  /** Until then, a rate limit may be keeping the node from telling its vetoes. By `performance.now()`. */
-  #withheldUntilMs: number | undefined;
+  /** True while a rate limit may have kept the node from telling its vetoes. */
+  #isWithheld = false;
   #asking: Promise<void> | undefined;
   /** By `performance.now()`. */
   #nextMs = 0;
@@ -45,19 +44,17 @@ export class VetoKinds {
     this.#status = status;
     this.#hasTold = true;
     this.#digest = this.#node.vetoesDigest;
-    this.#withheldUntilMs = undefined;
+    this.#isWithheld = false;
   }
 
   /** Call it with the error of a call of `Status` at the node. */
   notTold(error: unknown): void {
-    if (this.#hasTold) return;
-    if (isRateLimited(error)) this.#withheldUntilMs = Number.POSITIVE_INFINITY;
-    else if (mayBeRateLimited(error)) this.#withheldUntilMs ??= performance.now() + TRY_MS;
+    this.#isWithheld ||= !this.#hasTold && (isRateLimited(error) || mayBeRateLimited(error));
   }
 
-  /** True while the node runs, and may have a veto that it has not told. Any kind may have one then. */
+  /** True while the node may have a veto that it has not told. Any kind may have one then. */
   get #areUnknown(): boolean {
-    return this.#node.vetoesDigest !== this.#digest || performance.now() < (this.#withheldUntilMs ?? 0);
+    return this.#node.vetoesDigest !== this.#digest || this.#isWithheld;
   }
 
   /** Takes the status of another node. Members agree on their masks, so it counts until the first node answers. */
@@ -72,11 +69,14 @@ export class VetoKinds {
 
   /** `isAway`: calls go to another node now, so the first one cannot refuse them. It is asked for its vetoes then. */
   async has(kind: string, isAway: boolean): Promise<boolean> {
-    if ((isAway || this.#areUnknown) && performance.now() >= this.#nextMs) {
-      this.#asking ??= this.#ask();
-      await this.#asking;
-    }
+    if (isAway || this.#areUnknown) await this.update(isAway);
     return this.#areUnknown || this.#kinds.has(kind) || isUndeclared(kind, this.#status ?? {});
+  }
+
+  /** Asks the node for its vetoes if they are unknown, or if calls go to another node. Never rejects. */
+  update(isAway = false): Promise<void> | undefined {
+    if ((isAway || this.#areUnknown) && performance.now() >= this.#nextMs) this.#asking ??= this.#ask();
+    return this.#asking;
   }
 
   async #ask(): Promise<void> {

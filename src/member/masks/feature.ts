@@ -35,14 +35,14 @@ const UNCHECKED: Refusal = {
     "This validator has yet to compare its new mask with its member's earlier records: see pq status, and try again here.",
 };
 
-function changedText(kind: string, state: 'different' | 'deleted'): string {
+export function changedText(kind: string, state: 'different' | 'deleted'): string {
   const finding =
     state === 'different'
       ? 'with another secret or setting'
       : 'whose content is deleted, so its new mask cannot be compared with them';
   const advice =
     state === 'different'
-      ? 'Restore the secret and the setting, or agree on a new kind.'
+      ? 'Keep your earlier backups. Restore the secret and the setting, or agree on a new kind.'
       : 'If secret and setting are surely the earlier ones, remove the kind from "doubts" in masks.json, and reload. Otherwise agree on a new kind.';
   return `This member has sent records of ${kind} ${finding}. A payment could be approved twice, so it takes no more of them. ${advice}`;
 }
@@ -75,7 +75,7 @@ export class MaskGuard implements Feature {
       const { state } = this.#checkOf(mask);
       return state === 'equal' || state === 'unchecked' ? [] : changedText(mask.kind, state);
     });
-    return problemsOf({ code: 'MASK_CHANGED', level: 'error', about: 'masks' }, messages);
+    return problemsOf({ code: 'MASK_CHANGED', level: 'error', about: 'home' }, messages);
   }
 
   recovered(): void {
