@@ -43,7 +43,7 @@ export function changedText(kind: string, state: 'different' | 'deleted'): strin
   const advice =
     state === 'different'
       ? 'Keep your earlier backups. Restore the secret and the setting, or agree on a new kind.'
-      : 'If secret and setting are surely the earlier ones, remove the kind from "doubts" in masks.json, and reload. Otherwise agree on a new kind.';
+      : 'If secret and setting are surely the earlier ones, remove the kind under doubts in masks.json, and reload. Otherwise agree on a new kind.';
   return `This member has sent records of ${kind} ${finding}. A payment could be approved twice, so it takes no more of them. ${advice}`;
 }
 
