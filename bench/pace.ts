@@ -20,6 +20,7 @@ const P99_LIMIT_MS = 1000;
 const FIRST_RATE = 1600;
 const COLD_SECONDS = 20;
 const WARM_RECORDS = 30_000;
+const WARM_TURNS = 6;
 const TURN_SECONDS = 5;
 const LONE_RATE = 10;
 
@@ -43,7 +44,6 @@ type Figures = Record<string, number>;
 interface Running {
   readonly build: string;
   readonly network: RecordsNetwork;
-  readonly client: RecordsClient;
 }
 
 const builds = [options.own, options.against];
@@ -51,14 +51,17 @@ const rows: string[][] = [];
 const wants = (row: string): boolean => options.filter.split(',').includes(row);
 
 if (wants('cold')) await inTurns(`first ${COLD_SECONDS} s at ${options.cold}/s`, builds, coldStart);
-if (['lone', 'rate', 'loaded', 'cpu', 'verified'].some(wants)) await withBoth(4, measureFour);
+if (['lone', 'rate', 'loaded', 'cpu'].some(wants)) await withBoth(4, measureFour);
+if (wants('verified')) await withBoth(4, measurePrograms);
 if (wants('ten')) await withBoth(10, measureTen);
 console.log(`\n${table(['figure', 'this build', 'other build', 'ratio'], rows).join('\n')}\n${headline(report([]))}`);
 
 function run<Result>(build: string, validators: number, work: (running: Running) => Promise<Result>): Promise<Result> {
-  return RecordsNetwork.run(wholePolicy(build, validators), async (network) =>
-    work({ build, network, client: await RecordsClient.connect(network, build) }),
-  );
+  return RecordsNetwork.run(wholePolicy(build, validators), (network) => work({ build, network }));
+}
+
+function clientOf({ build, network }: Running): Promise<RecordsClient> {
+  return RecordsClient.connect(network, build);
 }
 
 /** Both networks run at once. An idle one makes no blocks. */
@@ -67,21 +70,28 @@ function withBoth(validators: number, work: (both: readonly Running[]) => Promis
 }
 
 function coldStart(build: string): Promise<Figures> {
-  return run(build, 4, async ({ client }) => figuresOf(await client.load(Number(options.cold), COLD_SECONDS)));
+  return run(build, 4, async (running) => {
+    const client = await clientOf(running);
+    return figuresOf(await client.load(Number(options.cold), COLD_SECONDS));
+  });
 }
 
 async function measureFour(both: readonly Running[]): Promise<void> {
-  const clients = both.map(({ client }) => client);
+  const clients = await Promise.all(both.map(clientOf));
   for (const client of clients) await client.saturate(WARM_RECORDS);
   if (wants('lone')) await atRate('four validators', clients, LONE_RATE);
   if (wants('rate')) await searchRates(clients);
   if (wants('loaded')) await atRate('four validators', clients, Number(options.loaded));
   if (wants('cpu')) addRow('CPU time of a record in a validator, µs', [await costsInTurns(clients, false)]);
-  if (wants('verified')) await inTurns('a verifying program', await Promise.all(both.map(programOf)), (turn) => turn());
+}
+
+/** These networks have no other client, whose stream of events would count as the program's CPU time. */
+async function measurePrograms(both: readonly Running[]): Promise<void> {
+  await inTurns('a verifying program', await Promise.all(both.map(programOf)), (turn) => turn());
 }
 
 async function measureTen(both: readonly Running[]): Promise<void> {
-  const clients = both.map(({ client }) => client);
+  const clients = await Promise.all(both.map(clientOf));
   for (const client of clients) await client.load(Number(options.ten), COLD_SECONDS);
   await atRate('ten validators', clients, Number(options.ten));
 }
@@ -115,7 +125,7 @@ async function programOf({ build, network }: Running): Promise<() => Promise<Fig
     const { user, system } = process.cpuUsage(before);
     return { 'decisions a second': (1000 * approved) / elapsedMs, 'its CPU µs': (user + system) / approved };
   };
-  await turn();
+  for (let i = 0; i < WARM_TURNS; i++) await turn();
   return turn;
 }
 
