@@ -23,6 +23,7 @@ import { MAX_REQUEST_BYTES, REQUEST_TIMEOUT_MS } from '../client/limits.ts';
 import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
 import { Access, type Caller } from '../node/access/access.ts';
+import { hasKind } from '../node/access/scope.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeService } from '../service/service.ts';
 import { answerJson } from './answer-json.ts';
@@ -162,7 +163,8 @@ export async function openApi({
     }
     if (page !== undefined) return page({ serviceNow, caller, request, response, stopping: stopping.signal });
     // A client with several URLs learns from a change of this header that a reload has added a veto.
-    if (service !== undefined) response.setHeader(VETOES_HEADER, crc32(service.vetoKinds.join()).toString(16));
+    const vetoKinds = service?.vetoKinds.filter((kind) => hasKind(caller, kind));
+    if (vetoKinds !== undefined) response.setHeader(VETOES_HEADER, crc32(vetoKinds.join()).toString(16));
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
     if (method === null) return connect(request, response);

@@ -239,7 +239,8 @@ describe('what is refused, with a code', () => {
   it('a member that has answered and falls silent: reported only after a minute, and not as a stranger', async () => {
     let aheadMs = 0;
     const clock = { wallMs: () => Date.now(), monotonicMs: () => performance.now() + aheadMs };
-    const [a, b] = [await startNode(0, { clock }), await startNode(1)];
+    const a = await startNode(0, { clock });
+    const b = await startNode(1);
     const listen = { host: '127.0.0.1', port: portOf(b.transport.address) };
     a.transport.connect(1, b.transport.address);
     await until(() => a.up.has(1) && b.up.has(0));

@@ -252,7 +252,8 @@ async function withData<Result>(
   plan: CheckedPlan | undefined,
   work: (survivor: Survivor | undefined) => Promise<Result>,
 ): Promise<Result> {
-  const [network, paths] = [await networkOf(home), homePaths(home)];
+  const network = await networkOf(home);
+  const paths = homePaths(home);
   if (!existsSync(paths.record)) {
     const lock = existsSync(paths.data) ? DirectoryLock.acquire(paths.data) : undefined;
     return work(undefined).finally(() => lock?.release());

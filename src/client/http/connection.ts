@@ -392,7 +392,7 @@ export class Connection implements Decisions, Reviewing {
           const isRenewable = record.key !== undefined && options.expiryMs === undefined && Date.now() > expiryMs;
           throw isRenewable && isPqError(error, 'PROPOSAL_EXPIRED') ? tooLate(node, error) : error;
         });
-        // Until the first node has told of a new veto, no kind could fail over.
+        // No kind fails over while the first node's vetoes are unknown, so the client asks for them at once.
         if (this.#nodes.length > 1) void this.#vetoes.update();
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;
         const made = answer.id === id ? !isChosen && { salt, expiryMs } : madeOf(outcomeOf(answer));

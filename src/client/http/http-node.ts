@@ -8,7 +8,7 @@ import { isRepeatedAtProxy, proxyError } from './proxy-answers.ts';
 const GRACE_MS = 5_000;
 /** A stream counts as lost after so many milliseconds without a byte. A node sends a heartbeat every 15 s. */
 export const SILENCE_MS = 45_000;
-/** The value of this header changes when other kinds have a veto at the node. */
+/** This header has a digest of the kinds that have a veto at the node, as far as the caller may see them. */
 export const VETOES_HEADER = 'pq-vetoes';
 /** The code at the beginning of an error message. */
 const CODE = /^([A-Z][A-Z0-9_]+): (.*)$/s;

@@ -102,7 +102,7 @@ export class OpenProposals {
     return this.#entries.filter(({ window }) => window !== NO_WINDOW).sort((a, b) => a.place - b.place);
   }
 
-  /** The commit time at which the next voting window ends or proposal expires. Undefined unless all windows have begun, and there is one. */
+  /** The commit time at which the next voting window ends or proposal expires. Undefined without a window, or while one has not begun. */
   timeoutAtMs(openMs: number): number | undefined {
     let atMs: number | undefined;
     for (const { votableFromMs, firstExpiryMs } of this.#windows) {

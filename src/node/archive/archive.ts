@@ -41,7 +41,7 @@ import { Wanted } from './wanted.ts';
 
 /** Records of an index that wait in memory. A start reads as many entries again. */
 const MAX_WAITING_RECORDS = 32_768;
-/** From this number on, a job writes them between two commits, so that no block waits behind both. */
+/** A job writes an index between two commits once this many records wait. So no block waits behind a commit and a flush together. */
 export const FLUSH_DUE_RECORDS = 16_384;
 /** Commits whose records may wait in memory. A start opens their files. */
 const MAX_WAITING_COMMITS = 200_000;
