@@ -9,7 +9,7 @@ import { ANSWERS_PER_TURN, WaitingCalls } from '../../../src/service/waiting-cal
 
 const ID = new Uint8Array(32) as ProposalId;
 
-function waitAtNode() {
+function waitAtNode(clock = wallClock()) {
   const followers = new Set<Follower>();
   const node = {
     answer: (): DecisionAnswer => ({ state: 'pending' }),
@@ -19,7 +19,7 @@ function waitAtNode() {
       drop: (follower: Follower) => void followers.delete(follower),
     },
   };
-  return { followers, calls: new WaitingCalls(wallClock(), node) };
+  return { followers, calls: new WaitingCalls(clock, node) };
 }
 
 describe('a call that waits for a decision', () => {
@@ -41,19 +41,24 @@ describe('a call that waits for a decision', () => {
   });
 
   it('lets other work run between the answers of one certificate', async () => {
-    const { calls, followers } = waitAtNode();
+    const turns = [];
+    const after = (delayMs, run) => {
+      if (delayMs === 0) turns.push(run);
+      return () => undefined;
+    };
+    const { calls, followers } = waitAtNode({ ...wallClock(), after });
     let ended = 0;
     const waiting = Array.from({ length: 6 }, async () => {
       await calls.wait(ID, 60_000, undefined, ANSWERS_PER_TURN / 2);
       ended += 1;
     });
     for (const follower of followers) follower.decided(0, NO_DECISIONS);
-    const seen = new Set();
-    while (ended < waiting.length) {
+    for (const expected of [2, 4, 6]) {
       await new Promise(setImmediate);
-      seen.add(ended);
+      expect(ended).toBe(expected);
+      turns.shift()?.();
     }
-    expect([...seen]).toEqual([2, 4, 6]);
+    await Promise.all(waiting);
   });
 
   it.each([
