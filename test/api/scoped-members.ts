@@ -13,9 +13,10 @@ export async function scopedMembers(homes: readonly string[]) {
   const validators = seeds.map((seed, i) => validatorEntry(seed, { name: `bank-${i}` }));
   const genesis = createGenesis({ consensus: 3, chainName: 'scopes', validators });
   const nodes = [];
+  const agents = homes.map(() => new Agent());
   for (const [i, home] of homes.entries()) {
     await initHome(home, { genesis, seed: seeds[i] });
-    const agent = new Agent();
+    const agent = agents[i];
     for (const kind of ['loan', 'lease'])
       agent.addModel(SimpleModel.of({ kind, input: ['log1p(amount)'], weights: [1], bias: -7 }));
     const peers = nodes.map(({ address }) => address);
@@ -32,5 +33,6 @@ export async function scopedMembers(homes: readonly string[]) {
     const ask = (method, message = {}) => call({ url: node.api }, method, message, headers);
     return { name, token, headers, ask, call: async (method, message) => (await ask(method, message)).json };
   };
-  return { node, other, genesis, home: homes[0], client, stop: () => Promise.all(nodes.map((each) => each.stop())) };
+  const stop = () => Promise.all(nodes.map((each) => each.stop()));
+  return { node, other, agent: agents[0], genesis, home: homes[0], client, stop };
 }

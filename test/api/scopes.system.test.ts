@@ -14,6 +14,7 @@ import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import { connect } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { changeClient, removeClient } from '../../src/node/access/clients-file.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { findChromium } from '../verify/chromium.ts';
 import { SOON } from './calls.ts';
 import { AMOUNTS, scopedMembers } from './scoped-members.ts';
@@ -412,6 +413,22 @@ describe('a scope', () => {
       expect(await leasing.call('Get', { id })).toMatchObject(isUnknown);
     expect(await leasing.call('ListReviews')).toEqual({});
     expect(await get(leasing, '/v1/kinds').whole).not.toContain('loan');
+  });
+
+  it('with kinds hides from a client that another kind has got a veto', async () => {
+    const renting = net.client('renting', { kinds: ['lease'] });
+    const digestFor = async (client) => (await client.ask('Status')).headers['pq-vetoes'];
+    const vetoOn = (kind) => Rulebook.of([{ kind, name: 'huge', when: 'amount > 1e12', verdict: 'veto' }], new Map());
+    const withoutVeto = await digestFor(renting);
+    onTestFinished(() => net.agent.useRules(Rulebook.EMPTY));
+
+    net.agent.useRules(await vetoOn('loan'));
+    expect(await digestFor(head)).not.toBe(withoutVeto);
+    expect(await digestFor(renting)).toBe(withoutVeto);
+    expect((await renting.call('Status')).vetoKinds).toBeUndefined();
+
+    net.agent.useRules(await vetoOn('lease'));
+    expect(await digestFor(renting)).not.toBe(withoutVeto);
   });
 
   it('hides a record from a client that sends the same, unless it also has its salt and expiry', async () => {
