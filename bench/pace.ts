@@ -1,8 +1,9 @@
 /**
- * Compares the pace of two builds: `npm run build && npm run bench:pace -- --against FOLDER [--filter ROW,…] [--turns N]`. The folder has a
- * built package, such as the last release. Both get the same loads in alternating turns. A ratio is the median of the turns' ratios, and
- * every turn is printed. The rows are `cold`, `lone`, `rate`, `loaded`, `cpu`, `verified` and `ten`.
+ * Compares the pace of two builds: `npm run build && npm run bench:pace -- --against FOLDER [--filter ROW,…] [--turns N] [--json FILE]`. The
+ * folder has a built package, such as the last release. Both get the same loads in alternating turns. A ratio is the median of the turns'
+ * ratios, and every turn is printed. The rows are `cold`, `lone`, `rate`, `loaded`, `cpu`, `verified` and `ten`.
  */
+import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -19,7 +20,7 @@ import { verifiedCalls } from './programs/ways.ts';
 const P99_LIMIT_MS = 1000;
 const FIRST_RATE = 1600;
 const COLD_SECONDS = 20;
-const WARM_RECORDS = 30_000;
+const WARM_TURN_RECORDS = 5000;
 const WARM_TURNS = 6;
 const TURN_SECONDS = 5;
 const LONE_RATE = 10;
@@ -30,6 +31,7 @@ const { values: options } = parseArgs({
     against: { type: 'string' },
     filter: { type: 'string', default: 'cold,lone,rate,loaded,cpu,verified,ten' },
     turns: { type: 'string', default: '5' },
+    json: { type: 'string' },
     /** Records a second in the rows `cold`, `loaded` and `ten`. */
     cold: { type: 'string', default: '1500' },
     loaded: { type: 'string', default: '2400' },
@@ -46,15 +48,25 @@ interface Running {
   readonly network: RecordsNetwork;
 }
 
+interface Row {
+  readonly name: string;
+  readonly values: { readonly own: number; readonly other: number; readonly ratio: number };
+  /** Each turn has the figure of this build, and that of the other. */
+  readonly turns: readonly (readonly number[])[];
+}
+
 const builds = [options.own, options.against];
-const rows: string[][] = [];
+const rows: Row[] = [];
 const wants = (row: string): boolean => options.filter.split(',').includes(row);
 
 if (wants('cold')) await inTurns(`first ${COLD_SECONDS} s at ${options.cold}/s`, builds, coldStart);
 if (['lone', 'rate', 'loaded', 'cpu'].some(wants)) await withBoth(4, measureFour);
 if (wants('verified')) await withBoth(4, measurePrograms);
 if (wants('ten')) await withBoth(10, measureTen);
-console.log(`\n${table(['figure', 'this build', 'other build', 'ratio'], rows).join('\n')}\n${headline(report([]))}`);
+const result = { ...report([]), rows };
+console.log(`\n${table(['figure', 'this build', 'other build', 'ratio'], rows.map(cellsOf)).join('\n')}`);
+console.log(headline(result));
+if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
 
 function run<Result>(build: string, validators: number, work: (running: Running) => Promise<Result>): Promise<Result> {
   return RecordsNetwork.run(wholePolicy(build, validators), (network) => work({ build, network }));
@@ -78,7 +90,7 @@ function coldStart(build: string): Promise<Figures> {
 
 async function measureFour(both: readonly Running[]): Promise<void> {
   const clients = await Promise.all(both.map(clientOf));
-  for (const client of clients) await client.saturate(WARM_RECORDS);
+  await warmUp(clients, (client) => client.saturate(WARM_TURN_RECORDS));
   if (wants('lone')) await atRate('four validators', clients, LONE_RATE);
   if (wants('rate')) await searchRates(clients);
   if (wants('loaded')) await atRate('four validators', clients, Number(options.loaded));
@@ -87,12 +99,14 @@ async function measureFour(both: readonly Running[]): Promise<void> {
 
 /** These networks have no other client, whose stream of events would count as the program's CPU time. */
 async function measurePrograms(both: readonly Running[]): Promise<void> {
-  await inTurns('a verifying program', await Promise.all(both.map(programOf)), (turn) => turn());
+  const programs = await Promise.all(both.map(programOf));
+  await warmUp(programs, (turn) => turn());
+  await inTurns('a verifying program', programs, (turn) => turn());
 }
 
 async function measureTen(both: readonly Running[]): Promise<void> {
   const clients = await Promise.all(both.map(clientOf));
-  for (const client of clients) await client.load(Number(options.ten), COLD_SECONDS);
+  await warmUp(clients, (client) => client.load(Number(options.ten), TURN_SECONDS));
   await atRate('ten validators', clients, Number(options.ten));
 }
 
@@ -119,18 +133,24 @@ async function programOf({ build, network }: Running): Promise<() => Promise<Fig
   const { connect } = await import(pathToFileURL(join(resolve(build), 'build/connect.js')).href);
   const urls = network.ports.map((port) => `http://127.0.0.1:${port}`);
   const way = await verifiedCalls({ urls, genesis: network.genesis }, connect);
-  const turn = async (): Promise<Figures> => {
+  return async () => {
     const before = process.cpuUsage();
     const { approved, elapsedMs } = await way();
     const { user, system } = process.cpuUsage(before);
     return { 'decisions a second': (1000 * approved) / elapsedMs, 'its CPU µs': (user + system) / approved };
   };
-  for (let i = 0; i < WARM_TURNS; i++) await turn();
-  return turn;
 }
 
 function figuresOf({ latencyMs, refused, lost, rounds, cpuUs }: RecordsLoad): Figures {
   return { 'p50 ms': latencyMs.p50, 'p99 ms': latencyMs.p99, refused, lost, rounds, 'CPU µs of all': cpuUs };
+}
+
+/** The subjects take short turns, because V8 shrinks the heap of a network that has rested, and that network is then slower for a while. */
+async function warmUp<Subject>(
+  subjects: readonly Subject[],
+  work: (subject: Subject) => Promise<unknown>,
+): Promise<void> {
+  for (let turn = 0; turn < WARM_TURNS; turn++) for (const subject of subjects) await work(subject);
 }
 
 /** Measures both subjects in each turn. The order alternates, so that neither is always the first. */
@@ -154,11 +174,15 @@ async function inTurns<Subject>(
   }
 }
 
-/** Each pair has the figure of this build, and that of the other. */
-function addRow(what: string, pairs: readonly (readonly number[])[]): void {
-  const medians = [0, 1].map((i) => medianOf(pairs.map((pair) => pair[i]!)).toFixed(0));
-  const ratio = medianOf(pairs.map(([own, other]) => (own === other ? 1 : own! / other!)));
-  rows.push([what, ...medians, ratio.toFixed(2)]);
+function addRow(name: string, turns: Row['turns']): void {
+  const own = medianOf(turns.map((pair) => pair[0]!));
+  const other = medianOf(turns.map((pair) => pair[1]!));
+  const ratio = medianOf(turns.map(([first, second]) => (first === second ? 1 : first! / second!)));
+  rows.push({ name, values: { own, other, ratio }, turns });
+}
+
+function cellsOf({ name, values: { own, other, ratio } }: Row): string[] {
+  return [name, own.toFixed(0), other.toFixed(0), ratio.toFixed(2)];
 }
 
 function textOf(figures: Figures): string {

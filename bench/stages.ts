@@ -1,13 +1,14 @@
 /**
- * Shows where a validator's time goes: `npm run build && npm run bench:stages -- [--cold RATE] [--loaded RATE] [--build FOLDER]`. Four validators
- * run under the profiler. It prints the longest tasks of their main threads after a start and under load, and then the CPU time of a record
- * at full load, stage by stage. It needs Linux.
+ * Shows where a validator's time goes: `npm run build && npm run bench:stages -- [--cold RATE] [--loaded RATE] [--build FOLDER] [--json FILE]`.
+ * Four validators run under the profiler. It prints the longest tasks of their main threads after a start and under load, and then the CPU
+ * time of a record at full load, stage by stage. It needs Linux.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { report } from '../src/bench/report.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { RecordsClient } from './consensus/records/load.ts';
 import { RecordsNetwork } from './consensus/records/network.ts';
@@ -19,11 +20,14 @@ const WARM_RECORDS = 30_000;
 const MEASURED_RECORDS = 80_000;
 const LONGEST_TASKS = 8;
 
+type Stage = readonly [name: string, us: number];
+
 const { values: options } = parseArgs({
   options: {
     build: { type: 'string', default: THIS_BUILD },
     cold: { type: 'string', default: '1500' },
     loaded: { type: 'string', default: '2400' },
+    json: { type: 'string' },
   },
 });
 const folder = mkdtempSync(join(tmpdir(), 'pq-profiles-'));
@@ -39,9 +43,8 @@ try {
   const tasksIn = (period: Period): Task[] => profiles.flatMap((profile) => tasksOf(profile, period));
   printLongest(`after the start, at ${options.cold}/s`, cold, tasksIn(cold));
   printLongest(`warm, at ${options.loaded}/s`, loaded, tasksIn(loaded));
-  const rows = sharesOf(tasksIn(full)).map(([stage, share]) => [stage, (share * mainUs).toFixed(1)]);
-  rows.push(['other threads, with the profiler', (wholeUs - mainUs).toFixed(1)], ['all', wholeUs.toFixed(1)]);
-  console.log(`\n${table(['stage', 'µs for a record'], rows).join('\n')}`);
+  const stages = sharesOf(tasksIn(full)).map(([stage, share]): Stage => [stage, share * mainUs]);
+  printStages([...stages, ['other threads, with the profiler', wholeUs - mainUs], ['all', wholeUs]]);
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
@@ -75,4 +78,12 @@ function printLongest(when: string, { fromUs }: Period, tasks: readonly Task[]):
     return [`${stage} (${Math.round(100 * share)} %)`, atSeconds.toFixed(1), (task.us / 1000).toFixed(0)];
   });
   console.log(`\n${table([`longest tasks ${when}`, 'second', 'ms'], rows).join('\n')}`);
+}
+
+function printStages(stages: readonly Stage[]): void {
+  const cells = stages.map(([name, us]) => [name, us.toFixed(1)]);
+  console.log(`\n${table(['stage', 'µs for a record'], cells).join('\n')}`);
+  if (options.json === undefined) return;
+  const rows = stages.map(([name, us]) => ({ name, unit: 'µs for a record', values: { us } }));
+  writeFileSync(options.json, `${JSON.stringify({ ...report([]), rows }, null, 2)}\n`);
 }
