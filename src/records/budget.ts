@@ -3,6 +3,11 @@ import { inspect } from 'node:util';
 
 /** Owner of the work that does not come from a validator's proposals. */
 export const OPERATOR = -1;
+/**
+ * Owner of the work that repeats a vote for a review. Its failures are not reported: either the vote has reported them, or this validator
+ * was away and lacks the windows of that time.
+ */
+export const REPEATED_VOTE = -2;
 
 /** Why a model or module has no answer on one proposal. */
 export interface Failure {

@@ -316,6 +316,20 @@ test('a member that has been away checks its vetoes only after it has caught up'
   await expect.poll(async () => (await own.getReview(id)).finding, SOON).toMatchObject({ answer: 'APPROVE' });
 });
 
+test('a member does not warn of its rules when it reviews a record that was decided in its absence', async () => {
+  const { network, logs } = await start({
+    review: { card: {} },
+    rules: { card: [{ when: 'spent > 1000', verdict: 'reject' }] },
+  });
+  await network.stop(0);
+  const { id } = await network.node(1).propose(card('missed', { doubt: true }));
+  await network.restart(0);
+  const isForPerson = async () =>
+    (await network.node(0).listReviews({ unanswered: true })).cases.map((each) => each.id);
+  await expect.poll(isForPerson, SOON).toEqual([id]);
+  expect(logs.filter(({ code }) => code === 'MODEL_PROBLEM')).toEqual([]);
+});
+
 test('a member without a quorum refuses a record whose veto reads windows, and takes it again afterwards', async () => {
   const { network } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
   for (const index of [2, 3]) await network.stop(index);

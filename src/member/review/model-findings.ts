@@ -7,7 +7,7 @@ import { isPqError } from '../../errors.ts';
 import type { ArchiveReader } from '../../node/archive/reader.ts';
 import type { Clock } from '../../node/clock.ts';
 import { recordData } from '../../node/drive/described.ts';
-import { OPERATOR } from '../../records/budget.ts';
+import { OPERATOR, REPEATED_VOTE } from '../../records/budget.ts';
 import { needsPerson } from '../../records/rules/rulebook.ts';
 import type { AsJudged } from '../windows/windows.ts';
 import type { Case, Finding } from './case-book.ts';
@@ -92,7 +92,7 @@ export class ModelFindings {
       const opinion = await models.opine(
         [this.#parts.asJudged(decision, recordData(record))],
         models.config.timeoutPhase,
-        OPERATOR,
+        isSlow ? OPERATOR : REPEATED_VOTE,
       );
       if (!isWanted(open)) return;
       if (
