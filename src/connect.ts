@@ -5,7 +5,9 @@
 
 import { AnswerVerifier } from './client/http/answer-verifier.ts';
 import { Connection } from './client/http/connection.ts';
+import { DEFAULT_TIMEOUT_MS } from './client/http/decisions.ts';
 import { type Fetch, HttpNode } from './client/http/http-node.ts';
+import { despiteStart } from './client/http/overload.ts';
 import { PqError } from './errors.ts';
 import { type OpenOptions, openKernels } from './kernels/open.ts';
 import type { Genesis } from './protocol/committee/genesis.ts';
@@ -86,7 +88,7 @@ export interface ConnectOptions extends OpenOptions {
  * connection asks the next one with the same proposal, so nothing is decided twice.
  *
  * Throws `API_URL`, `GENESIS_…`, `API_UNREACHABLE` when no node answers, and `CLIENT_OTHER_CHAIN` when the nodes belong to another
- * network than `genesis`.
+ * network than `genesis`. If the nodes are starting, it waits for 30 seconds, and then throws `NODE_STARTING`.
  *
  * @example
  * const network = await connect(['http://127.0.0.1:8101', 'http://127.0.0.1:8102']);
@@ -110,7 +112,7 @@ export async function connect(urls: string | readonly string[], options: Connect
   const verifier =
     options.genesis === undefined ? null : new AnswerVerifier(kernels, options.genesis, options.checkpoint);
   const connection = new Connection(nodes, kernels, verifier, options.genesis as Genesis | undefined, options.failover);
-  const { chainId } = await connection.status();
+  const { chainId } = await despiteStart(DEFAULT_TIMEOUT_MS, undefined, () => connection.status());
   if (verifier !== null && verifier.chainId !== chainId) {
     const message = 'These nodes belong to another network than the genesis document: check the URLs and the document.';
     throw new PqError('CLIENT_OTHER_CHAIN', message, { chainId, expected: verifier.chainId });

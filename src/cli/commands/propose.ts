@@ -94,7 +94,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const out = options.out === undefined || options.out === '-' ? undefined : new OutputFile(options.out, file);
   const target = await findTarget(options);
   const models = options.model === undefined ? await readingsOf(target.models, say) : [await readingOf(options.model)];
-  const told = await askForReadings(target.nodes);
+  const told = await askForReadings(target.nodes, 1000 * options.wait, signal);
   if (isPqError(told.error, 'API_TOKEN')) throw told.error;
   const records = await readRecords(file, options, { models, nodes: told.nodes, terms: told.terms }, say);
   await out?.recover();

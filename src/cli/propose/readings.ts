@@ -1,6 +1,7 @@
 /** Finds out which fields the models of a network read: from their files, and from the nodes. */
 
 import type { HttpNode } from '../../client/http/http-node.ts';
+import { despiteStart } from '../../client/http/overload.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Column } from '../../records/column.ts';
 import type { Field } from '../../records/fields.ts';
@@ -68,11 +69,11 @@ export interface Told {
   readonly error: unknown;
 }
 
-/** Asks all nodes. Throws only `SCHEMA_INVALID`. */
-export async function askForReadings(nodes: readonly HttpNode[]): Promise<Told> {
+/** Asks all nodes. If the first one is starting, it gets `startMs` to finish, because only it applies its vetoes. Throws only `SCHEMA_INVALID`. */
+export async function askForReadings(nodes: readonly HttpNode[], startMs = 0, signal?: AbortSignal): Promise<Told> {
   const asked = await Promise.allSettled(
-    nodes.map(async (node) => {
-      const answer = await node.get('/v1/kinds');
+    nodes.map(async (node, i) => {
+      const answer = await despiteStart(i === 0 ? startMs : 0, signal, () => node.get('/v1/kinds'));
       return { readings: readingsIn(answer, node.url), entries: answer as JsonKind[] };
     }),
   );

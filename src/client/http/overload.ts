@@ -1,4 +1,4 @@
-/** Waiting for a node that refuses records because of load. */
+/** Waiting for a node that refuses calls because of load, or because it is starting. */
 
 import { isRetried } from '../../codes.ts';
 import { isPqError } from '../../errors.ts';
@@ -42,17 +42,36 @@ export function pause(repeated: number, signal: AbortSignal | undefined, random 
 }
 
 /** Repeats `call` while it is refused because of load, for `timeoutMs` and at least {@link TRY_MS}. It gets the rest of `timeoutMs`. */
-export async function despiteOverload<Result>(
+export function despiteOverload<Result>(
   timeoutMs: number,
   signal: AbortSignal | undefined,
   call: (leftMs: number) => Promise<Result>,
 ): Promise<Result> {
+  const callWithRest = (passedMs: number): Promise<Result> => call(Math.max(0, timeoutMs - passedMs));
+  return despite(isOverload, Math.max(timeoutMs, TRY_MS), signal, callWithRest);
+}
+
+/** Repeats `call` for `timeoutMs` while the node answers that it is starting. Its port opens before it has read its store. */
+export function despiteStart<Result>(
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+  call: () => Promise<Result>,
+): Promise<Result> {
+  return despite((error) => isPqError(error, 'NODE_STARTING'), timeoutMs, signal, call);
+}
+
+async function despite<Result>(
+  isPassing: (error: unknown) => boolean,
+  limitMs: number,
+  signal: AbortSignal | undefined,
+  call: (passedMs: number) => Promise<Result>,
+): Promise<Result> {
   const startedMs = performance.now();
   for (let repeated = 0; ; repeated++) {
     try {
-      return await call(Math.max(0, timeoutMs - Math.floor(performance.now() - startedMs)));
+      return await call(Math.floor(performance.now() - startedMs));
     } catch (error) {
-      if (!isOverload(error) || performance.now() - startedMs >= Math.max(timeoutMs, TRY_MS)) throw error;
+      if (!isPassing(error) || performance.now() - startedMs >= limitMs) throw error;
       await pause(repeated, signal);
     }
   }

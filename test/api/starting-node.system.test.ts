@@ -1,0 +1,58 @@
+/** A node opens its port before it has read its store, and answers NODE_STARTING until then. */
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { runPropose } from '../../src/cli/commands/propose.ts';
+import { Terminal } from '../../src/cli/ui/terminal.ts';
+import { connect } from '../../src/index.ts';
+import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { testApi } from './calls.ts';
+
+let network: TestNetwork;
+
+beforeAll(async () => {
+  network = await startTestNetwork({ consensus: 3, validators: 1, api: true, judge: () => 'approve', log: () => {} });
+});
+afterAll(() => network?.stop());
+
+/** Passes the first `calls` requests to an API without a node, and the later ones to the network. */
+async function startingFor(calls) {
+  const starting = await testApi();
+  let left = calls;
+  const server = createServer(async (request, response) => {
+    const { method, url } = request;
+    const body = method === 'GET' ? undefined : Buffer.concat(await Array.fromAsync(request));
+    const base = left-- > 0 ? starting.url : network.urls[0];
+    const answer = await fetch(base + url, { method, body, headers: { 'content-type': 'application/json' } });
+    response.writeHead(answer.status, { 'content-type': 'application/json' }).end(await answer.text());
+  });
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => server.close().closeAllConnections());
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+async function propose(api, wait) {
+  const file = join(temporaryDirectory(), 'loans.csv');
+  writeFileSync(file, 'amount\n5\n');
+  let printed = '';
+  const terminal = new Terminal({ write: () => {} }, {});
+  const around = { terminal, signal: new AbortController().signal, print: (part) => (printed += part) };
+  await runPropose(file, { api: [api], kind: 'loan', wait }, around);
+  return printed;
+}
+
+test('connect waits for a node that is starting', async () => {
+  const connection = await connect(await startingFor(3));
+  expect((await connection.propose({ kind: 'loan', data: { amount: 5 } })).act).toBe('YES');
+});
+
+test('pq propose waits for a node that is starting', async () => {
+  expect(await propose(await startingFor(3), 60)).toContain('APPROVED');
+});
+
+test('pq propose ends with NODE_STARTING when the node has not started within --wait', async () => {
+  const { url } = await testApi();
+  await expect(propose(url, 1)).rejects.toMatchObject({ code: 'NODE_STARTING' });
+});
