@@ -28,8 +28,6 @@ const DRAW_MS = 480;
 const SLOW = 2;
 /** With a shorter pause between them, messages belong together and are drawn at once. */
 const PAUSE_MS = 60;
-/** The chain names of development networks begin with this. */
-const DEVELOPMENT = 'photon-quasar-devnet-';
 
 const still = matchMedia('(prefers-reduced-motion: reduce)');
 const dark = matchMedia('(prefers-color-scheme: dark)');
@@ -93,7 +91,7 @@ function scopeText({ client, scope, kinds }) {
 
 function navigate() {
   if (network === null) return;
-  const isDevelopment = network.hello.chainName.startsWith(DEVELOPMENT);
+  const { isDevelopment } = network;
   byId('try').hidden = !isDevelopment;
   const title = showRoute({ proofs, isDevelopment });
   document.title = `${title === undefined ? '' : `${title} · `}${network.self} · photon-quasar`;

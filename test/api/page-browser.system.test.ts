@@ -185,7 +185,17 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     expect(await text(page, '#models-title')).toBe('Do the models agree?');
   });
 
+  it('names no change of the committee after a restart, and offers to try a record', async () => {
+    await network.propose({ kind: 'loan', data: { verdict: 'approve' } });
+    await network.restart(0);
+    const page = await open();
+    await expect.poll(() => text(page, '#nothing'), SOON).toContain('No recent decision to show');
+    await page.click('#nothing a');
+    await expect.poll(() => text(page, '#route'), SOON).toContain('Try a record');
+  });
+
   it('says who is away, that there is no quorum, and that its node is gone', async () => {
+    await network.propose({ kind: 'loan', data: { verdict: 'approve' } });
     const page = await open();
     await network.stop(3);
     await expect.poll(() => text(page, '#status'), SOON).toContain('Working without node-4');

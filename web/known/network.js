@@ -6,6 +6,8 @@ const MAX_ROUNDS = 500;
 const MAX_PROPOSALS = 1500;
 const MAX_FINAL = 200;
 const MAX_LEARNED = 200;
+/** The chain names of development networks begin with this. */
+const DEVELOPMENT = 'photon-quasar-devnet-';
 
 /** True if the hex number `set` has the bit of this validator. */
 export function has(set, validator) {
@@ -47,6 +49,10 @@ export class Network {
     /** States of shared models, oldest first. */
     this.learned = [];
     this.lastBlockMs = Number.NEGATIVE_INFINITY;
+  }
+
+  get isDevelopment() {
+    return this.hello.chainName.startsWith(DEVELOPMENT);
   }
 
   get self() {

@@ -44,7 +44,7 @@ export class Lens {
     if (this.#story === null || this.#isOver()) this.show(this.#choose());
     byId('nothing').hidden = this.#story !== null;
     for (const id of ['subject', 'graph', 'steps', 'transport']) byId(id).hidden = this.#story === null;
-    if (this.#story === null) put(byId('nothing'), nothingText(this.#network.hello));
+    if (this.#story === null) put(byId('nothing'), nothingText(this.#network));
     else this.#title();
   }
 
@@ -192,11 +192,10 @@ function ballot(vote) {
   return html`<li class="ballot v-${vote.verdict}"><div><b><span>${sign} <span class="word">${word}</span></span><span>${isSure && percent(vote.sure)}</span></b>${meter}</div></li>`;
 }
 
-/** `decidedBefore`: the number of decisions before the committee changed. The page does not show them. */
-function nothingText({ decidedBefore }) {
-  const record = '{"record":{"kind":"order","data":{"origin":"app.uniswap.org","amount":50}}}';
-  const call = new URL('pq.v1.Decisions/Propose', location.href);
-  const title = decidedBefore === 0 ? 'Nothing has been proposed yet' : 'Nothing is being proposed now';
-  const before = decidedBefore > 0 && `${decidedBefore} were decided before the committee changed.`;
-  return html`<b>${title}</b><p>${before} Propose something, and see how it is decided:</p><code>curl ${call.href} --json '${record}'</code>`;
+/** The page lacks the blocks of decisions from before a restart or a new committee, and cannot draw those that took many rounds. */
+function nothingText({ hello, decided, isDevelopment }) {
+  const isUnused = hello.decidedBefore === 0 && Object.values(decided).every((count) => count === 0);
+  const title = isUnused ? 'Nothing has been proposed yet' : 'No recent decision to show';
+  const how = isDevelopment ? html`<a href="#/try">Try a record</a>` : html`Send records with <code>pq propose</code>`;
+  return html`<b>${title}</b><p>${how}, and see the five phases here.</p>`;
 }

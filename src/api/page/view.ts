@@ -17,7 +17,7 @@ interface Hello extends Pick<NodeStatus, 'chainId' | 'version' | 'epoch' | 'quor
   /** Place of this node in the committee; null if it is no member. */
   readonly self: number | null;
   readonly validators: NodeStatus['members'];
-  /** Proposals of clients that this node saw decided before: in earlier epochs, since its start. */
+  /** Decisions that this node has executed before this message, also those that it repeated at its start. */
   readonly decidedBefore: number;
   /** Present if the reader sees only some records. Its view begins when it connects. */
   readonly reader?: Pick<Submitter, 'client' | 'scope' | 'kinds'>;
