@@ -33,14 +33,15 @@ async function startingFor(calls) {
   return `http://127.0.0.1:${server.address().port}`;
 }
 
-async function propose(api, wait) {
+async function propose(api, options) {
   const file = join(temporaryDirectory(), 'loans.csv');
   writeFileSync(file, 'amount\n5\n');
   let printed = '';
-  const terminal = new Terminal({ write: () => {} }, {});
+  let said = '';
+  const terminal = new Terminal({ write: (part) => (said += part) }, {});
   const around = { terminal, signal: new AbortController().signal, print: (part) => (printed += part) };
-  await runPropose(file, { api: [api], kind: 'loan', wait }, around);
-  return printed;
+  await runPropose(file, { api: [api], wait: 60, ...options }, around);
+  return { printed, said };
 }
 
 test('connect waits for a node that is starting', async () => {
@@ -48,11 +49,19 @@ test('connect waits for a node that is starting', async () => {
   expect((await connection.propose({ kind: 'loan', data: { amount: 5 } })).act).toBe('YES');
 });
 
-test('pq propose waits for a node that is starting', async () => {
-  expect(await propose(await startingFor(3), 60)).toContain('APPROVED');
+test('pq propose waits for a node that is starting, and says so once', async () => {
+  const { printed, said } = await propose(await startingFor(3), { kind: 'loan' });
+  expect(printed).toContain('APPROVED');
+  expect(said.match(/is starting/g)).toHaveLength(1);
 });
 
 test('pq propose ends with NODE_STARTING when the node has not started within --wait', async () => {
   const { url } = await testApi();
-  await expect(propose(url, 1)).rejects.toMatchObject({ code: 'NODE_STARTING' });
+  await expect(propose(url, { wait: 1 })).rejects.toMatchObject({ code: 'NODE_STARTING' });
+});
+
+test('pq propose without --kind names the node that is down, and does not ask for a kind', async () => {
+  const api = await testApi();
+  await api.close();
+  await expect(propose(api.url)).rejects.toMatchObject({ code: 'API_UNREACHABLE' });
 });

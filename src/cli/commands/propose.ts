@@ -22,10 +22,10 @@ import { COLUMNS_WITH_REASONS, OutputFile, printedOutput } from '../propose/outp
 import {
   askForReadings,
   hideCellsFor,
-  type KindTerms,
   type Reading,
   readingOf,
   readingsOf,
+  type Told,
   willNotTell,
 } from '../propose/readings.ts';
 import { RowReasons } from '../propose/reasons.ts';
@@ -94,9 +94,9 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const out = options.out === undefined || options.out === '-' ? undefined : new OutputFile(options.out, file);
   const target = await findTarget(options);
   const models = options.model === undefined ? await readingsOf(target.models, say) : [await readingOf(options.model)];
-  const told = await askForReadings(target.nodes, 1000 * options.wait, signal);
+  const told = await askForReadings(target.nodes, { waitMs: 1000 * options.wait, signal, say });
   if (isPqError(told.error, 'API_TOKEN')) throw told.error;
-  const records = await readRecords(file, options, { models, nodes: told.nodes, terms: told.terms }, say);
+  const records = await readRecords(file, options, { ...told, models }, say);
   await out?.recover();
   await out?.requireOf(records);
   const network = await networkFor(await reachTarget(target), records.kinds, say);
@@ -149,18 +149,16 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   }
 }
 
-interface Known {
+interface Known extends Told {
   /** The user's own model files. They choose the kind first, because a node may also have models for other tables. */
   readonly models: readonly Reading[];
-  readonly nodes: readonly (readonly Reading[])[];
-  readonly terms: ReadonlyMap<string, KindTerms>;
 }
 
-/** Throws `USAGE_KIND`, `RECORD_FIELD`, and the errors of the table and its rows. */
+/** Throws `USAGE_KIND`, `RECORD_FIELD`, and the errors of the nodes, the table and its rows. */
 async function readRecords(
   file: string,
   options: ProposeOptions,
-  { models, nodes, terms }: Known,
+  { models, nodes, terms, error }: Known,
   say: (text: string) => void,
 ): Promise<TableRecords> {
   const { key, sheet, label = DEFAULT_LABEL } = options;
@@ -236,6 +234,8 @@ async function readRecords(
   if (kind === undefined && !hasKinds && isAnyKind)
     say(`The records get the kind ${DEFAULT_KIND}: --kind names another one.`);
   else if (kind === undefined && !hasKinds) {
+    // A node that answers might have told the kind.
+    if (error !== undefined && !willNotTell(error)) throw error;
     const advice =
       masked.length === 0 ? 'loan.' : `${masked[0]}. All members read the records of a kind without a mask.`;
     throw new UsageError(

@@ -69,11 +69,18 @@ export interface Told {
   readonly error: unknown;
 }
 
-/** Asks all nodes. If the first one is starting, it gets `startMs` to finish, because only it applies its vetoes. Throws only `SCHEMA_INVALID`. */
-export async function askForReadings(nodes: readonly HttpNode[], startMs = 0, signal?: AbortSignal): Promise<Told> {
+/** How a command waits for a node that is starting. */
+interface Patience {
+  readonly waitMs: number;
+  readonly signal: AbortSignal;
+  readonly say: (text: string) => void;
+}
+
+/** Asks all nodes. With `patience`, it waits for the start of the first one, because no other applies its vetoes. Throws only `SCHEMA_INVALID`. */
+export async function askForReadings(nodes: readonly HttpNode[], patience?: Patience): Promise<Told> {
   const asked = await Promise.allSettled(
     nodes.map(async (node, i) => {
-      const answer = await despiteStart(i === 0 ? startMs : 0, signal, () => node.get('/v1/kinds'));
+      const answer = await kindsAt(node, i === 0 ? patience : undefined);
       return { readings: readingsIn(answer, node.url), entries: answer as JsonKind[] };
     }),
   );
@@ -85,6 +92,17 @@ export async function askForReadings(nodes: readonly HttpNode[], startMs = 0, si
     nodes: answers.map(({ readings }) => readings),
     error: answers.length > 0 ? undefined : (errors.find(willNotTell) ?? errors[0]),
   };
+}
+
+async function kindsAt(node: HttpNode, patience: Patience | undefined): Promise<unknown> {
+  const ask = (): Promise<unknown> => node.get('/v1/kinds');
+  try {
+    return await ask();
+  } catch (error) {
+    if (patience === undefined || !isPqError(error, 'NODE_STARTING')) throw error;
+    patience.say(`Waiting for ${node.url}, which is starting.`);
+    return despiteStart(patience.waitMs, patience.signal, ask);
+  }
 }
 
 /** True if asking again is of no use: an earlier release tells only clients with the role `read`, and a proxy may pass on only the methods. */
