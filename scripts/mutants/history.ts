@@ -18,13 +18,6 @@ export const SIMULATED_HISTORY_MUTANTS: readonly SimulatedMutant[] = [
     scenario: 'damage-alone',
   },
   {
-    name: 'wanted: a repair drops the names of clients',
-    file: 'node/archive/rewrite.ts',
-    from: "own?.note.client ?? ''",
-    to: "''",
-    scenario: 'damage-alone',
-  },
-  {
     name: 'wanted: the votes before a snapshot count as known',
     file: 'node/archive/commit-rows.ts',
     from: 'lacksRecord || lacksVotes ? 0',
@@ -43,6 +36,13 @@ export const SIMULATED_HISTORY_MUTANTS: readonly SimulatedMutant[] = [
 const WANTED = { tests: ['node/archive/wanted'] };
 
 export const HISTORY_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'wanted: a repair drops the names of clients',
+    file: 'node/archive/rewrite.ts',
+    from: "own?.note.client ?? ''",
+    to: "''",
+    tests: ['node/archive/wanted'],
+  },
   {
     name: 'wanted: the only keeper of a copy can leave out a decision',
     file: 'node/archive/certified-fetcher.ts',
