@@ -58,7 +58,7 @@ export interface AggregatorKernel {
   readonly codeBytes: number;
   /**
    * Robust aggregate of `gradients`, of which at most `faulty` are hostile: adaptive robust clipping, nearest-neighbour mixing,
-   * coordinate-wise trimmed mean (docs/wasm.md). The result depends on the order of the gradients, so all members must use the
+   * coordinate-wise trimmed mean (`assembly/aggregate.ts`). The result depends on the order of the gradients, so all members must use the
    * same order. Throws `LEARN_TOO_FEW` unless there are more than 2 · faulty gradients: no method is robust with fewer.
    */
   aggregate(gradients: readonly Float32Array[], faulty: number): Float32Array;
