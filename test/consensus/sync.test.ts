@@ -93,6 +93,21 @@ describe('commit sync', () => {
     expectDigests(consensus, last);
   });
 
+  test('does not wait for its own block that it signs again after a restart', () => {
+    const ordered = history.commits.slice(0, 32).flatMap(({ refs }) => refs);
+    const own = history.block(ordered.findLast(({ author }) => author === 0));
+    const consensus = driver();
+    consensus.start(recordOf(own), own);
+    consensus.connect(1, 2, 3);
+    for (const peer of [1, 2, 3]) report(consensus, peer);
+    reply(consensus);
+    expect(askedBlocks(consensus).refs).toContainEqual(own.ref);
+    const { to, refs } = askedBlocks(consensus);
+    consensus.seal();
+    for (const ref of refs) consensus.tell(to, { kind: 'blockReply', bytes: history.block(ref).bytes });
+    expect(consensus.events('synced').map(({ index }) => index)).toEqual([32]);
+  });
+
   test.each([
     ['near', 2],
     ['far', 1000],
