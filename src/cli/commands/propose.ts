@@ -234,7 +234,7 @@ async function readRecords(
   if (kind === undefined && !hasKinds && isAnyKind)
     say(`The records get the kind ${DEFAULT_KIND}: --kind names another one.`);
   else if (kind === undefined && !hasKinds) {
-    // A node that answers might have told the kind.
+    // The kind is usually known from the node, so the node's failure is the real cause.
     if (error !== undefined && !willNotTell(error)) throw error;
     const advice =
       masked.length === 0 ? 'loan.' : `${masked[0]}. All members read the records of a kind without a mask.`;

@@ -70,17 +70,17 @@ export interface Told {
 }
 
 /** How a command waits for a node that is starting. */
-interface Patience {
+interface StartWait {
   readonly waitMs: number;
   readonly signal: AbortSignal;
   readonly say: (text: string) => void;
 }
 
-/** Asks all nodes. With `patience`, it waits for the start of the first one, because no other applies its vetoes. Throws only `SCHEMA_INVALID`. */
-export async function askForReadings(nodes: readonly HttpNode[], patience?: Patience): Promise<Told> {
+/** Asks all nodes. With `startWait`, it waits for the start of the first one, because no other applies its vetoes. Throws only `SCHEMA_INVALID`. */
+export async function askForReadings(nodes: readonly HttpNode[], startWait?: StartWait): Promise<Told> {
   const asked = await Promise.allSettled(
     nodes.map(async (node, i) => {
-      const answer = await kindsAt(node, i === 0 ? patience : undefined);
+      const answer = await kindsAt(node, i === 0 ? startWait : undefined);
       return { readings: readingsIn(answer, node.url), entries: answer as JsonKind[] };
     }),
   );
@@ -94,14 +94,14 @@ export async function askForReadings(nodes: readonly HttpNode[], patience?: Pati
   };
 }
 
-async function kindsAt(node: HttpNode, patience: Patience | undefined): Promise<unknown> {
+async function kindsAt(node: HttpNode, startWait: StartWait | undefined): Promise<unknown> {
   const ask = (): Promise<unknown> => node.get('/v1/kinds');
   try {
     return await ask();
   } catch (error) {
-    if (patience === undefined || !isPqError(error, 'NODE_STARTING')) throw error;
-    patience.say(`Waiting for ${node.url}, which is starting.`);
-    return despiteStart(patience.waitMs, patience.signal, ask);
+    if (startWait === undefined || !isPqError(error, 'NODE_STARTING')) throw error;
+    startWait.say(`Waiting for ${node.url}, which is starting.`);
+    return despiteStart(startWait.waitMs, startWait.signal, ask);
   }
 }
 
