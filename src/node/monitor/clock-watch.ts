@@ -27,6 +27,8 @@ const MAX_OWN_BLOCKS = 64;
 interface Bounds {
   readonly leastMs: number;
   readonly mostMs: number;
+  /** The monotonic time of the newest own block that the validator has linked. */
+  readonly aliveMs: number;
 }
 
 export interface ClockWatchParts {
@@ -94,6 +96,11 @@ export class ClockWatch {
     return stake;
   }
 
+  /** A monotonic time at which a validator still ran. The arrival of its block shows none, because a block can come long after a stop. */
+  aliveMsOf(author: AuthorIndex): number {
+    return this.#bounds.get(author)?.aliveMs ?? Number.NEGATIVE_INFINITY;
+  }
+
   forget(): void {
     this.#bounds.clear();
     this.#madeMs = new BoundedMap(MAX_OWN_BLOCKS);
@@ -150,7 +157,8 @@ export class ClockWatch {
     const madeMs = linked && this.#madeMs.get(linked.round);
     const knownMs = this.#bounds.get(ref.author)?.mostMs ?? Number.POSITIVE_INFINITY;
     const mostMs = madeMs === undefined ? knownMs : header.timestampMs - madeMs;
-    this.#bounds.set(ref.author, { leastMs: header.timestampMs - clock.now(), mostMs });
+    const aliveMs = madeMs ?? this.aliveMsOf(ref.author);
+    this.#bounds.set(ref.author, { leastMs: header.timestampMs - clock.now(), mostMs, aliveMs });
   }
 
   /** The clock is wrong if more than f of the stake says so, and more than agrees with it. So liars alone cannot make a node refuse. */

@@ -14,7 +14,7 @@ const STATED_WITHIN_MS = 300_000;
 const ASK_AGAIN_MS = 2_000;
 /** After a smaller leap back, an expiry by the system clock may belong to a record that has just expired. Milliseconds. */
 export const SMALL_LEAP_MS = 600_000;
-/** A member that is not connected counts for this long after its last block, which others may have passed on. Milliseconds. */
+/** A member that is not connected counts for this long after it has made a block, which others may have passed on. Milliseconds. */
 const PRESENT_MS = 10_000;
 /** The state is stored this often, so that a crash or a backup does not look like a long stop. Milliseconds. */
 const KEEP_EVERY_MS = 240_000;
@@ -41,8 +41,8 @@ export class TimeWatch {
   /** Compares this node's clock with those of the others. */
   readonly peers: ClockWatch;
   readonly #parts: TimeWatchParts;
-  /** The time of each member's newest block, and the monotonic time at which it came. */
-  readonly #blocks = new Map<number, { readonly timeMs: number; readonly cameMs: number }>();
+  /** The time of each member's newest block. */
+  readonly #blockTimesMs = new Map<number, number>();
   /** The state that is on disk and in the log. */
   #noted: string | undefined;
   #keptMs = Number.NEGATIVE_INFINITY;
@@ -58,9 +58,8 @@ export class TimeWatch {
   record(event: ConsensusEvent): void {
     const { clock } = this.#parts;
     if (event.type === 'committed') clock.committed(event.timestampMs);
-    if (event.type === 'accepted')
-      this.#blocks.set(event.block.ref.author, { timeMs: event.block.header.timestampMs, cameMs: clock.now() });
-    if (event.type === 'epoch') this.#blocks.clear();
+    if (event.type === 'accepted') this.#blockTimesMs.set(event.block.ref.author, event.block.header.timestampMs);
+    if (event.type === 'epoch') this.#blockTimesMs.clear();
     if (event.type === 'certified') this.#note();
     // Blocks that follow commit time say nothing about clocks.
     if (clock.followsCommits) this.peers.forget();
@@ -192,7 +191,7 @@ export class TimeWatch {
   /** The clock of a member that is gone moves no commit time. Its last block must not add to the stake of a liar. */
   #isPresent(author: AuthorIndex): boolean {
     const { clock, signers } = this.#parts;
-    return clock.now() < (this.#blocks.get(author)?.cameMs ?? 0) + PRESENT_MS || signers().includes(author);
+    return clock.now() < this.peers.aliveMsOf(author) + PRESENT_MS || signers().includes(author);
   }
 
   /** True if the clocks of more than f of the stake have made this node's leap. One of them is honest then. */
@@ -207,7 +206,7 @@ export class TimeWatch {
   get #doesQuorumFollow(): boolean {
     const { clock, consensus } = this.#parts;
     const follows = (author: number): boolean =>
-      author === consensus.self || (this.#blocks.get(author)?.timeMs ?? 0) >= clock.commitMs - MAX_SKEW_MS;
+      author === consensus.self || (this.#blockTimesMs.get(author) ?? 0) >= clock.commitMs - MAX_SKEW_MS;
     const { validators, quorum } = consensus.committee;
     return validators.reduce((sum, { index, stake }) => sum + (follows(index) ? stake : 0), 0) >= quorum;
   }
