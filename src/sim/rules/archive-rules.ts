@@ -20,6 +20,16 @@ export function listedBy({ finder }: NodeService, query: DecisionQuery): FinalOu
   return outcomes;
 }
 
+/** The part of an answer that all validators share. In the `lost` commits, each may know the models of other votes. */
+function commonPartOf({ client: _, ...outcome }: FinalOutcome, lost: readonly WantedHistory[]): object {
+  if (!lost.some(({ first, last }) => first <= outcome.commit && outcome.commit <= last)) return outcome;
+  // Under pooled score, the entry itself has the confidence of each vote.
+  const votes = outcome.votes?.map(({ model: _, confidence, ...vote }) =>
+    outcome.reason === 'POOLED' ? { ...vote, confidence } : vote,
+  );
+  return { ...outcome, votes };
+}
+
 /**
  * Checks the archives when the network is quiet. None may want anything. Each must have every decision that it keeps once, in order, and
  * prove the first and the last one. All must give the same answers, except for the names of their clients.
@@ -39,7 +49,8 @@ export function checkArchives(invariants: Invariants, validators: readonly SimVa
     const { service }: { readonly service: NodeService } = node;
     const { history, commitIndex } = node.status();
     const { decisionsFrom } = history!;
-    const wanted = (history!.wanted ?? []).filter((each) => !isLostEverywhere(each));
+    const lost = (history!.wanted ?? []).filter(isLostEverywhere);
+    const wanted = (history!.wanted ?? []).filter((each) => !lost.includes(each));
     if (wanted.length > 0 && settings.damage !== undefined && settings.validators === 1) continue;
     if (wanted.length > 0) return fail(`wants ${JSON.stringify(wanted)}`);
     if (decisionsFrom > 1 && settings.history.keepDecisions === undefined) return fail('has deleted decisions');
@@ -51,7 +62,7 @@ export function checkArchives(invariants: Invariants, validators: readonly SimVa
     const time = settings.keepBodiesMs === null ? '' : ` in commit ${commitIndex}`;
     const shown = [
       ...decisions.map(({ cursor, entry }) => [`the entry ${cursor.commit} ${cursor.position}`, entry] as const),
-      ...listedBy(service, { attempts: true }).map(({ client: _, ...rest }) => [`${rest.id}${time}`, rest] as const),
+      ...listedBy(service, { attempts: true }).map((each) => [`${each.id}${time}`, commonPartOf(each, lost)] as const),
     ];
     for (const [name, value] of shown) {
       const text = JSON.stringify(value);
