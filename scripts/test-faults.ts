@@ -19,6 +19,14 @@ const SIZES = [4, 7];
 /** Proposals a second: what two cores carry beside the faults. */
 const PER_SECOND: Readonly<Record<number, number>> = { 4: 20, 7: 10 };
 const OTHERWISE_PER_SECOND = 5;
+/** A longer recovery is a stall. The slowest usual one, a restart among seven validators on two cores, takes half as long. */
+const MAX_RECOVERY_MS = 30_000;
+
+function requireNoStall({ goesOnMs, caughtUpMs, votesMs }: Row): void {
+  const longestMs = Math.max(goesOnMs ?? 0, caughtUpMs ?? 0, votesMs ?? 0);
+  if (longestMs > MAX_RECOVERY_MS)
+    throw new Error(`the recovery took ${Math.round(longestMs / 1000)} s, and may take ${MAX_RECOVERY_MS / 1000} s`);
+}
 
 async function main(): Promise<number> {
   const { values } = parseArgs({
@@ -44,7 +52,9 @@ async function main(): Promise<number> {
       const perSecond = PER_SECOND[validators] ?? OTHERWISE_PER_SECOND;
       console.log(`${scenario.name} ×${validators}: ${scenario.what}`);
       try {
-        rows.push(await runScenario(scenario, { validators, perSecond, folder, consensus }));
+        const row = await runScenario(scenario, { validators, perSecond, folder, consensus });
+        requireNoStall(row);
+        rows.push(row);
         rmSync(folder, { recursive: true });
       } catch (error) {
         failures.push(`${scenario.name} ×${validators}`);
