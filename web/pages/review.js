@@ -14,7 +14,7 @@ import { filledIn, linkTo, one, rulingOf, timeText, visible } from './parts.js';
 
 /** @type {Record<string, string>} */
 const SOURCES = {
-  VOTE: 'by its first vote',
+  VOTE: 'by its voting models or rules',
   MODEL: 'by its slow models',
   PERSON: 'by a person',
   VETO: 'because an approval was rejected',

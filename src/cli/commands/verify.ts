@@ -26,6 +26,7 @@ import { EXIT, type ExitCode } from '../exit.ts';
 import { readBounded } from '../files.ts';
 import { requireOneReading } from '../json-reading.ts';
 import { readCheckpoint, readGenesisToRead } from '../network.ts';
+import { ONLY_THIS_ID } from '../ui/answer.ts';
 import { confidence as sure } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -369,7 +370,8 @@ function printDecision(terminal: Terminal, answer: VerifiedAnswer): void {
   terminal.line(`  proposal    ${id}`);
   const execution = decision === 'APPROVED' ? `, execution ${receiptName(receipt)}` : '';
   terminal.line(`  decision    ${decision} (${reason}), confidence ${sure(confidence)}${execution}`);
-  terminal.line(`  act         ${act ?? 'not proved: the record is undecided, and a review may follow'}`);
+  const scope = copyOf === undefined ? '' : ONLY_THIS_ID;
+  terminal.line(`  act         ${act ?? 'not proved: the record is undecided, and a review may follow'}${scope}`);
   const text =
     record === undefined
       ? 'not in the file: compare the id with that of your record'

@@ -4,12 +4,17 @@ import type { Review } from '../../client/review.ts';
 
 /** The fields that these lines show. */
 const SHOWN = /^(?:act|winner|copyOf|review(?:\..*)?)$/;
+/** Follows the `NO` of a copy, which would otherwise seem to contradict an approving ruling. */
+export const ONLY_THIS_ID = ': for this id only, because the record is approved under another one';
 const CAUSES = { DEADLINE: ' because the deadline had passed', OVERFLOW: ' because the queue was full' } as const;
 
 /** Lines of a name and a text. The texts may come from a node, so make them harmless. */
 export function answerLines(outcome: Outcome): [name: string, text: string][] {
   const { act, verified, review, winner, copyOf } = outcome;
-  const lines: [string, string][] = [['act', `${act}, ${checkOf(verified)}`]];
+  const scope = copyOf === undefined ? '' : ONLY_THIS_ID;
+  const lines: [string, string][] = [['act', `${act}, ${checkOf(verified)}${scope}`]];
+  if (copyOf !== undefined) lines.push(['copy of', `${copyOf}: the same record has its YES under that id`]);
+  else if (winner !== undefined) lines.push(['winner', `${winner} has the key`]);
   if (review !== undefined) lines.push(['review', reviewText(review)]);
   if (review?.state === 'CLOSED' && review.retryMs === undefined)
     lines.push(['ruling', 'none: see the other records under its key']);
@@ -23,8 +28,6 @@ export function answerLines(outcome: Outcome): [name: string, text: string][] {
   }
   if (review?.earlier !== undefined)
     lines.push(['earlier', `rejected by the ruling ${review.earlier}, and then reconsidered`]);
-  if (copyOf !== undefined) lines.push(['copy of', `${copyOf}: the same record has its YES under that id`]);
-  else if (winner !== undefined) lines.push(['winner', `${winner} has the key`]);
   const unchecked = uncheckedOf(outcome);
   if (unchecked.length > 0) lines.push(['unchecked', `${unchecked.join(', ')}: only the word of the node`]);
   return lines;

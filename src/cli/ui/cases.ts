@@ -8,7 +8,7 @@ import { harmless, shorten, type Terminal } from './terminal.ts';
 /** A longer record is cut in a list. */
 const MAX_LISTED_LENGTH = 100;
 const SOURCES: Readonly<Record<FindingSource, string>> = {
-  VOTE: 'by its first vote',
+  VOTE: 'by its voting models or rules',
   MODEL: 'by its slow models',
   PERSON: 'by a person',
   VETO: 'because an approval was rejected',
