@@ -37,6 +37,13 @@ const WANTED = { tests: ['node/archive/wanted'] };
 
 export const HISTORY_MUTANTS: readonly Mutant[] = [
   {
+    name: 'archive: its state is durable before the commits in the block log',
+    file: 'node/archive/archive.ts',
+    from: 'await syncCommits?.();',
+    to: '',
+    tests: ['node/archive/log-first'],
+  },
+  {
     name: 'wanted: a repair drops the names of clients',
     file: 'node/archive/rewrite.ts',
     from: "own?.note.client ?? ''",

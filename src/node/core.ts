@@ -368,6 +368,7 @@ export class NodeCore<Features extends FeatureHooks, Parts extends CoreParts> {
       channel: this.sessions.channel,
       committee: () => this.consensus.committee,
       committeeOf: (epoch) => this.committeeOf(epoch),
+      pooledKinds: pooledKindsOf(this.application.rules ?? {}),
       self: () => this.consensus.self,
       author: () => (this.isSigning ? this.consensus.self : null),
       authorOf: (peer) => (this.peerRules.follows(peer) ? this.consensus.authorsOf([peer])[0] : undefined),

@@ -31,7 +31,7 @@ function opened(name: string) {
   const disk = new ArchiveDirectory(join(folder, 'archive'));
   onTestFinished(() => disk.close());
   const archive = new Archive({ kernels, disk, log: (line) => expect.fail(line.message), onDamage: () => undefined });
-  const sources = { kernels, committeeOf: () => undefined, bodiesUpToMs: () => 0 };
+  const sources = { kernels, committeeOf: () => undefined, pooledKinds: new Set(), bodiesUpToMs: () => 0 };
   return { kernels, archive, reader: new ArchiveReader(archive, sources, () => archive.lastCommit) };
 }
 

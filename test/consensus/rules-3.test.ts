@@ -237,12 +237,8 @@ describe('an early vote', () => {
     expect([waitOf(27, true), waitOf(200, true), waitOf(200, false)]).toEqual([20, 50, 0]);
   });
 
-  test.each([
-    ['is in an archive that is copied from the block log, although it is ordered before its target', [0, 1, 2], 3],
-    ['is not in that copy if its commit does not open the target', [0], 0],
-  ])('%s', async (_, authors, ballots) => {
-    const voters = authors.map((author) => makeBlock(kernels, committee, 1, author, { votes: [makeVote(target.ref)] }));
-    const blocks = [...voters, target];
+  /** The rows that the archive copies from a log with one commit of these blocks. */
+  function copied(blocks, pooledKinds = new Set()) {
     const decisions = DecisionList.blank(1);
     decisions.put(0, target.payload.idOf(0), 'EXPIRED', 'TIMEOUT', 0);
     const stored = {
@@ -252,10 +248,24 @@ describe('an early vote', () => {
     };
     const block = (digest: Uint8Array) => blocks.find(({ ref }) => equalBytes(ref.digest, digest))?.bytes;
     const store = { firstCommitIndex: 1, commit: () => stored, block };
-    const rows = await new LogRows({ kernels, store, committeeOf: () => committee } as unknown as ArchiveContext).read(
-      1,
-    );
+    const context = { kernels, store, committeeOf: () => committee, pooledKinds };
+    return new LogRows(context as unknown as ArchiveContext).read(1);
+  }
+
+  test.each([
+    ['is in an archive that is copied from the block log, although it is ordered before its target', [0, 1, 2], 3],
+    ['is not in that copy if its commit does not open the target', [0], 0],
+  ])('%s', async (_, authors, ballots) => {
+    const voters = authors.map((author) => makeBlock(kernels, committee, 1, author, { votes: [makeVote(target.ref)] }));
+    const rows = await copied([...voters, target]);
     expect(Array.from(rows!.votes.ballots).filter(Boolean)).toHaveLength(ballots);
+  });
+
+  test('has its logit in that copy if the proposal is decided by pooled score', async () => {
+    const voter = makeBlock(kernels, committee, 1, 0, { votes: [makeVote(target.ref, [], [], [78])] });
+    const pooledKinds = new Set([target.payload.at(0).proposal.kind]);
+    const { votes } = await copied([voter, ...others, target], pooledKinds);
+    expect(votes.ballots[0]).toBe(OPINION.APPROVE * 2 ** 14 + 78);
   });
 
   test('counts in the track record although it is ordered before its target', () => {

@@ -60,6 +60,11 @@ export interface ArchiveParts {
   readonly hasRetention?: boolean;
   /** The commit of the newest snapshot. */
   readonly snapshotIndex?: number | undefined;
+  /**
+   * Makes the commits in the block log durable. The archive must not keep a commit that a power failure takes from the log, because a
+   * recovery from a disaster may put another commit in its place.
+   */
+  readonly syncCommits?: () => Promise<void>;
 }
 
 /** The commits in which a new file still lacks something. `keys`: its entries may not show them. */
@@ -445,11 +450,12 @@ export class Archive {
 
   async #sync(): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure.error;
-    const { disk } = this.#parts;
+    const { disk, syncCommits } = this.#parts;
     const closed = this.#closed.splice(0);
     const replaced = this.indexes.all.flatMap((index) => index.takeReplaced());
     writeNextState(disk, this.#state());
     await disk.sync();
+    await syncCommits?.();
     // A file has its final name only when it is whole, and before the state names a later file.
     for (const part of closed) {
       // If somebody has deleted the file, an empty one shows the damage.

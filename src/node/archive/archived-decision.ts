@@ -7,9 +7,9 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { encodeProposal, identifyOldProposals, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import { CONFIDENCE_MAX, isRecordKind, POOLED_RECORD_KIND } from '../../protocol/constants.ts';
+import { CONFIDENCE_MAX, isRecordKind } from '../../protocol/constants.ts';
 import { type ArchiveEntry, decodeEntry, verdictOfBallot } from '../../protocol/proofs/archive-entry.ts';
-import type { IdentifiedProposal } from '../../protocol/types.ts';
+import type { IdentifiedProposal, PooledKinds } from '../../protocol/types.ts';
 import type { Cursor, Note, Segment } from './segment.ts';
 import { confidenceOfLogit, type ValidatorVote } from './votes.ts';
 
@@ -21,6 +21,7 @@ export interface DecisionSources {
   readonly kernels: Kernels;
   /** Undefined where the node does not know the committee of an epoch. */
   readonly committeeOf: (epoch: number) => Pick<Committee, 'chainId' | 'validators'> | undefined;
+  readonly pooledKinds: PooledKinds;
   /** The bodies of records that were decided up to this commit time count as deleted. */
   readonly bodiesUpToMs: () => number;
   /** This node deletes its own bodies up to this time. It is earlier while the node's clock is behind commit time. */
@@ -126,11 +127,12 @@ export class ArchivedDecision {
   /** The votes that were counted. */
   get votes(): ValidatorVote[] {
     const { models, logits } = this.note;
+    const isPooled = this.#sources.pooledKinds.has(this.entry.proposalKind);
     return this.entry.ballots.flatMap((ballot, author) => {
       if (ballot === 0) return [];
       const counted = ballot % 2 ** BALLOT_CONFIDENCE_BITS;
-      // The ballot on a pooled record has the logit in place of the confidence.
-      const logit = this.entry.proposalKind === POOLED_RECORD_KIND ? counted : logits[author]! - 1;
+      // Under pooled score, the ballot has the logit in place of the confidence.
+      const logit = isPooled ? counted : logits[author]! - 1;
       const verdict = verdictOfBallot(ballot);
       const confidence = logit < 0 ? counted / CONFIDENCE_MAX : confidenceOfLogit(verdict, logit);
       return { validator: this.#nameOf(author), model: models[author]!, verdict, confidence };

@@ -48,10 +48,10 @@ const HAS_ARCHIVE = 'archive';
 type JobName = 'sync' | 'index' | 'look' | 'scrub' | 'copy' | 'fetch' | 'seal' | 'warn';
 
 export interface ArchivistParts
-  extends Pick<ArchiveContext, 'kernels' | 'clock' | 'log' | 'disk' | 'certificates' | 'committeeOf'>,
+  extends Pick<ArchiveContext, 'kernels' | 'clock' | 'log' | 'disk' | 'certificates' | 'committeeOf' | 'pooledKinds'>,
     SealsParts,
     Omit<PeersParts, 'channel'> {
-  readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta' | 'decision' | 'blocksFrom'>;
+  readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta' | 'decision' | 'blocksFrom' | 'sync'>;
   readonly channel: PeersParts['channel'] & Pick<PeerChannel, 'offer' | 'onAnnounced'>;
   /** The keys in the application's state; undefined in a chain without records. */
   readonly recordKeys: (() => RecordKeys | undefined) | undefined;
@@ -104,12 +104,14 @@ export class Archivist {
       ...parts,
       hasRetention: parts.keepDecisions !== 'all',
       onDamage: () => this.#wakeAll(),
+      syncCommits: () => parts.store.sync(true),
     });
     this.#archive = archive;
     this.#nowMs = (archive.openHead ?? archive.catalog.parts.at(-1))?.lastTimeMs ?? 0;
     const sources = {
       kernels,
       committeeOf: (epoch: number) => this.#committeeOf(epoch),
+      pooledKinds: parts.pooledKinds,
       bodiesUpToMs: () => this.#nowMs - keepBodiesMs,
       erasesUpToMs: () => this.#passedMs - keepBodiesMs,
     };

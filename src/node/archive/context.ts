@@ -1,6 +1,7 @@
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
+import type { PooledKinds } from '../../protocol/types.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
@@ -32,6 +33,7 @@ export interface ArchiveContext {
   readonly segmentCommits: number;
   /** Undefined for an epoch that this node has not reached. */
   readonly committeeOf: (epoch: number) => Committee | undefined;
+  readonly pooledKinds: PooledKinds;
   /** The bodies of records that were decided up to this commit time are deleted. */
   readonly bodiesUpToMs: () => number;
   /** This node deletes its own bodies up to this time. It is earlier while the node's clock is behind commit time. */

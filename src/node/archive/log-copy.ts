@@ -10,8 +10,7 @@ import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { fits } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import { POOLED_RECORD_KIND } from '../../protocol/constants.ts';
-import type { Block, IdentifiedProposal, Vote } from '../../protocol/types.ts';
+import type { Block, IdentifiedProposal, PooledKinds, Vote } from '../../protocol/types.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
 import { refsOf } from '../history/history-server.ts';
 import type { Lacking } from './archive.ts';
@@ -96,15 +95,15 @@ export class LogRows {
 
   constructor(context: ArchiveContext) {
     this.#context = context;
-    this.#copy = new LogCopy(context.kernels, context.store);
+    this.#copy = new LogCopy(context);
   }
 
   /** Undefined if the log lacks the commit. */
   async read(index: number): Promise<DecidedRows | undefined> {
-    const { kernels, store, jobs, committeeOf } = this.#context;
+    const { store, jobs, committeeOf } = this.#context;
     if (index < store.firstCommitIndex) return undefined;
     const from = Math.max(store.firstCommitIndex, index - EARLIER_COMMITS);
-    if (from > this.#index + 1) [this.#copy, this.#index] = [new LogCopy(kernels, store), from - 1];
+    if (from > this.#index + 1) [this.#copy, this.#index] = [new LogCopy(this.#context), from - 1];
     let rows: DecidedRows | undefined;
     while (this.#index < index) {
       if (this.#copy.readBytes >= STEP_BYTES) {
@@ -143,6 +142,7 @@ class LogCopy {
   readBytes = 0;
   readonly #kernels: Kernels;
   readonly #store: Pick<Store, 'block'>;
+  readonly #pooledKinds: PooledKinds;
   /** Proposals without a decision, by id. */
   readonly #open = new Map<string, Seen>();
   /** The ids in the blocks that have such proposals, by digest, oldest first. */
@@ -151,9 +151,10 @@ class LogCopy {
   readonly #deferred = new Map<string, number>();
   #epoch = 0;
 
-  constructor(kernels: Kernels, store: Pick<Store, 'block'>) {
+  constructor({ kernels, store, pooledKinds }: ArchiveContext) {
     this.#kernels = kernels;
     this.#store = store;
+    this.#pooledKinds = pooledKinds;
   }
 
   /** Reads the next commit. */
@@ -206,7 +207,7 @@ class LogCopy {
       const model = modelNameOf(header.modelId);
       for (const [i, id] of ids.entries()) {
         const seen = this.#open.get(id);
-        const ballot = seen && ballotOf(vote, i, seen.proposal.proposal.kind === POOLED_RECORD_KIND);
+        const ballot = seen && ballotOf(vote, i, this.#pooledKinds.has(seen.proposal.proposal.kind));
         if (!ballot || seen.votes.has(ref.author)) continue;
         seen.votes.set(ref.author, { ballot, model, logit: (vote.logits[i] ?? -1) + 1 });
       }

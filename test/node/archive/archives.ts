@@ -80,6 +80,8 @@ export class Member {
   executed = 0;
   /** Changes its answers to peers. */
   tamper = (_: Request, answer: Answer): Answer | Promise<Answer> => answer;
+  /** Resolves when its block log is durable. */
+  syncStore = () => Promise.resolve();
   options: Partial<ArchivistParts> = {};
   #life = new Life();
   readonly #network: Archives;
@@ -138,6 +140,7 @@ export class Member {
         },
         block: () => undefined,
         blocksFrom: () => this.blocks.values(),
+        sync: () => this.syncStore(),
         getMeta: (name) => this.meta.get(name),
         setMeta: (name, value) => void this.meta.set(name, value),
       },
@@ -157,6 +160,7 @@ export class Member {
       },
       committee: () => committee,
       committeeOf: (epoch) => (epoch === 0 ? committee : undefined),
+      pooledKinds: new Set(),
       self: () => self,
       author: () => self,
       authorOf: (peer) => peer,
