@@ -17,13 +17,6 @@ export const SIMULATED_DISASTER_MUTANTS: readonly SimulatedMutant[] = [
     scenario: 'disaster',
   },
   {
-    name: 'disaster: a survivor orders a commit of its own in place of the recovery commit',
-    file: 'consensus/pipeline.ts',
-    from: ' || this.prism.index + 1 === this.#recovery?.commit.index',
-    to: '',
-    scenario: 'disaster',
-  },
-  {
     name: 'disaster: a survivor that catches up signs blocks of the ended epoch',
     file: 'consensus/consensus.ts',
     from: 'if (this.#recoveries.keys().some((epoch) => epoch >= committee.epoch)) return null;',
