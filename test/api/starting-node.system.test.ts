@@ -40,7 +40,7 @@ async function propose(api, options) {
   let said = '';
   const terminal = new Terminal({ write: (part) => (said += part) }, {});
   const around = { terminal, signal: new AbortController().signal, print: (part) => (printed += part) };
-  await runPropose(file, { api: [api], wait: 60, ...options }, around);
+  await runPropose(file, { api: [api].flat(), wait: 60, ...options }, around);
   return { printed, said };
 }
 
@@ -53,6 +53,18 @@ test('pq propose waits for a node that is starting, and says so once', async () 
   const { printed, said } = await propose(await startingFor(3), { kind: 'loan' });
   expect(printed).toContain('APPROVED');
   expect(said.match(/is starting/g)).toHaveLength(1);
+});
+
+test.each([
+  ['before', (down, starting) => [down, starting]],
+  ['after', (down, starting) => [starting, down]],
+])('connect and pq propose wait for a starting node if a node %s it is down', async (_, urlsOf) => {
+  const down = await testApi();
+  await down.close();
+  const connection = await connect(urlsOf(down.url, await startingFor(3)));
+  expect((await connection.status()).validators).toBe(1);
+  const { printed } = await propose(urlsOf(down.url, await startingFor(3)), { kind: 'loan' });
+  expect(printed).toContain('APPROVED');
 });
 
 test('pq propose ends with NODE_STARTING when the node has not started within --wait', async () => {

@@ -76,14 +76,21 @@ interface StartWait {
   readonly say: (text: string) => void;
 }
 
-/** Asks all nodes. With `startWait`, it waits for the start of the first one, because no other applies its vetoes. Throws only `SCHEMA_INVALID`. */
+/** Asks all nodes. With `startWait`, it waits for a node that is starting and needed. Throws only `SCHEMA_INVALID`. */
 export async function askForReadings(nodes: readonly HttpNode[], startWait?: StartWait): Promise<Told> {
   const asked = await Promise.allSettled(
-    nodes.map(async (node, i) => {
-      const answer = await kindsAt(node, i === 0 ? startWait : undefined);
+    nodes.map(async (node) => {
+      const answer = await kindsAt(node);
       return { readings: readingsIn(answer, node.url), entries: answer as JsonKind[] };
     }),
   );
+  const awaited = nodes[awaitedAmong(asked)];
+  if (startWait !== undefined && awaited !== undefined) {
+    startWait.say(`Waiting for ${awaited.url}, which is starting.`);
+    // If the wait fails, the next question gets the same error.
+    await Promise.allSettled([despiteStart(startWait.waitMs, startWait.signal, () => kindsAt(awaited))]);
+    return askForReadings(nodes);
+  }
   const answers = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
   const errors: unknown[] = asked.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
   const terms = await termsIn(answers.flatMap(({ entries }) => entries));
@@ -94,15 +101,14 @@ export async function askForReadings(nodes: readonly HttpNode[], startWait?: Sta
   };
 }
 
-async function kindsAt(node: HttpNode, startWait: StartWait | undefined): Promise<unknown> {
-  const ask = (): Promise<unknown> => node.get('/v1/kinds');
-  try {
-    return await ask();
-  } catch (error) {
-    if (startWait === undefined || !isPqError(error, 'NODE_STARTING')) throw error;
-    startWait.say(`Waiting for ${node.url}, which is starting.`);
-    return despiteStart(startWait.waitMs, startWait.signal, ask);
-  }
+function kindsAt(node: HttpNode): Promise<unknown> {
+  return node.get('/v1/kinds');
+}
+
+/** The place of the starting node to wait for, or -1. Only the first node applies its vetoes, so another one is needed only if none answers. */
+function awaitedAmong(asked: readonly PromiseSettledResult<unknown>[]): number {
+  const starting = asked.findIndex((each) => each.status === 'rejected' && isPqError(each.reason, 'NODE_STARTING'));
+  return starting === 0 || asked.every(({ status }) => status === 'rejected') ? starting : -1;
 }
 
 /** True if asking again is of no use: an earlier release tells only clients with the role `read`, and a proxy may pass on only the methods. */

@@ -302,11 +302,14 @@ export class Connection implements Decisions, Reviewing {
   }
 
   async status(): Promise<NetworkStatus> {
+    let starting: PqError | undefined;
     const status = await this.#try({ untilMs: 0, patientUntilMs: 0 }, undefined, async (node) => {
       const said = await node.call<JsonStatus>('Status', {}, 0).catch((error: unknown) => {
         // A program that has asked for failover does not wait for the vetoes.
         if (node === this.#nodes[0] && this.#mustWarn) this.#vetoes.notTold(error);
-        throw error;
+        if (isPqError(error, 'NODE_STARTING')) starting = error;
+        // The last error is thrown, and a caller can wait for a start.
+        throw isPqError(error, 'API_UNREACHABLE') ? (starting ?? error) : error;
       });
       if (node === this.#nodes[0]) this.#vetoes.told(said);
       else this.#vetoes.heard(said);

@@ -145,7 +145,7 @@ function remedyFor(url: string, code: string): string {
     return `TLS failed with ${code}. Check the name in the URL, and name a private authority in NODE_EXTRA_CA_CERTS`;
   if (url.startsWith('https:') && CLOSED_CODE.test(code))
     return `it closed the connection. It may have stopped, or need a client certificate of its authority: ${certificate}`;
-  return 'start this node, or check the address of its API';
+  return 'start this node and wait until it is ready, or check the address of its API';
 }
 
 function parse(text: string): { readonly message?: unknown } | undefined {
