@@ -58,7 +58,12 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
   const copy = new RegExp(`act +NO, verified: for this id only.*\\ncopy of +${approval}[^]*ruling +APPROVE`);
   expect((await pq(`review show ${yes.id} --home alice`)).stdout).toMatch(copy);
   expect((await pq(`decision ${yes.id} --home alice --proof copy.json`)).stdout).toMatch(copy);
-  expect((await pq('verify copy.json --genesis genesis.json')).stdout).toMatch(/act +NO: for this id only/);
+  expect((await pq('verify copy.json --genesis genesis.json')).stdout).toMatch(
+    /act +NO: for this id only.*winner .* the YES of the same record/s,
+  );
+  expect((await pq(`decision ${approval} --home alice`)).stdout).toMatch(
+    /act +YES, verified.*ruling +APPROVE, not checked, because the YES has its own proof/s,
+  );
   expect((await pq(`decision ${no.id} --api ${apiOf('alice')} --genesis genesis.json`)).stdout).toMatch(
     /^EXPIRED.*act +NO, verified.*ruling +REJECT, verified/s,
   );

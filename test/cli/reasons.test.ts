@@ -2,15 +2,22 @@ import { expect, test } from 'vitest';
 import { showReasons } from '../../src/cli/ui/reasons.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 
-function firstLine(reasons) {
+function shown(reasons) {
   let text = '';
   const write = (part) => {
     text += part;
   };
   const terminal = new Terminal({ write }, {});
   showReasons(terminal, { verdict: 'ABSTAIN', approveBelow: 0.3, rejectAbove: 0.7, ...reasons });
-  return text.split('\n')[0];
+  return text;
 }
+
+const firstLine = (reasons) => shown(reasons).split('\n')[0];
+
+test('reasons without a counted vote do not say that the record is decided', () => {
+  expect(shown({})).toContain('No vote of this validator was counted');
+  expect(shown({ vote: 'ABSTAIN' })).not.toContain('No vote');
+});
 
 test('reasons without a score name no thresholds', () => {
   expect(firstLine({})).toBe('ABSTAIN: no score.');

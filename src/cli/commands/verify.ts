@@ -381,7 +381,9 @@ function printDecision(terminal: Terminal, answer: VerifiedAnswer): void {
   if (ruling !== undefined)
     terminal.line(`  ruling      ${ruling.answer}, final in commit ${ruling.commit}: ${ruling.id}`);
   if (winner !== undefined)
-    terminal.line(`  winner      ${winner} has the key${copyOf === undefined ? '' : ', and the same record'}`);
+    terminal.line(
+      `  winner      ${winner} has the key${copyOf === undefined ? '' : ', and the YES of the same record'}`,
+    );
   const votes = archived?.votes.map(({ validator, verdict }) => `${validator} ${verdict}`);
   if (votes !== undefined) terminal.line(`  votes       ${harmless(votes.join(', ')) || 'none'}`);
   for (const [i, { validator, verdict, policy }] of (answer.signedVotes ?? []).entries()) {

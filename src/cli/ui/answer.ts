@@ -20,10 +20,9 @@ export function answerLines(outcome: Outcome): [name: string, text: string][] {
     lines.push(['ruling', 'none: see the other records under its key']);
   if (review?.state === 'RULED') {
     const { answer = 'deleted', cause, ruling, ruledMs } = review;
-    lines.push([
-      'ruling',
-      `${answer}${cause === undefined ? '' : CAUSES[cause]}, ${checkOf(review.verified)}: ${ruling}`,
-    ]);
+    const isNeedless = act === 'YES' && verified === true && review.verified !== true;
+    const check = isNeedless ? 'not checked, because the YES has its own proof' : checkOf(review.verified);
+    lines.push(['ruling', `${answer}${cause === undefined ? '' : CAUSES[cause]}, ${check}: ${ruling}`]);
     if (ruledMs !== undefined) lines.push(['ruled', timeOf(ruledMs)]);
   }
   if (review?.earlier !== undefined)

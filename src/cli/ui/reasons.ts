@@ -91,7 +91,7 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   say(`${verdict}: ${scores.join(' ')}`);
   if (reasons.changed === true)
     say(`Its models or rules have changed since it voted ${vote}. These reasons are those of the present ones.`);
-  if (vote === undefined && reasons.unrecorded !== true) say('The votes of the other members decided this record.');
+  if (vote === undefined && reasons.unrecorded !== true) say('No vote of this validator was counted for this record.');
   for (const model of models) say(`  model ${model.name}: ${scoreText(model.p)}`);
   for (const { member = '', isOwn, rarity } of forests?.members ?? [])
     say(`  ${isOwn ? 'own forest' : `forest of ${member}`}: rarity ${rarityText(rarity)}`);
