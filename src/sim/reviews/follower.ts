@@ -71,7 +71,11 @@ export class Follower {
     this.#stop.abort();
     const spelled = (rows: readonly Outcome[]): string[] =>
       rows.map(({ cursor, id, key, act, verified = true }) => `${cursor} ${id} ${key} ${act === 'YES' && verified}`);
-    const [got, expected] = [spelled(this.rows), spelled(streamOf(node!.service))];
+    const stream = streamOf(node!.service);
+    const ids = new Set(stream.map(({ id }) => id));
+    // While its archive has a gap, a member may list a failed claim of a key as a record that waits for its review.
+    const got = spelled(this.rows.filter(({ id, act }) => act !== 'NOT_YET' || ids.has(id)));
+    const expected = spelled(stream);
     const wrong = expected.findIndex((row, i) => row !== got[i]);
     if (wrong >= 0 || got.length > expected.length)
       this.#fail('has other rows', { got: got[wrong], expected: expected[wrong] });
