@@ -49,6 +49,22 @@ test('connect waits for a node that is starting', async () => {
   expect((await connection.propose({ kind: 'loan', data: { amount: 5 } })).act).toBe('YES');
 });
 
+test.each([
+  [undefined, true],
+  [true, false],
+])('with failover %s, a record waits until a starting first node has told its vetoes: %s', async (failover, waits) => {
+  const first = await startingFor(4);
+  let hasTold = false;
+  const send = async (url, init) => {
+    const response = await fetch(url, init);
+    hasTold ||= String(url).startsWith(first) && response.ok;
+    return response;
+  };
+  const connection = await connect([first, network.urls[0]], { failover, fetch: send });
+  expect((await connection.propose({ kind: 'loan', data: { amount: 5 } })).act).toBe('YES');
+  expect(hasTold).toBe(waits);
+});
+
 test('pq propose waits for a node that is starting, and says so once', async () => {
   const { printed, said } = await propose(await startingFor(3), { kind: 'loan' });
   expect(printed).toContain('APPROVED');

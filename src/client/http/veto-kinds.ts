@@ -29,7 +29,7 @@ export class VetoKinds {
   #hasTold = false;
   /** The node's digest of its vetoes when it told them. */
   #digest: string | undefined;
-  /** True while a rate limit may have kept the node from telling its vetoes. */
+  /** True while a rate limit or its start may have kept the node from telling its vetoes. */
   #isWithheld = false;
   #asking: Promise<void> | undefined;
   /** By `performance.now()`. */
@@ -49,7 +49,8 @@ export class VetoKinds {
 
   /** Call it with the error of a call of `Status` at the node. */
   notTold(error: unknown): void {
-    this.#isWithheld ||= !this.#hasTold && (isRateLimited(error) || mayBeRateLimited(error));
+    const isPassing = isRateLimited(error) || mayBeRateLimited(error) || isPqError(error, 'NODE_STARTING');
+    this.#isWithheld ||= !this.#hasTold && isPassing;
   }
 
   /** True while the node may have a veto that it has not told. Any kind may have one then. */
