@@ -61,6 +61,7 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
   expect((await pq('verify copy.json --genesis genesis.json')).stdout).toMatch(
     /act +NO: for this id only.*winner .* the YES of the same record/s,
   );
+  expect((await pq(`review show ${approval} --home alice`)).stdout).toMatch(/votes .*: they only carry out the ruling/);
   expect((await pq(`decision ${approval} --home alice`)).stdout).toMatch(
     /act +YES, verified.*ruling +APPROVE, not checked, because the YES has its own proof/s,
   );

@@ -44,9 +44,10 @@ export function showCase(terminal: Terminal, shown: ReviewCase): void {
   const say = (name: string, text: string): void => terminal.line(`${name.padEnd(9)} ${harmless(text)}`);
   say('case', `${review.case ?? id}  ${review.state}`);
   if ((review.case ?? id) !== id) say('id', id);
-  say('record', `${nameOf(shown)}, ${shown.accepted ? 'approved at' : 'undecided since'} ${timeOf(shown.decidedMs)}`);
+  say('record', `${nameOf(shown)}, ${shown.accepted ? 'approved' : 'left undecided'} at ${timeOf(shown.decidedMs)}`);
   say('data', escapeControls(dataOf(shown)));
-  say('votes', votes.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', '));
+  const cast = votes.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', ');
+  say('votes', shown.accepted ? `${cast}: they only carry out the ruling` : cast);
   if (review.state === 'OPEN') {
     say('due', timeOf(review.deadlineMs));
     say('finding', findingOf(shown));
