@@ -81,7 +81,7 @@ export class ReasonFinder {
       const vote = { id: decided.id, commit: entry.commit, timeMs: entry.timeMs, cast };
       const all = await reasonsOfVote(policies, vote, explainedOf(record, this.references(visibility)));
       const reasons = visibility?.hasIndex ? await withoutWindows(policies, record.kind, all) : all;
-      const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. The vote and the reasons are those of its case ${review?.case}.`;
+      const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. This validator's verdict and reasons are those of its case ${review?.case}.`;
       const isRuled = isClaim || review?.answer !== undefined;
       const notes = isRuled ? [isClaim ? ruled : BY_REVIEW, ...reasons.notes] : reasons.notes;
       const isForCustomer = !isRuled && !reasons.changed && reasons.unrecorded !== true;
