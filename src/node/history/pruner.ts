@@ -1,5 +1,6 @@
 import { isPqError } from '../../errors.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';
+import { isRecoveryCommit } from '../../protocol/proofs/recovery.ts';
 import type { HistoryStart } from '../../store/prune.ts';
 import type { Store } from '../../store/store.ts';
 import type { Archivist } from '../archive/archivist.ts';
@@ -67,7 +68,7 @@ export class Pruner {
     const { store, retain, snapshots, certifiedIndex, archive } = this.#parts;
     const held = snapshots();
     // Two snapshots are needed, in case one of them is damaged.
-    if (held.length < 2) return undefined;
+    if (held.length < 2 || this.#endsWithRecovery()) return undefined;
     const oldest = held.at(-1)!;
     const wanted = Math.max(retain === 'all' ? 0 : store.lastCommitIndex - retain + 1, this.#firstThatFits());
     const commit = Math.min(wanted, oldest, certifiedIndex(), archive.neededFrom);
@@ -77,6 +78,13 @@ export class Pruner {
     const round = storedGcRound(store, before.index);
     // If the kept commits span too little time, the blocks before them could never be removed. So more commits are kept first.
     return round === undefined ? undefined : { commit, epoch, round };
+  }
+
+  /** A recovery plan counts on the log as it was. Until the network commits again, too little stake may have a snapshot to offer. */
+  #endsWithRecovery(): boolean {
+    const { store } = this.#parts;
+    const last = store.commit(store.lastCommitIndex);
+    return last !== undefined && isRecoveryCommit(decodeCommit(last.commit));
   }
 
   /** The oldest commit that can be kept within `retainBytes`, if all commits have the same size. 0: all can be kept. */

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { Pruner } from '../../../src/node/history/pruner.ts';
 import { encodeCommit } from '../../../src/protocol/blocks/commit.ts';
+import { recoveryLeader } from '../../../src/protocol/proofs/recovery.ts';
 import { openStore, type Store } from '../../../src/store/store.ts';
 import { makeCommit, makeCommittee } from '../../support/chain.ts';
 import { ManualClock } from '../manual-clock.ts';
@@ -75,6 +76,27 @@ test('the history that a restart needs stays, however little space is given', as
   await prunerOf(store, 1, [COMMITS - 100, COMMITS - 200])();
   expect(store.firstCommitIndex).toBe(COMMITS - 200);
   expect(store.block(hash('sha256', `${COMMITS - 200}`, 'buffer'))).toHaveLength(4000);
+});
+
+test('after a recovery, the history stays until the network has committed again', async () => {
+  const store = await filled();
+  const add = (commit) => {
+    const { index } = commit;
+    store.addCommit({
+      index,
+      leaderRound: index,
+      commit: encodeCommit(commit),
+      refs: Buffer.of(),
+      leaves: Buffer.of(),
+    });
+  };
+  const prune = prunerOf(store, 1, [COMMITS, COMMITS - 200]);
+  add({ ...makeCommit(committee, COMMITS + 1), leader: recoveryLeader(COMMITS) });
+  await prune();
+  expect(store.firstCommitIndex).toBe(1);
+  add(makeCommit(committee, COMMITS + 2));
+  await prune();
+  expect(store.firstCommitIndex).toBe(COMMITS - 200);
 });
 
 test('history that fits is kept', async () => {
