@@ -144,7 +144,7 @@ class EpochConsensus implements Consensus {
       numbers,
       systemMs: () => this.#systemMs,
       reports: this.#reports,
-      mayJump: !this.#started,
+      mayJump: !this.#started || this.#record?.epoch === committee.epoch,
       firstToken,
     });
   }

@@ -22,7 +22,10 @@ export interface EngineOptions
   readonly guard: ReplayGuard;
   readonly mempool: Mempool;
   readonly reports: StartReports;
-  /** True after a start: own rounds may be skipped once. In a later epoch this node begins with the first round. */
+  /**
+   * True after a start, and in an epoch in which this node had signed before that start: own rounds may be skipped once. In a later epoch
+   * this node begins with the first round.
+   */
   readonly mayJump: boolean;
   /** The number of the first signature check. Answers with smaller numbers belong to the previous engine. */
   readonly firstToken: number;

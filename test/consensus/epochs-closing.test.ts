@@ -150,6 +150,30 @@ describe('after the last commit of an epoch', () => {
     expect(rounds).toEqual(rounds.map((_, i) => i + 1));
   });
 
+  test('a validator that has lost its store and its last block signs again in the epoch of its record', () => {
+    const net = network(0, 1, 2, 3);
+    net.node(0).submit(upgrade);
+    net.pass(3_000);
+    const node = net.node(3);
+    // Nobody gets the first block of the next epoch.
+    net.lost = (from) => from === node;
+    node.submit(someProposal(net, 50));
+    net.pass(10);
+    node.stop();
+    expect(node.record).toMatchObject({ epoch: 1, round: 1 });
+    for (const kept of [node.blocks, node.certificates, node.pending]) kept.clear();
+    for (const kept of [node.commits, node.sealed]) kept.length = 0;
+    net.lost = () => false;
+    net.node(0).submit(someProposal(net, 51));
+    net.pass(1_000);
+    node.start();
+    net.pass(3_000);
+    const own = someProposal(net, 52);
+    node.submit(own);
+    net.pass(3_000);
+    expect(net.node(0).decisionOn(own)).toBe('APPROVED');
+  });
+
   test.each([
     ['the same epoch', 0, 'COMMIT_AFTER_CLOSING'],
     ['an epoch after the next one', 2, 'REPLAY_EPOCH'],
