@@ -4,11 +4,12 @@
  *
  *   node scripts/sim-mutants.ts [TEXT]     only mutants whose file or name contains TEXT
  *
- * Prints one line per mutant; exits with 1 when one is not found within 200 seeds, or no longer fits the source.
+ * Prints one line per mutant; exits with 1 when one is not found within 200 seeds, or no longer fits the source. A seed that also fails
+ * without the mutant shows nothing.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import type { Violation } from '../src/sim/sweep.ts';
+import { isViolation, type Outcome, type Violation } from '../src/sim/sweep.ts';
 import { SIMULATED_MUTANTS, type SimulatedMutant } from './mutants/simulated.ts';
 import { withBreakage, withCopy } from './mutants/tree.ts';
 
@@ -17,18 +18,30 @@ const SEEDS = 200;
 interface Found {
   readonly seeds: number;
   readonly violation: Violation | undefined;
+  /** True if that run also fails with the unbroken sources. */
+  readonly failsAnyway?: boolean;
 }
 
 /** Runs seeds one after the other until the first violation. */
-function search(copy: string, { scenario, twin }: SimulatedMutant): Found {
+function search(copy: string, { scenario, twin }: SimulatedMutant, seeds = `1..${SEEDS}`): Found {
   const chosen = scenario === 'turns' ? [] : ['--scenario', scenario];
   const main = join(copy, 'src', 'cli', 'main.ts');
-  const args = [main, 'sim', '--seeds', `1..${SEEDS}`, ...chosen, '--jobs', '1', '--first', '--json'];
+  const args = [main, 'sim', '--seeds', seeds, ...chosen, '--jobs', '1', '--first', '--json'];
   const env = { ...process.env, ...(twin ? { PQ_KERNELS: 'twin' } : {}) };
   const run = spawnSync(process.execPath, args, { env, encoding: 'utf8', maxBuffer: 2 ** 28 });
   if (run.stdout === '') throw new Error(`the simulator did not run: ${run.stderr}`);
-  const { runs, violations } = JSON.parse(run.stdout) as { runs: number; violations: readonly Violation[] };
-  return { seeds: runs, violation: violations[0] };
+  const printed = JSON.parse(run.stdout) as Outcome | { runs: number; violations: readonly Violation[] };
+  if ('violations' in printed) return { seeds: printed.runs, violation: printed.violations[0] };
+  // A single run prints its own outcome.
+  return { seeds: 1, violation: isViolation(printed) ? printed : undefined };
+}
+
+function tryMutant(copy: string, mutant: SimulatedMutant): Found | undefined {
+  const result = withBreakage(copy, mutant, () => search(copy, mutant));
+  if (result?.violation === undefined) return result;
+  const { scenario, seed } = result.violation;
+  const unbroken = search(copy, { ...mutant, scenario }, `${seed}..${seed}`);
+  return { ...result, failsAnyway: unbroken.violation !== undefined };
 }
 
 function main(): void {
@@ -37,8 +50,8 @@ function main(): void {
   let found = 0;
   withCopy((copy) => {
     for (const mutant of mutants) {
-      const result = withBreakage(copy, mutant, () => search(copy, mutant));
-      if (result?.violation !== undefined) found += 1;
+      const result = tryMutant(copy, mutant);
+      if (result?.violation !== undefined && !result.failsAnyway) found += 1;
       console.log(`${verdictOf(result).padEnd(50)} ${mutant.file}: ${mutant.name}`);
     }
   });
@@ -48,8 +61,9 @@ function main(): void {
 
 function verdictOf(result: Found | undefined): string {
   if (result === undefined) return 'does not fit';
-  const { seeds, violation } = result;
+  const { seeds, violation, failsAnyway } = result;
   if (violation === undefined) return `NOT FOUND in ${seeds} seeds`;
+  if (failsAnyway) return `FAILS WITHOUT IT in seed ${violation.seed}`;
   return `seed ${String(seeds).padStart(3)}  ${violation.scenario}: ${violation.code}`;
 }
 

@@ -26,9 +26,9 @@ export const SIMULATED_CLOCK_MUTANTS: readonly SimulatedMutant[] = [
   },
   {
     name: "windows are deleted by one machine's clock",
-    file: 'member/windows/windows.ts',
-    from: 'book.flush(this.#parts.time.passedMs())',
-    to: 'book.flush(this.#parts.clock.systemMs())',
+    file: 'member/windows/upkeep.ts',
+    from: 'book.tidy(time.passedMs())',
+    to: 'book.tidy(clock.systemMs())',
   },
   {
     name: "reasons are deleted by one machine's clock",
