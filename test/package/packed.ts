@@ -70,8 +70,16 @@ export function packPackage(): Packed {
     files: report.files.map(({ path }) => path),
     project,
     home,
-    run: (program, args, input = '') =>
-      execFileSync(program, args, { cwd: project, env: quietEnvironment(), input, encoding: 'utf8' }),
+    run: (program, args, input = '') => {
+      try {
+        return execFileSync(program, args, { cwd: project, env: quietEnvironment(), input, encoding: 'utf8' });
+      } catch (error) {
+        // The message has only stderr, and some commands send their errors to stdout.
+        const failed = error as Error & { stdout?: string };
+        failed.message += `\n${failed.stdout ?? ''}`;
+        throw failed;
+      }
+    },
     remove: () => rmSync(folder, { recursive: true, force: true }),
   };
 }
