@@ -45,7 +45,7 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
   expect(readdirSync(join(folder, 'proofs')).sort()).toEqual(rows.map(({ id }) => `${id}.json`).sort());
   const verify = (id, more = '') => pq(`verify proofs/${id}.json --genesis genesis.json${more}`);
   expect(await verify(approval, ' --strict')).toMatchObject({ code: 0, stdout: expect.stringMatching(/act +YES/) });
-  expect((await verify(no.id)).stdout).toMatch(/^VERIFIED.*act +NO.*ruling +REJECT/s);
+  expect((await verify(no.id)).stdout).toMatch(/^VERIFIED.*then REJECTED.*act +NO.*ruling +REJECT/s);
   expect(await verify(open.id)).toMatchObject({ code: 0, stdout: expect.stringMatching(/^INCOMPLETE.*shows: act/) });
   const strict = await verify(open.id, ' --strict --json');
   expect([strict.code, JSON.parse(strict.stdout)]).toMatchObject([1, { verified: false, unproved: ['act'] }]);
@@ -66,7 +66,7 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
     /act +YES, verified.*ruling +APPROVE, not checked, because the YES has its own proof/s,
   );
   expect((await pq(`decision ${no.id} --api ${apiOf('alice')} --genesis genesis.json`)).stdout).toMatch(
-    /^EXPIRED.*act +NO, verified.*ruling +REJECT, verified/s,
+    /^EXPIRED.*then REJECTED.*act +NO, verified.*ruling +REJECT, verified/s,
   );
   await pq(`decision ${no.id} --home alice --proof no.json`);
   expect((await pq('verify no.json --genesis genesis.json')).stdout).toMatch(/^VERIFIED.*act +NO.*ruling +REJECT/s);

@@ -15,7 +15,7 @@ import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
 import { addClientCertificate } from '../propose/target.ts';
 import { addNodeChoice } from '../reach.ts';
-import { answerLines, uncheckedOf } from '../ui/answer.ts';
+import { answerLines, laterRuling, uncheckedOf } from '../ui/answer.ts';
 import { bytes } from '../ui/format.ts';
 import { decisionText } from '../ui/outcomes.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
@@ -95,7 +95,8 @@ function writeProof(terminal: Terminal, id: Uint8Array, proof: Uint8Array | null
 
 function printAnswer(terminal: Terminal, { outcome, mayBeReviewed }: Told): void {
   if (outcome?.state === 'FINAL') {
-    terminal.line(decisionText(terminal, outcome));
+    const provedAnswer = outcome.review?.verified === true ? outcome.review.answer : undefined;
+    terminal.line(decisionText(terminal, outcome) + laterRuling(outcome.decision, provedAnswer));
     for (const [name, text] of answerLines(outcome)) terminal.line(`${name.padEnd(9)} ${harmless(text)}`);
     if (mayBeReviewed) terminal.line(MAY_BE_REVIEWED);
     return;

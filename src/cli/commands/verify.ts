@@ -26,7 +26,7 @@ import { EXIT, type ExitCode } from '../exit.ts';
 import { readBounded } from '../files.ts';
 import { requireOneReading } from '../json-reading.ts';
 import { readCheckpoint, readGenesisToRead } from '../network.ts';
-import { ONLY_THIS_ID } from '../ui/answer.ts';
+import { laterRuling, ONLY_THIS_ID } from '../ui/answer.ts';
 import { confidence as sure } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -369,7 +369,8 @@ function printDecision(terminal: Terminal, answer: VerifiedAnswer): void {
   const { id, decision, reason, confidence, receipt } = decided;
   terminal.line(`  proposal    ${id}`);
   const execution = decision === 'APPROVED' ? `, execution ${receiptName(receipt)}` : '';
-  terminal.line(`  decision    ${decision} (${reason}), confidence ${sure(confidence)}${execution}`);
+  const later = laterRuling(decision, ruling?.answer);
+  terminal.line(`  decision    ${decision} (${reason}), confidence ${sure(confidence)}${execution}${later}`);
   const scope = copyOf === undefined ? '' : ONLY_THIS_ID;
   terminal.line(`  act         ${act ?? 'not proved: the record is undecided, and a review may follow'}${scope}`);
   const text =

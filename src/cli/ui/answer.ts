@@ -1,6 +1,6 @@
 /** Whether to act on a record, and the review or the winner that this rests on, for people. */
 import type { Outcome } from '../../client/outcome.ts';
-import type { Review } from '../../client/review.ts';
+import type { Review, ReviewAnswer } from '../../client/review.ts';
 
 /** The fields that these lines show. */
 const SHOWN = /^(?:act|winner|copyOf|review(?:\..*)?)$/;
@@ -11,7 +11,9 @@ const CAUSES = { DEADLINE: ' because the deadline had passed', OVERFLOW: ' becau
 /** Lines of a name and a text. The texts may come from a node, so make them harmless. */
 export function answerLines(outcome: Outcome): [name: string, text: string][] {
   const { act, verified, review, winner, copyOf } = outcome;
-  const scope = copyOf === undefined ? '' : ONLY_THIS_ID;
+  const unchecked = uncheckedOf(outcome);
+  // This text follows the word "verified", so the node's word is not enough for it.
+  const scope = act === 'NO' && copyOf !== undefined && !unchecked.includes('copyOf') ? ONLY_THIS_ID : '';
   const lines: [string, string][] = [['act', `${act}, ${checkOf(verified)}${scope}`]];
   if (copyOf !== undefined) lines.push(['copy of', `${copyOf}: the same record has its YES under that id`]);
   else if (winner !== undefined) lines.push(['winner', `${winner} has the key`]);
@@ -27,9 +29,13 @@ export function answerLines(outcome: Outcome): [name: string, text: string][] {
   }
   if (review?.earlier !== undefined)
     lines.push(['earlier', `rejected by the ruling ${review.earlier}, and then reconsidered`]);
-  const unchecked = uncheckedOf(outcome);
   if (unchecked.length > 0) lines.push(['unchecked', `${unchecked.join(', ')}: only the word of the node`]);
   return lines;
+}
+
+/** Follows the decision `EXPIRED` of a record that a proved ruling has rejected, because `pq propose` counts it as `REJECTED`. */
+export function laterRuling(decision: string | undefined, provedAnswer: ReviewAnswer | undefined): string {
+  return decision === 'EXPIRED' && provedAnswer === 'REJECT' ? '; a review then REJECTED the record' : '';
 }
 
 /** The fields in {@link answerLines} that the checked proofs do not cover. */
