@@ -50,9 +50,9 @@ test('connect waits for a node that is starting', async () => {
 });
 
 test.each([
-  [undefined, true],
-  [true, false],
-])('with failover %s, a record waits until a starting first node has told its vetoes: %s', async (failover, waits) => {
+  ['by default, a record waits until a starting first node has told its vetoes', undefined, true],
+  ['with failover: true, a record does not wait for a starting first node', true, false],
+])('%s', async (_, failover, waits) => {
   const first = await startingFor(4);
   let hasTold = false;
   const send = async (url, init) => {

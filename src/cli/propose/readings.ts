@@ -76,7 +76,7 @@ interface StartWait {
   readonly say: (text: string) => void;
 }
 
-/** Asks all nodes. With `startWait`, it waits for a node that is starting and needed. Throws only `SCHEMA_INVALID`. */
+/** Asks all nodes. With `startWait`, it waits for the node that {@link awaitedAmong} names. Throws only `SCHEMA_INVALID`. */
 export async function askForReadings(nodes: readonly HttpNode[], startWait?: StartWait): Promise<Told> {
   const asked = await Promise.allSettled(
     nodes.map(async (node) => {

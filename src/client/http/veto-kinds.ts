@@ -29,7 +29,7 @@ export class VetoKinds {
   #hasTold = false;
   /** The node's digest of its vetoes when it told them. */
   #digest: string | undefined;
-  /** True while a rate limit or its start may have kept the node from telling its vetoes. */
+  /** True while the node has not told its vetoes, because it was starting or may have been behind a rate limit. */
   #isWithheld = false;
   #asking: Promise<void> | undefined;
   /** By `performance.now()`. */

@@ -96,7 +96,7 @@ export class ClockWatch {
     return stake;
   }
 
-  /** A monotonic time at which a validator still ran. The arrival of its block shows none, because a block can come long after a stop. */
+  /** A monotonic time at which a validator still ran. The arrival of its block is no such time: a block can come long after a stop. */
   aliveMsOf(author: AuthorIndex): number {
     return this.#bounds.get(author)?.aliveMs ?? Number.NEGATIVE_INFINITY;
   }

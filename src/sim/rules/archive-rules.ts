@@ -20,7 +20,7 @@ export function listedBy({ finder }: NodeService, query: DecisionQuery): FinalOu
   return outcomes;
 }
 
-/** The part of an answer that all validators share. In the `lost` commits, each may know the models of other votes. */
+/** The part of an answer that all validators share. In the `lost` commits, validators differ in which votes have details. */
 function commonPartOf({ client: _, ...outcome }: FinalOutcome, lost: readonly WantedHistory[]): object {
   if (!lost.some(({ first, last }) => first <= outcome.commit && outcome.commit <= last)) return outcome;
   // Under pooled score, the entry itself has the confidence of each vote.
