@@ -89,7 +89,7 @@ test.each([
   ['general general good away', [null, null, null]],
   ['good good good out', [null, null, null, null]],
   ['good good out out', [OUT, OUT, OUT, OUT]],
-  ['good good good blind', [null, null, null, null]],
+  ['good good good blind', [null, null, null, UNKNOWN]],
   ['good good good vetoing', [null, null, null, UNKNOWN]],
   ['good good blind away', [UNKNOWN, UNKNOWN, UNKNOWN]],
   ['good good unread away', [null, null, null]],

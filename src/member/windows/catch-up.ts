@@ -45,7 +45,8 @@ export class CatchUp {
 
   /**
    * Undefined if there is nothing to wait for. `isNew`: a window is still being filled, which may take long. A vote waits for as long as the
-   * node is behind, because it could not count before. Clients wait for one voting window, and are refused from then on.
+   * node is behind, because it could not count before. It must ask again after each voting window.
+   * Clients wait for one voting window, and are refused from then on.
    */
   wait(waiter: Waiter, windowMs: number, isNew: boolean): Promise<void> | undefined {
     const wait = this.#wait;
@@ -56,7 +57,11 @@ export class CatchUp {
         wait.client.resolve();
         if (this.#commit === Number.POSITIVE_INFINITY) wait.cancel = countDown(most);
         else if (left > 1) wait.cancel = countDown(left - 1);
-        else this.end();
+        else return this.end();
+        // The votes on decided blocks are dropped now, so the windows must read those records from the archive.
+        this.#commit = Math.max(this.#commit, this.#parts.decidedCommit());
+        wait.vote.resolve();
+        wait.vote = Promise.withResolvers();
       });
     wait.cancel ??= countDown(most);
     return wait[waiter].promise;

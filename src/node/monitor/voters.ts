@@ -33,7 +33,7 @@ export interface Voters {
 }
 
 export interface Shortage {
-  /** Null if some kind can be approved. The node then stays ready, and refuses the others. */
+  /** Null if some kind can be approved, unless this node lacks windows for all its kinds. The node then stays ready, and refuses the others. */
   readonly code: NodeProblem | null;
   /** Sentences for the operator. */
   readonly messages: readonly string[];
@@ -124,7 +124,10 @@ export function shortageOf({ committee, self, signers, notes, agent, review = {}
   }
   // A model for every kind may only be meant for the kinds that other members name.
   const stoppedKinds = short.filter((kind) => kind !== ANY_KIND && (own.has(kind) || unscored.includes(kind)));
-  return { code: null, messages: stoppedKinds.map(messageOf), stoppedKinds, refusals, unscored };
+  const ownNamed = [...(notes.get(self)?.kinds ?? [])].filter(([kind]) => kind !== ANY_KIND);
+  const isBlind = ownNamed.length > 0 && ownNamed.every(([, cause]) => cause === 'WINDOWS_UNKNOWN');
+  const code = isBlind ? 'WINDOWS_UNKNOWN' : null;
+  return { code, messages: stoppedKinds.map(messageOf), stoppedKinds, refusals, unscored };
 }
 
 function isOutage(cause: Cause | null): cause is 'MODEL_UNREACHABLE' | 'WINDOWS_UNKNOWN' {

@@ -8,6 +8,7 @@ import { toHex } from '../../../src/bytes.ts';
 import { PqError } from '../../../src/errors.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
+import { CatchUp } from '../../../src/member/windows/catch-up.ts';
 import { wallClock } from '../../../src/node/clock.ts';
 import { createApplication } from '../../../src/node/drive/applications.ts';
 import { protocolData } from '../../../src/node/drive/described.ts';
@@ -248,6 +249,58 @@ test('the models get more time while a block is undecided, within a bound, and a
   expect(await run(9, true)).toBe('asked,asked,asked,asked,late,false');
   expect(await run(0, true, { opine: async () => null, isIdle: true })).toBe('noModel,false');
   expect(await run(0, true, { opine: () => Promise.reject(new Error('broken')) })).toBe('failed,false');
+});
+
+/** A judge whose windows are catching up. `seen` gets the size of each list that they see. */
+function catchingUp() {
+  const clock = new ManualClock();
+  const network = { commit: 1 };
+  const catchUp = new CatchUp({ clock, mayLackCommits: () => false, decidedCommit: () => network.commit });
+  catchUp.look();
+  const seen: number[] = [];
+  const windows = {
+    untilKnown: () => catchUp.wait('vote', 1000, false),
+    see(proposals) {
+      seen.push(proposals.length);
+      return [];
+    },
+  };
+  return { ...setUp({ clock, windows }), clock, network, catchUp, seen };
+}
+
+const voteThat = (isWanted: boolean) => ({ isWanted: () => isWanted, onMissing: () => undefined });
+
+test('a vote on a decided block stops waiting after one voting window, and the windows must read its commit', async () => {
+  const { judge, asked, clock, network, catchUp } = catchingUp();
+  const judging = judge.judge(makePayload(3), AUTHOR, voteThat(false));
+  network.commit = 9;
+  clock.advance(1000);
+  expect(await judging).toBeNull();
+  expect(asked).toEqual([]);
+  expect(catchUp.commit).toBe(9);
+});
+
+test('a block that was decided just before the windows caught up is counted by them, and not judged', async () => {
+  const { judge, asked, catchUp, seen } = catchingUp();
+  const judging = judge.judge(makePayload(3), AUTHOR, voteThat(false));
+  catchUp.end();
+  expect(await judging).toBeNull();
+  expect(asked).toEqual([]);
+  expect(seen).toEqual([3]);
+});
+
+test('an undecided block gets its vote after a wait, although it shared its proposals with a dropped list', async () => {
+  const { judge, asked, clock, catchUp } = catchingUp();
+  const payload = makePayload(3);
+  void judge.judge(payload, AUTHOR);
+  const judging = judge.judge(payload, AUTHOR, voteThat(true));
+  for (let windows = 0; windows < 6; windows++) {
+    clock.advance(1000);
+    await nextTurn();
+  }
+  expect(asked).toEqual([]);
+  catchUp.end();
+  expect((await judging)?.verdicts).toHaveLength(3);
 });
 
 test('a payload that a rule judges as a whole gets the same opinion as proposal by proposal', async () => {
