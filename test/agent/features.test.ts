@@ -11,6 +11,9 @@ import type { Json } from '../../src/app/record-format.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { hash32 } from '../../src/protocol/text-hash.ts';
 import { FieldReader, fieldText } from '../../src/records/fields.ts';
+import { RecordReader } from '../../src/records/reader.ts';
+import { parseWindowSet } from '../../src/records/windows/window-set.ts';
+import { withWindows } from '../../src/records/windows/window-values.ts';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
 
@@ -248,6 +251,14 @@ describe('a reader of fields', () => {
   const item = (data: Readonly<Record<string, Json>>) => recordData({ kind: 'loan', data });
   const sure = async (rows: readonly unknown[]): Promise<Float64Array> => new Float64Array(rows.length).fill(0.5);
   const fields = listExtractor(['amount', 'default(risk, 0)'], [{ isText: false, width: 2 }]).fields;
+
+  test('does not name a window that has had only gaps', async () => {
+    const set = parseWindowSet({ kind: 'card', windows: { risk: { by: 'customer', over: '1d', value: 'since' } } });
+    const first = withWindows(new RecordReader(fields).of(item({ amount: 1 })), set, [null]);
+    const reader = new FieldReader(fields);
+    await reader.score(new Array(100).fill(first), sure);
+    expect(reader.problem()).toBeNull();
+  });
 
   test('names the fields that no proposal has had, until one has them', async () => {
     const reader = new FieldReader(fields);

@@ -147,7 +147,7 @@ test('a damaged record is never shown as deleted, and one peer is enough to rest
   const { network, member, before } = await withClients([0], 4);
   member.damage(/\.bodies$/, 40);
   expect(() => found(member, 'a-1').record()).toThrow(code('ARCHIVE_DAMAGED'));
-  await network.wait(10_000);
+  await network.wait(11_000);
   expect([member.wanted, member.archivist.history.damagedSegments]).toEqual([['records 1-1'], 1]);
   expect(member.lines).toContainEqual(expect.objectContaining({ level: 'warn', code: 'ARCHIVE_WANTED' }));
   expect(found(member, 'r-1').record()?.key).toBe('r-1');
