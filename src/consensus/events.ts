@@ -71,6 +71,8 @@ export type ConsensusEvent =
   | { readonly type: 'epoch'; readonly committee: Committee; readonly certificate: Certificate | null }
   /** Commit sync brought this node to commit `index`. */
   | { readonly type: 'synced'; readonly index: CommitIndex; readonly peer: AuthorIndex }
+  /** This validator can sign only after the others have made a round without it. In an idle network, they must be asked for that. */
+  | { readonly type: 'roundsWanted' }
   /** An operator must know this. After a fatal alarm the consensus executes nothing more, but it still serves peers. */
   | {
       readonly type: 'alarm';

@@ -18,6 +18,10 @@ export function shareRounds({ channel, isSigning, makeRounds }: RoundRequestsPar
   });
   return () => {
     if (isSigning()) makeRounds();
-    else for (const peer of channel.peersWith(FEATURE)) void channel.request(peer, FEATURE, NOTHING);
+    else askForRounds(channel);
   };
+}
+
+export function askForRounds(channel: RoundRequestsParts['channel']): void {
+  for (const peer of channel.peersWith(FEATURE)) void channel.request(peer, FEATURE, NOTHING);
 }

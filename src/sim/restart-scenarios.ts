@@ -1,9 +1,13 @@
 /** Scenarios of ordinary operation: restored volumes, restarts and corrected clocks. */
+import { CHANNEL_KIND } from '../protocol/channel-messages.ts';
+import { decodeMessage } from '../protocol/messages.ts';
 import type { Scenario } from './conditions.ts';
 import { CALM, type Settings } from './settings.ts';
 import type { SimValidator } from './validator.ts';
 
 const HOUR_MS = 3_600_000;
+/** The liar lies from the return until the end. Catching up may take one timeout more than the two seconds that it needs at most. */
+const SLOW_LIAR = { returnMs: 9_000, catchUpMs: 3_000, endMs: 13_000 };
 /** Only the script proposes, and each acknowledged proposal must be decided within seconds. */
 const PROMPT: Settings = {
   ...CALM,
@@ -43,6 +47,33 @@ export const RESTART_SCENARIOS: Readonly<Record<string, Scenario>> = {
       },
     }),
   },
+  'slow-liar': {
+    about: 'a validator returns, while a liar stops signing and sends it blocks slowly; it must be ready within 3 s',
+    settings: () => ({
+      ...CALM,
+      hostileMs: SLOW_LIAR.endMs,
+      switchesUntilMs: SLOW_LIAR.returnMs / 2,
+      clients: { ...CALM.clients, proposals: 0 },
+      network: { ...CALM.network, delayMs: [15, 25] },
+      script: (stage) => {
+        const { returnMs, catchUpMs, endMs } = SLOW_LIAR;
+        const [victim, ...others] = stage.validators as [SimValidator, ...SimValidator[]];
+        const liar = stage.random.pick(others);
+        const blockMs = stage.random.pick([2, 8, 15, 30]);
+        let sentMs = 0;
+        stage.at(200, () => stage.crash(victim, 'kill', returnMs - 200));
+        stage.every(100, () => stage.submit(others.find((each) => each !== liar)));
+        stage.lag((from, to, bytes) => {
+          if (from !== liar.index || stage.elapsedMs < returnMs) return 0;
+          if (to !== victim.index) return endMs - stage.elapsedMs;
+          if (bytes[0] === CHANNEL_KIND || decodeMessage(bytes).kind !== 'blockReply') return 0;
+          sentMs = Math.min(endMs, Math.max(sentMs, stage.elapsedMs) + blockMs);
+          return sentMs - stage.elapsedMs;
+        });
+        stage.at(returnMs + catchUpMs, () => stage.expectProblem(victim, null));
+      },
+    }),
+  },
   'clock-step': {
     about: 'the clock of one validator is wrong from its start; it must say so, and work once the clock is right',
     settings: (random) => ({
@@ -69,7 +100,8 @@ export const RESTART_SCENARIOS: Readonly<Record<string, Scenario>> = {
     }),
   },
   'idle-restart': {
-    about: 'a validator misses a decision, returns when the network has long been idle, and gets a proposal at once',
+    about:
+      'a validator misses a decision or loses its store, returns when the network has long been idle, and gets a proposal at once',
     settings: (random) => ({
       ...PROMPT,
       validators: random.pick([4, 4, 7]),
@@ -81,7 +113,8 @@ export const RESTART_SCENARIOS: Readonly<Record<string, Scenario>> = {
         const downMs = random.pick([45_000, 600_000]);
         stage.at(100, () => stage.submit(victim));
         stage.at(2_000, () => stage.crash(victim, 'kill', downMs));
-        stage.at(3_000, () => stage.submit(other));
+        const losesStore = random.chance(0.5) && honest.length >= 4;
+        stage.at(3_000, () => (losesStore ? stage.loseDisk(victim, 'store', downMs) : stage.submit(other)));
         stage.at(2_000 + downMs + 0.1, () => stage.submit(victim));
       },
     }),

@@ -295,7 +295,7 @@ export class RunningNode implements Node {
       signerWatch: this.#core.signerWatch,
       isDiskStalled: this.#core.diskWatch?.isStalled === true,
       cpuAtStart: this.#cpuAtStart,
-      timeProblem: this.#core.timeWatch.look()?.code,
+      timeProblem: this.#core.timeWatch.problem(),
       clock: this.#core.timeWatch.status(),
       features: this.#core.features.all,
       shortage: () => this.#core.shortage,

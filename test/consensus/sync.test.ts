@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_SYNC_TIMEOUT_MS, SYNC_ANSWER_PARTS } from '../../src/consensus/limits.ts';
+import { MAX_SYNC_TIMEOUT_MS } from '../../src/consensus/limits.ts';
 import type { CommitDigest, CommitIndex, Ref, Round } from '../../src/protocol/types.ts';
 import { makeBlock, makeProposals } from '../support/chain.ts';
 import { committee, driver, kernels, recordOf, submit } from '../support/consensus-bench.ts';
@@ -252,21 +252,22 @@ describe('commit sync', () => {
     expect(askedBlocks(consensus).to).not.toBe(first.to);
   });
 
-  test('leaves a liar that sends each part of the blocks just in time after a fixed number of timeouts', () => {
+  test('leaves a liar after one timeout, even if it has sent nearly all blocks just in time', () => {
     const consensus = behind();
     reply(consensus);
     const { to, refs } = askedBlocks(consensus);
-    const part = Math.ceil(refs.length / SYNC_ANSWER_PARTS);
-    let timeouts = 0;
-    for (let left = refs.length; left > 0; timeouts++) {
-      consensus.pass(999);
-      expect(askedBlocks(consensus).to).toBe(to);
-      do consensus.tell(to, { kind: 'blockReply', bytes: history.block(refs[--left]!).bytes });
-      while (left % part > 0);
-    }
-    expect(timeouts).toBe(SYNC_ANSWER_PARTS);
+    consensus.pass(999);
+    for (const ref of refs.slice(1)) consensus.tell(to, { kind: 'blockReply', bytes: history.block(ref).bytes });
+    consensus.pass(2);
+    expect(askedBlocks(consensus).to).not.toBe(to);
+    serve(consensus, 32);
     expectDigests(consensus, 32);
-    expect(asked(consensus).to).not.toBe(to);
+  });
+
+  test('gives each silent peer the same timeout, although nothing commits meanwhile', () => {
+    const consensus = behind();
+    for (let ms = 0; ms <= 3_000; ms += 50) consensus.pass(50);
+    expect(consensus.sent('fetchCommits')).toHaveLength(4);
   });
 
   test.each([
@@ -288,10 +289,13 @@ describe('commit sync', () => {
     expect(requests(consensus)).toHaveLength(1);
   });
 
-  test('asks a peer that is far ahead for rounds only after it has sent no range in time', () => {
+  test('asks a peer that is far ahead for rounds only after it has sent no range in two timeouts', () => {
     const consensus = behind();
     expect(consensus.sent('fetchRounds')).toEqual([]);
     const silent = asked(consensus).to as number;
+    consensus.pass(1_001);
+    report(consensus, silent);
+    expect(consensus.sent('fetchRounds')).toEqual([]);
     consensus.pass(1_001);
     for (const peer of [1, 2, 3]) report(consensus, peer);
     expect(consensus.sent('fetchRounds').map(({ to }) => to)).toEqual([silent]);
@@ -317,7 +321,7 @@ describe('commit sync', () => {
     // After four commits, it would be the turn of the same peer again.
     consensus.tell(slow, rangeUpTo(4, 1));
     consensus.pass(900);
-    sendBlocks(consensus);
+    serve(consensus, 4);
     expect(consensus.consensus.status().executedIndex).toBe(4);
     serve(consensus);
     expect(consensus.consensus.status().executedIndex).toBeGreaterThanOrEqual(64);
@@ -333,7 +337,7 @@ describe('commit sync', () => {
     consensus.pass(900);
     consensus.tell(slow, rangeUpTo(4, 1));
     consensus.pass(900);
-    sendBlocks(consensus);
+    serve(consensus, 4);
     expect(consensus.consensus.status().executedIndex).toBe(4);
     expect(asks()[3]).not.toBe(slow);
   });

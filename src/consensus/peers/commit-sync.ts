@@ -22,7 +22,7 @@ import type {
   Ref,
   VerifiedBlock,
 } from '../../protocol/types.ts';
-import { MAX_SYNC_BLOCKS, SYNC_ANSWER_PARTS } from '../limits.ts';
+import { MAX_SYNC_BLOCKS } from '../limits.ts';
 
 export type CommitsReply = Extract<Message, { kind: 'commitsReply' }>;
 
@@ -69,8 +69,6 @@ export class CommitSync {
   readonly #wanted = new Map<string, OrderedRef>();
   readonly #blocks = new Map<string, VerifiedBlock>();
   #isMoving = false;
-  /** The number of blocks in one part of the newest request. */
-  #partBlocks = 1;
 
   constructor(kernels: Kernels, committee: Committee) {
     this.#kernels = kernels;
@@ -178,12 +176,6 @@ export class CommitSync {
     this.#peer = peer;
     this.#deadlineMs = deadlineMs;
     this.#isMoving = false;
-    this.#partBlocks = Math.ceil(this.#wanted.size / SYNC_ANSWER_PARTS);
-  }
-
-  /** Moves the deadline if the block that was delivered last has completed a part of the request. */
-  extend(deadlineMs: number): void {
-    if (this.#wanted.size % this.#partBlocks === 0) this.#deadlineMs = deadlineMs;
   }
 
   /**

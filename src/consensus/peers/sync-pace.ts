@@ -2,7 +2,7 @@ import {
   MAX_SYNC_BLOCKS,
   MAX_SYNC_TIMEOUT_MS,
   SMALL_BLOCK_BYTES,
-  SYNC_REQUEST_TIMEOUTS,
+  SYNC_REQUEST_PERCENT,
   SYNC_TIMEOUT_RANGES,
 } from '../limits.ts';
 
@@ -11,26 +11,26 @@ import {
  * everything arrives twice. So a node with a slow line asks for fewer blocks at once, and waits longer.
  */
 export class SyncPace {
-  readonly #leastTimeoutMs: () => number;
+  readonly #leastTimeoutMs: number;
   /** The time that the newest range of commits took to arrive, in milliseconds. */
   #rangeMs = 0;
   #blocksPerMinute = 1;
   #blocksAskedMs = 0;
   #askedBlocks = 0;
 
-  constructor(leastTimeoutMs: () => number) {
+  constructor(leastTimeoutMs: number) {
     this.#leastTimeoutMs = leastTimeoutMs;
   }
 
   /** The most blocks of the next request. */
   get blocks(): number {
-    const blocks = Math.ceil((this.#blocksPerMinute * SYNC_REQUEST_TIMEOUTS * this.timeoutMs()) / 60_000);
+    const blocks = Math.ceil((this.#blocksPerMinute * SYNC_REQUEST_PERCENT * this.timeoutMs()) / (100 * 60_000));
     return Math.min(blocks, MAX_SYNC_BLOCKS);
   }
 
   /** The time for an answer, in milliseconds. It doubles with each failure of the peer, which is asked again only after all others. */
   timeoutMs(failures = 0): number {
-    const leastMs = this.#leastTimeoutMs();
+    const leastMs = this.#leastTimeoutMs;
     const fittedMs = Math.max(leastMs, SYNC_TIMEOUT_RANGES * this.#rangeMs) * 2 ** failures;
     return Math.max(leastMs, Math.min(fittedMs, MAX_SYNC_TIMEOUT_MS));
   }

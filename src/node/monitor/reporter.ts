@@ -104,6 +104,7 @@ export class Reporter {
       case 'closing':
       case 'lapsed':
       case 'synced':
+      case 'roundsWanted':
         return;
     }
   }

@@ -83,6 +83,11 @@ export class TimeWatch {
     };
   }
 
+  /** The reason why this node is not ready. While commit time may stand still, it takes records, because some commits can still open them. */
+  problem(): 'CLOCK_SKEW' | 'COMMIT_TIME_AHEAD' | undefined {
+    return this.look()?.code ?? (this.#mayCommitsStand ? CLOCK_SKEW.code : undefined);
+  }
+
   /** The result of {@link look} for a client. */
   refusal(): Refusal | undefined {
     const found = this.look();
@@ -186,6 +191,14 @@ export class TimeWatch {
       offsetMs > MAX_SKEW_MS && this.#isPresent(author);
     const stake = this.peers.stakeWith(isAhead);
     return stake >= validity && stake > quorum / 2 && !clock.isCommitAhead;
+  }
+
+  /** True if the clocks of half of the signers are behind. Commit time is their lower median. Liars alone are too few. */
+  get #mayCommitsStand(): boolean {
+    const { stakes, validity } = this.#parts.consensus.committee;
+    const signers = this.#parts.signers();
+    const stake = this.peers.stakeWith((offsetMs, author) => offsetMs < -MAX_SKEW_MS && signers.includes(author));
+    return stake >= validity && 2 * stake >= signers.reduce((sum, author) => sum + stakes[author]!, 0);
   }
 
   /** The clock of a member that is gone moves no commit time. Its last block must not add to the stake of a liar. */

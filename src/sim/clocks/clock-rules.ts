@@ -5,7 +5,6 @@
  * The first two cannot hold once the clocks that set commit time have been ahead for ten minutes after a start, or for 70 minutes after a
  * leap. They hold only to within ten minutes, because a shorter leap across a restart looks like an ordinary stop. A record that was decided
  * while commit time was behind looks older by that much. The third cannot hold for a record that is open when commit time leaps.
- * It can also fail once half of the clocks have been behind for an hour: commit time may stand still, and the other half stays ready.
  */
 
 import { fromHex } from '../../bytes.ts';

@@ -30,7 +30,7 @@ interface Seat {
 }
 
 /** Returns the extra delay of a message, in milliseconds. */
-export type Lag = (from: number, to: number) => number;
+export type Lag = (from: number, to: number, bytes: Uint8Array) => number;
 
 /** Returns the bytes that travel in place of a message; null: none. */
 export type Tamper = (from: number, bytes: Uint8Array) => Uint8Array | null;
@@ -162,14 +162,15 @@ export class SimNetwork {
     const copies = isHostile && random.chance(duplication) ? 2 : 1;
     if (copies === 2) counters.duplicated += 1;
     for (let copy = 0; copy < copies; copy++) {
-      const arrivesMs = clock.nowMs + this.#lagMs(from, to) + random.between(...(isHostile ? delayMs : calmDelayMs));
+      const sentMs = clock.nowMs + this.#lagMs(from, to, bytes);
+      const arrivesMs = sentMs + random.between(...(isHostile ? delayMs : calmDelayMs));
       this.#schedule(from, to, bytes, arrivesMs, isHostile && random.chance(reordering));
     }
   }
 
-  #lagMs(from: number, to: number): number {
+  #lagMs(from: number, to: number, bytes: Uint8Array): number {
     const { isHostile } = this.#world;
-    return this.#lags.reduce((sum, { lag, always }) => sum + (always || isHostile ? lag(from, to) : 0), 0);
+    return this.#lags.reduce((sum, { lag, always }) => sum + (always || isHostile ? lag(from, to, bytes) : 0), 0);
   }
 
   #schedule(from: number, to: number, bytes: Uint8Array, arrivesMs: number, overtakes: boolean): void {

@@ -29,6 +29,8 @@ export class Follower {
   /** The process of each member. The list changes when a member gets new keys. */
   readonly #members: readonly SimValidator[];
   readonly #liar: number | undefined;
+  /** The ids of the rows that a member gave as `NOT_YET` while its archive had a gap. */
+  readonly #toldInGap = new Set<string>();
   readonly #stop = new AbortController();
 
   constructor(world: SimWorld, invariants: Invariants, members: readonly SimValidator[], liar: number | undefined) {
@@ -74,7 +76,9 @@ export class Follower {
     const stream = streamOf(node!.service);
     const ids = new Set(stream.map(({ id }) => id));
     // While its archive has a gap, a member may list a failed claim of a key as a record that waits for its review.
-    const got = spelled(this.rows.filter(({ id, act }) => act !== 'NOT_YET' || ids.has(id)));
+    const got = spelled(
+      this.rows.filter(({ id, act }) => act !== 'NOT_YET' || ids.has(id) || !this.#toldInGap.has(id)),
+    );
     const expected = spelled(stream);
     const wrong = expected.findIndex((row, i) => row !== got[i]);
     if (wrong >= 0 || got.length > expected.length)
@@ -87,6 +91,9 @@ export class Follower {
   #apiOf(member: number): SourceNode {
     const { clock } = this.#world;
     const told = (outcomes: readonly Outcome[]): JsonProposal[] => {
+      const waiting = outcomes.filter(({ act }) => act === 'NOT_YET');
+      if (waiting.length > 0 && this.#members[member]!.node?.status().history?.wanted?.length)
+        for (const { id } of waiting) this.#toldInGap.add(id);
       const rows = outcomes.map((outcome) => toJson(ProposalSchema, create(ProposalSchema, proposalOf(outcome))));
       return member === this.#liar
         ? this.#falsified(rows as unknown as JsonProposal[])
