@@ -3,6 +3,20 @@ import type { Mutant } from '../mutants.ts';
 
 export const LEARNING_MUTANTS: readonly Mutant[] = [
   {
+    name: 'hidden layers may grow until their gradients stop the chain',
+    file: 'app/learning/model-spec.ts',
+    from: 'MAX_LAYERED_WEIGHT = 2 ** 10',
+    to: 'MAX_LAYERED_WEIGHT = 2 ** 16',
+    tests: ['app/hidden-layers'],
+  },
+  {
+    name: 'hidden layers begin with other weights',
+    file: 'app/learning/hidden-layers.ts',
+    from: 'inverseRoot(inputs + units)',
+    to: 'inverseRoot(inputs)',
+    tests: ['app/hidden-layers'],
+  },
+  {
     name: 'a liar referees alone',
     file: 'app/learning/evidence.ts',
     from: 'witnesses.length > 2 * liars',

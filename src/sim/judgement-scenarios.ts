@@ -1,4 +1,6 @@
 /** Scenarios about how members judge: decisions by pooled score, and learning. */
+import { createTwinKernels } from '../kernels/twin/kernels.ts';
+import { createApplication } from '../node/drive/applications.ts';
 import { committee, ROUGH, type Scenario, SLOW_MODELS } from './conditions.ts';
 import { CALM } from './settings.ts';
 
@@ -24,13 +26,18 @@ export const JUDGEMENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   learning: {
     about:
-      'members train a model; f of them send false gradients, some crash or change places in the committee, and a newcomer joins',
+      'members train a neural network, half of them without WebAssembly; f of them send false gradients, some crash or change places in the committee, and a newcomer joins',
     settings: (random) => ({
       ...CALM,
       validators: 4,
       liars: 1,
       newcomers: 1,
       learns: true,
+      partsOf: (validator, { genesis, kernels }) => {
+        if (validator % 2 === 1) return {};
+        const { createNetwork, createAggregator } = createTwinKernels();
+        return { application: createApplication(genesis, { ...kernels, createNetwork, createAggregator }) };
+      },
       hostileMs: 3_000,
       settleMs: 60_000,
       leadersPerRound: random.pick([1, 4]),

@@ -19,8 +19,9 @@ export const LEARNED: SharedModelSpec = {
   name: 'origins',
   kind: 'transaction',
   features: { type: 'ngrams', field: 'origin', size: 64, lengths: [2, 3] },
+  hidden: [5, 3],
   intervalMs: 50,
-  ratePerMille: 4000,
+  ratePerMille: 1000,
   rejectPercent: 50,
 };
 const BATCH = 16;

@@ -220,7 +220,7 @@ function writeNgrams(
 const inverseRoots: number[] = [];
 
 /** ⌊2¹⁶ / √count⌋, found by comparing integers, because engines may round square roots differently. */
-function inverseRoot(count: number): number {
+export function inverseRoot(count: number): number {
   let root = inverseRoots[count];
   if (root === undefined) {
     root = ONE;

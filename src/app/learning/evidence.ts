@@ -131,6 +131,6 @@ function drawer(seed: Uint8Array, author: number): <Item>(items: readonly Item[]
 }
 
 export function kernelsFor(kernels: Kernels, spec: SharedModelSpec, maxRows: number) {
-  const network = kernels.createNetwork({ inputs: rowLength(spec.features), hidden: [], maxRows });
+  const network = kernels.createNetwork({ inputs: rowLength(spec.features), hidden: spec.hidden ?? [], maxRows });
   return { network, aggregator: kernels.createAggregator({ parameters: network.parameters, maxGradients: 128 }) };
 }

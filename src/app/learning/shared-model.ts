@@ -169,7 +169,7 @@ export class SharedModel {
       contributors: sorted.map(({ author }) => author),
       evidence: examples.length,
       // A round without a step.
-      weights: isSane(weights) ? weights : head.state.weights,
+      weights: isSane(this.spec, weights) ? weights : head.state.weights,
     });
     if (this.head.state.round % ADOPTION_ROUNDS === 0) this.#set({ candidate: this.head });
   }

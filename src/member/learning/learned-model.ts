@@ -75,6 +75,11 @@ export class LearnedModel implements Model {
     return this.#scorer.score(this.#weights, items);
   }
 
+  /** @internal */
+  isPartial(item: ProposalData): boolean {
+    return this.#scorer.isPartial(item);
+  }
+
   problem(): string | null {
     return this.reader.problem();
   }

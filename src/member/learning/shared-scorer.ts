@@ -20,11 +20,19 @@ export class SharedScorer {
   constructor(kernels: Kernels, spec: SharedModelSpec) {
     this.#spec = spec;
     this.#sources = new SourceReader(spec.features);
-    this.#network = kernels.createNetwork({ inputs: rowLength(spec.features), hidden: [], maxRows: ROWS });
+    this.#network = kernels.createNetwork({
+      inputs: rowLength(spec.features),
+      hidden: spec.hidden ?? [],
+      maxRows: ROWS,
+    });
   }
 
   get reader(): FieldReader {
     return this.#sources.reader;
+  }
+
+  isPartial(item: ProposalData): boolean {
+    return this.#sources.isPartial(item);
   }
 
   /** P(should be rejected) of each item at `weights`; NaN for an item that the model cannot read. */

@@ -48,6 +48,16 @@ export class SourceReader {
     return values && this.sourceOf(values);
   }
 
+  /** True if the model reads only the beginning of one of the item's texts. A category that is unknown either way loses nothing. */
+  isPartial(item: ProposalData): boolean {
+    const { fields } = this.reader;
+    const isCut = (value: Row[number], i: number): boolean =>
+      typeof value === 'string' &&
+      value.length > MAX_TEXT &&
+      (fields[i]!.categories?.includes(value.slice(0, MAX_TEXT)) ?? true);
+    return fields.some(({ wants }) => wants === 'text') && this.reader.read(item)?.some(isCut) === true;
+  }
+
   /** Converts the values of {@link reader}; null if the model abstains. */
   sourceOf(values: Row): Source | null {
     if (this.#lacking(values) !== null) return null;

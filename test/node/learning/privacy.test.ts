@@ -3,7 +3,13 @@ import { generator } from '../../../src/agent/training/random.ts';
 import { batchOf, kernelsFor } from '../../../src/app/learning/evidence.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { epsilonOf, noiseFor, parsePrivacy, totalEpsilon } from '../../../src/member/learning/privacy/accountant.ts';
-import { clippingNorm, noisySum, secureRandom } from '../../../src/member/learning/privacy/noisy-gradient.ts';
+import {
+  clippingNorm,
+  LAYERED_CLIP,
+  noisyLayeredSum,
+  noisySum,
+  secureRandom,
+} from '../../../src/member/learning/privacy/noisy-gradient.ts';
 
 // Outputs of Google's dp-accounting 0.6.0 at delta 1e-5, for SelfComposedDpEvent(PoissonSampledDpEvent(rate, GaussianDpEvent(noise)), rounds).
 // First RdpAccountant with the orders 2 to 256, then the tighter PLDAccountant with value_discretization_interval 1e-3.
@@ -65,6 +71,19 @@ test("a row's gradient is that of the kernels, and is never longer than the clip
     );
   }
   expect(clipped.size).toBe(2);
+});
+
+test('with hidden layers, a sampled row is clipped across all layers, and the noise fits that norm', () => {
+  const random = generator(1);
+  const spec = { features, hidden: [8, 4] };
+  const model = { spec, network: kernelsFor(loadKernels(), spec, 1).network };
+  const weights = Float32Array.from({ length: model.network.parameters }, () => 6 * random() - 3);
+  const rows = Array.from({ length: 50 }, (_, i) => ({ source: [`origin-${i}`], reject: i % 2 === 0 }));
+  const norms = rows.map((row) => Math.hypot(...noisyLayeredSum(model, [row], weights, 0, always)));
+  expect(Math.max(...norms)).toBeCloseTo(LAYERED_CLIP, 9);
+  expect(Math.hypot(...noisyLayeredSum(model, rows, weights, 0, () => 0.05))).toBe(0);
+  const deviation = Math.hypot(...noisyLayeredSum(model, [], weights, 2, random)) / Math.sqrt(weights.length);
+  expect(deviation / (2 * LAYERED_CLIP)).toBeCloseTo(1, 1);
 });
 
 test('one row in twenty is sampled, and the noise is Gaussian with the promised deviation', () => {

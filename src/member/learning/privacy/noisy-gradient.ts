@@ -3,11 +3,17 @@ import { randomFillSync } from 'node:crypto';
 import { sigmoid } from '../../../agent/calibration.ts';
 import { type FeatureSpec, JOINED_BINS, rowLength, writeRow } from '../../../app/learning/agreed-features.ts';
 import { STEPS, scaleOf } from '../../../app/learning/column-features.ts';
+import { batchOf } from '../../../app/learning/evidence.ts';
+import type { SharedModelSpec } from '../../../app/learning/model-spec.ts';
+import type { NeuralNetworkKernel } from '../../../kernels/learning/learning.ts';
 import type { LabelledRow } from '../private-labels.ts';
 import { SAMPLING_RATE } from './accountant.ts';
 
 /** Returns uniform numbers in [0, 1). */
 export type Random = () => number;
+
+/** The longest gradient of one row in a model with hidden layers. It is fixed, so it reveals nothing. */
+export const LAYERED_CLIP = 3;
 
 const words = new Uint32Array(1024);
 let used = words.length;
@@ -69,6 +75,26 @@ export function noisySum(
     const most = clip / Math.sqrt(square);
     const error = Math.max(-most, Math.min(most, sigmoid(logit) - Number(reject)));
     for (let i = 0; i < row.length; i++) sum[i]! += error * row[i]!;
+  }
+  return sum;
+}
+
+/** As {@link noisySum}, for a model with hidden layers. A row's gradient is clipped as a whole, across all layers. */
+export function noisyLayeredSum(
+  { spec, network }: { readonly spec: SharedModelSpec; readonly network: NeuralNetworkKernel },
+  rows: readonly LabelledRow[],
+  weights: Float32Array,
+  noise: number,
+  random: Random,
+): Float64Array {
+  const sum = Float64Array.from(weights, () => noise * LAYERED_CLIP * gaussian(random));
+  for (const row of rows) {
+    if (random() >= SAMPLING_RATE) continue;
+    const { gradient } = network.gradient(weights, batchOf(spec, [row]));
+    let square = 0;
+    for (let i = 0; i < sum.length; i++) square += gradient[i]! * gradient[i]!;
+    const factor = Math.min(1, LAYERED_CLIP / Math.sqrt(square));
+    for (let i = 0; i < sum.length; i++) sum[i]! += factor * gradient[i]!;
   }
   return sum;
 }
