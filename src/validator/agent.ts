@@ -1,4 +1,4 @@
-import { Agent as BaseAgent, type OwnVerdict } from '../agent/agent.ts';
+import { type AgentStats, Agent as BaseAgent, type OwnVerdict } from '../agent/agent.ts';
 import { exampleOr } from '../agent/example-file.ts';
 import type { Explanation } from '../agent/explanation.ts';
 import type { Model } from '../agent/model.ts';
@@ -9,7 +9,6 @@ import { UntrainedModel } from '../agent/untrained-model.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import { BoundedMap } from '../bounded-map.ts';
 import type { Decisions, ProposeOptions } from '../client/http/decisions.ts';
-import { DEFAULT_TIMEOUT_MS } from '../client/http/decisions.ts';
 import type { ProvenMemory, SyncOptions } from '../client/http/hallucinations.ts';
 import type { Outcome } from '../client/outcome.ts';
 import { PqError } from '../errors.ts';
@@ -20,7 +19,7 @@ import { explainedOf, recordData } from '../node/drive/described.ts';
 import type { Hallucination } from '../protocol/proofs/model-state.ts';
 import type { ProposalData } from '../records/proposals.ts';
 import type { OwnNode, TrainingData } from './own-node.ts';
-import { untilAdopted } from './shared-models.ts';
+import type { Adoptions } from './shared-models.ts';
 
 type MemorySource = Pick<Decisions, 'syncSharedMemory'>;
 type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'>;
@@ -45,6 +44,7 @@ export class Agent extends BaseAgent {
   /** Training data for the node that will be started. */
   #waiting: (TrainingData | FeedbackRecord<JsonRecord>)[] = [];
   #memory: ProvenMemory | null = null;
+  #adoptions: Adoptions | undefined;
   #isClaimed = false;
   /** The newest records that {@link validateProposal} approved, by kind. */
   readonly #approved = new BoundedMap<string, readonly JsonRecord[]>(MAX_REMEMBERED_KINDS);
@@ -61,7 +61,8 @@ export class Agent extends BaseAgent {
   }
 
   /** For `startNode`: the node that this agent belongs to. @internal */
-  attach(node: AgentNode, references: References): void {
+  attach(node: AgentNode, references: References, adoptions: Adoptions): void {
+    this.#adoptions = adoptions;
     this.#node = node;
     this.#references = references;
     for (const data of this.#waiting) node.addTrainingData(data);
@@ -112,7 +113,8 @@ export class Agent extends BaseAgent {
    * `syncSharedMemory({ from: await connect(url, { genesis }) })`.
    *
    * If the agent has added this model as an untrained one, `round` also waits until the members have decided whether to adopt a state of at
-   * least so many rounds. They decide every 100 rounds, and the agent votes only with an adopted state: `inForce.round` names it. Throws `AGENT_NO_NODE`, `MODEL_UNKNOWN`, `MODEL_UNPROVEN`.
+   * least so many rounds. They decide every 100 rounds, and the agent votes only with an adopted state: `inForce.round` names it. If they
+   * have adopted none, `problem` says why and what to try. Throws `AGENT_NO_NODE`, `MODEL_UNKNOWN`, `MODEL_UNPROVEN`.
    */
   async syncSharedMemory({
     from,
@@ -124,14 +126,19 @@ export class Agent extends BaseAgent {
         'Start a node with this agent first, or name a connection: syncSharedMemory({ from: connection }).';
       throw new PqError('AGENT_NO_NODE', message);
     }
-    const { round = 0, commit, timeout = DEFAULT_TIMEOUT_MS } = options;
-    const startedMs = performance.now();
-    let memory = await source.syncSharedMemory(options);
-    const isVoting = source === this.#node && this.untrainedModels().some(({ name }) => name === memory.model);
-    if (isVoting && commit === undefined)
-      memory = await untilAdopted(source, memory, { round, untilMs: startedMs + timeout });
-    this.#memory = memory;
-    return memory;
+    const adoptions = source === this.#node && options.commit === undefined ? this.#adoptions : undefined;
+    const voting = this.untrainedModels().find(({ name }) => name === (options.model || adoptions?.firstModel));
+    this.#memory = await (adoptions && voting
+      ? adoptions.wait(source, voting.name, options)
+      : source.syncSharedMemory(options));
+    return this.#memory;
+  }
+
+  /** Counters, problems, and the standing of each model. */
+  override stats(): AgentStats {
+    const stats = super.stats();
+    const unadopted = this.untrainedModels().flatMap(({ name }) => this.#adoptions?.problem(name) ?? []);
+    return { ...stats, problems: [...stats.problems, ...unadopted] };
   }
 
   /** The newest state that the last {@link syncSharedMemory} brought; null before that. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { sharedSpecsOf } from '../../src/agent/untrained-model.ts';
 import { learnOffline } from '../../src/cli/learning/offline.ts';
 import { encodeRecord } from '../../src/client.ts';
 import { Agent, createGenesis, NeuralModel, OnnxModel, SimpleModel, validatorEntry } from '../../src/index.ts';
@@ -40,6 +41,39 @@ test.for([
   const clear = Array.from({ length: 200 }, (_, i) => itemAt((share() + 2 * (i % 2)) / 3));
   const p = await new SharedScorer(kernels, spec).score(head.state.weights, clear);
   expect(clear.filter(({ reject }, i) => (reject ? p[i] > 0.7 : p[i] < 0.3)).length).toBeGreaterThanOrEqual(190);
+});
+
+const isOneOfTwo = ({ a, b }) => a > 50 !== b > 50;
+const RANGES = { a: [0, 100], b: [0, 100] };
+
+test.for([
+  ['with ranges', { input: ['a', 'b'], ranges: RANGES, layers: [16, 16] }],
+  ['without ranges', { input: ['a', 'b'] }],
+  ['from a number and a comparison', { input: ['a', "equal(side, 'high')"] }],
+  ['with privacy', { input: ['a', 'b'], ranges: RANGES }, { epsilon: 8 }],
+])('hidden layers learn "exactly one of two" %s', async ([, options, privacy]) => {
+  const { spec } = NeuralModel.untrained({ kind: 'pair', ...options });
+  const item = () => {
+    const [a, b] = [0, 1].map(() => 42 * share() + 58 * random.below(2));
+    return { kind: 'pair', data: { a, b, side: b > 50 ? 'high' : 'low' }, text: '', reject: isOneOfTwo({ a, b }) };
+  };
+  const members = [0, 1, 2, 3].map(() => Array.from({ length: privacy ? 1000 : 200 }, item));
+  const task = { spec, members, liars: 0, rounds: 100, privacy };
+  const { inForce } = await learnOffline(loadKernels(), task, { rule: 'robust', random: share });
+  const clear = Array.from({ length: 100 }, item);
+  const p = await new SharedScorer(loadKernels(), spec).score(inForce.state.weights, clear);
+  expect(clear.filter(({ reject }, i) => (reject ? p[i] > 0.7 : p[i] < 0.3)).length).toBeGreaterThanOrEqual(95);
+});
+
+test('defaults shrink until the weights fit, and the error for given layers says what would fit', () => {
+  const specWith = (options) => sharedSpecsOf([NeuralModel.untrained({ kind: 'block', ...options })])[0];
+  const input = [...'abcdefgh'];
+  expect(specWith({ input }).hidden).toEqual([15]);
+  expect(specWith({ input: 'text-ngrams/1', parameters: { field: 'x' } }).features.size).toBe(254);
+  expect(() => specWith({ input, layers: [16] })).toThrow(
+    /31 numeric inputs with ranges, or 7 without.*layers: \[15\]/,
+  );
+  expect(specWith({ input: input.slice(1), layers: [16] }).hidden).toEqual([16]);
 });
 
 test('createGenesis puts shared models beside the other modules', () => {

@@ -1,6 +1,15 @@
+import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Agent, NeuralModel, SimpleModel, startNode } from '../../src/index.ts';
+import {
+  Agent,
+  createGenesis,
+  initHome,
+  NeuralModel,
+  SimpleModel,
+  startNode,
+  validatorEntry,
+} from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { seeded } from '../support/random.ts';
@@ -74,4 +83,73 @@ test('a node of its own learns the model of its agent, approves nothing that it 
   expect(again.sharedMemory().get('block').inForce.round).toBeGreaterThanOrEqual(100);
   expect(await again.propose(blockOf(500, { country: 'DE' }))).toMatchObject({ decision: 'EXPIRED' });
   expect(lines.map(({ code }) => code)).toEqual(['TRAINING_UNUSED', 'MODEL_UNCONFIRMED']);
+});
+
+/** A pair is bad if exactly one of its two fields is above 50. */
+function pair() {
+  const [a, b] = [0, 1].map(() => random.below(43) + 58 * random.below(2));
+  return { input: { kind: 'pair', data: { a, b } }, feedback: a > 50 !== b > 50 ? -1 : 1 };
+}
+
+test.for([0, 1])('four agents learn "exactly one of two" while %i of them flip their labels', async (liars) => {
+  const model = NeuralModel.untrained({ kind: 'pair', input: ['a', 'b'], layers: [16] });
+  const agents = [0, 1, 2, 3].map(() => agentWith(model));
+  for (const [i, agent] of agents.entries())
+    for (const { input, feedback } of Array.from({ length: 200 }, pair))
+      agent.addTrainingData({ input, feedback: i < 4 - liars ? feedback : -feedback });
+  const network = await startTestNetwork({ sharedModels: [model], agent: (i) => agents[i], log: () => undefined });
+  onTestFinished(() => network.stop());
+  const { commit, problem } = await agents[0].syncSharedMemory({ round: 30, ...PATIENT });
+  expect(problem).toBeUndefined();
+  const memories = await Promise.all(agents.map((agent) => agent.syncSharedMemory({ commit })));
+  expect(new Set(memories.map(({ inForce }) => inForce.hash)).size).toBe(1);
+  const pairs = Array.from({ length: 100 }, pair);
+  const outcomes = await Promise.all(pairs.map(({ input }) => network.propose(input)));
+  const right = outcomes.filter(({ decision }, i) => decision === (pairs[i].feedback < 0 ? 'REJECTED' : 'APPROVED'));
+  expect(right.length).toBeGreaterThanOrEqual(95);
+  const [bad, good] = [90, 20].map((a) => ({ kind: 'pair', data: { a, b: 20 } }));
+  expect((await agents[0].explain(bad, [good])).fields[0]).toMatchObject({ field: 'a' });
+});
+
+test('an agent says why no state is adopted, before learning begins and after it fails', async () => {
+  const agent = agentWith(SimpleModel.untrained({ kind: 'pair', input: ['a', 'b'] }));
+  const warnings = [];
+  const node = await startNode({ agent, log: ({ level, code }) => level !== 'info' && warnings.push(code) });
+  onTestFinished(() => node.stop());
+  expect(agent.stats().problems).toEqual([]);
+  await expect(agent.syncSharedMemory({ round: 30, timeout: 100 })).rejects.toMatchObject({ code: 'MODEL_UNPROVEN' });
+  expect(agent.stats().problems).toEqual([expect.stringContaining('records of both labels')]);
+  for (let i = 0; i < 200; i++) {
+    const data = { a: i % 2, b: (i >> 1) % 2 };
+    agent.addTrainingData({ input: { kind: 'pair', data }, feedback: data.a === data.b ? 1 : -1 });
+  }
+  const { inForce, problem } = await agent.syncSharedMemory({ round: 30, ...PATIENT });
+  expect(inForce.round).toBe(0);
+  expect(problem).toMatch(/no better than guessing.*NeuralModel/);
+  expect(agent.stats().problems).toEqual([expect.stringContaining('no better than guessing')]);
+  expect(warnings).toEqual(['MODEL_UNADOPTED']);
+});
+
+test('a home keeps the NeuralModel of release 0.5.0, also if the program makes its document anew or has too many units', async () => {
+  const modelWith = (layers) => NeuralModel.untrained({ kind: 'block', input: ['total'], layers });
+  const model = modelWith([16]);
+  // The model's sha256 in that release.
+  expect(hash('sha256', JSON.stringify(model.linearSpec))).toBe(
+    'f179f3e0e662a5e5cd1ca413d929d9d4aa41311f6d238d7dd109a623dd4ab078',
+  );
+  const seed = random.bytes(32);
+  const validators = [validatorEntry(seed, { name: 'alice' })];
+  const genesis = createGenesis({ chainName: 'blocks', validators, sharedModels: [model] });
+  const earlier = structuredClone(genesis);
+  earlier.application.state.learning.models = [model.linearSpec];
+  const options = { home: temporaryDirectory(), seed, log: () => undefined };
+  await initHome(options.home, { genesis: earlier, seed });
+  await (await startNode({ ...options, agent: agentWith(modelWith([128, 64])) })).stop();
+  const agent = agentWith(model);
+  const node = await startNode({ ...options, agent, genesis });
+  onTestFinished(() => node.stop());
+  for (let total = 50; total <= 10_000; total += 50)
+    agent.addTrainingData({ input: blockOf(total), feedback: total > 5000 ? -1 : 1 });
+  await agent.syncSharedMemory({ round: 30, ...PATIENT });
+  expect(await node.propose(blockOf(9000))).toMatchObject({ decision: 'REJECTED' });
 });

@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
+import { isLayers } from '../../app/learning/hidden-layers.ts';
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -45,6 +46,8 @@ const DEFAULT_MEMBERS = 4;
 /** Length of a learning round in a genesis document. On one machine rounds are shorter, to save time. */
 const OWN_NETWORK_MS = 2000;
 const MAX_ROUNDS = 10_000;
+const UNADOPTED =
+  'The members have adopted no learned state. Do not rely on this model. Check the labels, or try more records, other --layers or --forests.';
 const UNMASKED =
   'The model may name values that a mask hides. Before other members get it, learn again with --rules config.yaml.';
 
@@ -70,6 +73,7 @@ export function addLearnCommand(program: Command): void {
       integer('members', 1, MAX_DEVNET_VALIDATORS),
       DEFAULT_MEMBERS,
     )
+    .option('--layers <units>', 'learn a neural network with these hidden layers, such as 16 or 16,8', parseLayers)
     .option('--liars <n>', 'how many of them lie: less than a third', integer('liars', 0, MAX_DEVNET_VALIDATORS), 0)
     .option(
       '--rounds <n>',
@@ -89,6 +93,12 @@ export function addLearnCommand(program: Command): void {
     .action(async (records: string, options: LearnOptions) => {
       process.exitCode = await runLearn(records, options);
     });
+}
+
+function parseLayers(text: string): readonly number[] {
+  const layers = text.split(',').map(Number);
+  if (isLayers(layers)) return layers;
+  throw new UsageError('MODEL_LAYERS', '--layers takes the units of one or two hidden layers, such as 16 or 16,8.');
 }
 
 /** Throws `USAGE_RECORD_KIND`. */
@@ -177,8 +187,7 @@ function showAdoption(terminal: Terminal, rounds: number, inForceRound: number, 
   const inForce = `The state of round ${inForceRound} is in force`;
   if (rounds < ADOPTION_ROUNDS)
     terminal.line(`No state has come into force, because members vote on one every ${ADOPTION_ROUNDS} rounds.`);
-  else if (inForceRound === 0)
-    terminal.line(terminal.paint('yellow', 'The members have adopted no learned state. Do not rely on this model.'));
+  else if (inForceRound === 0) terminal.line(terminal.paint('yellow', UNADOPTED));
   else if (rounds - inForceRound < ADOPTION_ROUNDS) terminal.line(`${inForce}.`);
   else
     terminal.line(
@@ -209,6 +218,7 @@ function describeTable(terminal: Terminal, path: string, read: FileTask): void {
     ['numbers', names(false)],
   ] as const)
     if (list !== '') terminal.line(harmless(`  ${kind.padEnd(9)}${list}`));
+  if (spec.hidden !== undefined) terminal.line(`  layers   ${spec.hidden.join(' and ')} hidden units`);
 }
 
 function describeMembers(terminal: Terminal, { members, liars, heldOut, privacy }: LearningTask): void {

@@ -39,6 +39,8 @@ export interface FileOptions extends TableFlags, WindowFlags {
   readonly without: readonly string[];
   /** Column whose values divide the records among the members; default: all members get records of the same kind. */
   readonly by?: string;
+  /** The units of the model's hidden layers. Default: it has none. */
+  readonly layers?: readonly number[];
   readonly members: number;
   readonly liars: number;
   readonly rounds: number;
@@ -94,7 +96,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   for (const [i, rows] of [...members, heldOut].entries())
     requireBoth(rows, i === members.length ? 'the held-out part' : `member ${i + 1}`);
   const task = {
-    spec: specOf(learning.map(itemOf), columns),
+    spec: specOf(learning.map(itemOf), columns, options.layers),
     members: members.map((rows) => rows.map(itemOf)),
     liars: options.liars,
     heldOut: heldOut.map(itemOf),

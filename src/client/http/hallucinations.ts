@@ -39,6 +39,8 @@ export interface ProvenMemory extends Pick<SharedMemory, 'inForce' | 'head'> {
   readonly commit: number;
   /** For `Verifier.verifyModel` and `pq verify`. */
   readonly proof: Uint8Array;
+  /** If an agent has waited in vain for the first adopted state: the reason, and what to try. The proof does not cover it. */
+  readonly problem?: string;
 }
 
 export function memoryOf({ spec, inForce, head, earlier }: SharedModel): SharedMemory {

@@ -18,6 +18,7 @@ import { Learner, type LearnerParts } from './learner.ts';
 import type { TrainingItem } from './private-labels.ts';
 import { ProgressLog } from './progress-log.ts';
 import { RoundRecord } from './round-record.ts';
+import { type Unadopted, unadoptedOf } from './unadopted.ts';
 import { VoteBook } from './vote-book.ts';
 
 export interface NodeLearningParts
@@ -118,6 +119,12 @@ export class NodeLearning {
   /** See {@link Learner.teachSamples}. The agent does not get these labels, so they change no vote. */
   teachSamples(items: readonly TrainingItem[], lastRound: (headRound: number) => number): void {
     this.learner.teachSamples(items, lastRound);
+  }
+
+  /** Why the model of this name has no learned state in force; undefined if it has one. */
+  unadopted(name: string): Unadopted | undefined {
+    const model = this.models.find(({ spec }) => spec.name === name);
+    return model && unadoptedOf(model, this.#progress.refusedRound(name), this.learner);
   }
 
   /** The states that the shared models have had, model by model, newest first. */

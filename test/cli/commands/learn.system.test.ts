@@ -43,6 +43,28 @@ describe('pq learn', () => {
     expect([await score.code(), score.output]).toEqual([0, expect.stringMatching(/^2,.*REJECT\n3,.*APPROVE$/m)]);
   });
 
+  it('writes a network with --layers, which approves no text that it has cut', async () => {
+    const folder = temporaryDirectory();
+    writeFileSync(join(folder, 'payments.csv'), payments(800));
+    const learn = (layers) =>
+      new Running(
+        ['learn', 'payments.csv', '--members', '1', '--rounds', '40', '--layers', layers, '--out', 'm.json'],
+        folder,
+      );
+    const tooWide = learn('500');
+    expect(await tooWide.code()).toBe(2);
+    expect(tooWide.output).toMatch(/MODEL_LAYERS[\s\S]*Give\s+--layers\s+\d+/);
+    expect(await learn('16,8').code()).toBe(0);
+    const model = JSON.parse(readFileSync(join(folder, 'm.json'), 'utf8'));
+    expect(model.hidden).toEqual([16, 8]);
+    writeFileSync(join(folder, 'm.json'), JSON.stringify({ ...model, thresholds: undefined }));
+    const long = 'rent '.repeat(60).slice(0, 253);
+    writeFileSync(join(folder, 'new.csv'), `memo,amount\nprize ${long},140.5\n${long},3.5\n${long}t prize,3.5\n`);
+    const score = new Running(['model', 'score', 'm.json', 'new.csv'], folder);
+    expect(await score.code()).toBe(0);
+    expect(score.output).toMatch(/^2,.*REJECT\n3,.*APPROVE\n4,.*ABSTAIN$/m);
+  });
+
   it('shows the price of privacy', async () => {
     const folder = temporaryDirectory();
     writeFileSync(join(folder, 'payments.csv'), payments(800));
