@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { Bookkeeper, type BookkeeperParts } from '../../src/node/bookkeeper.ts';
-import { wallClock } from '../../src/node/clock.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import type { AuthorIndex } from '../../src/protocol/types.ts';
+import { ManualClock } from './manual-clock.ts';
 
 test('a peer cannot fill the log: the same fault is not logged again at once', () => {
   const lines: LogLine[] = [];
   const reporter = { report: () => undefined };
   const bookkeeper = new Bookkeeper({
-    clock: wallClock(),
+    clock: new ManualClock(),
     reporter,
     log: (line: LogLine) => lines.push(line),
   } as unknown as BookkeeperParts);

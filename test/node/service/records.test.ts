@@ -3,11 +3,11 @@ import { Agent } from '../../../src/agent/agent.ts';
 import { recordKey } from '../../../src/app/record-format.ts';
 import { fromHex, toHex } from '../../../src/bytes.ts';
 import { PqError } from '../../../src/errors.ts';
-import { wallClock } from '../../../src/node/clock.ts';
 import { identifyProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { PendingRecords } from '../../../src/service/pending.ts';
 import { RecordService } from '../../../src/service/records.ts';
 import { Archives, COMMIT_MS, kernels, proposalOf } from '../archive/archives.ts';
+import { ManualClock } from '../manual-clock.ts';
 
 const loan = { kind: 'loan', key: 'loan-1', data: { amount: 5 } };
 /** The archive has approved the keys `a-1`, `a-2`, … and rejected `r-1`, `r-2`, …. It keeps the bodies from commit 4 on. */
@@ -25,7 +25,7 @@ function nodeOf(secret = 1) {
   let salts = 0;
   const records = new RecordService({
     kindGate: { refusalOf: () => undefined },
-    ...{ kernels, archivist, pending, rules: {}, clock: wallClock(), saltKey: new Uint8Array(32).fill(secret) },
+    ...{ kernels, archivist, pending, rules: {}, clock: new ManualClock(), saltKey: new Uint8Array(32).fill(secret) },
     timeWatch: { inBlockTime: (expiryMs) => expiryMs },
     randomSalt: () => new Uint8Array(16).fill(++salts),
     agent: { readers: new Agent().readers, unjudged: ({ kind }) => (kind === 'loan' ? null : 'Nobody judges this.') },

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { ClientService } from '../../../src/api/client-service.ts';
 import { encodeClientMessage, MAX_SUBMIT_PROPOSALS } from '../../../src/client/messages.ts';
 import type { Input } from '../../../src/consensus/io.ts';
-import { wallClock } from '../../../src/node/clock.ts';
 import { EventHub } from '../../../src/node/monitor/event-hub.ts';
 import { Sessions } from '../../../src/node/sessions/sessions.ts';
 import { encodePayload } from '../../../src/protocol/blocks/payload.ts';
@@ -22,6 +21,7 @@ import type { Transport } from '../../../src/qzmq/transport.ts';
 import { makeBlock } from '../../support/chain.ts';
 import { committee, kernels } from '../../support/consensus-bench.ts';
 import { makeHistory } from '../../support/history.ts';
+import { ManualClock } from '../manual-clock.ts';
 
 /** The node's side of a transport that remembers what clients are told. */
 function setUp() {
@@ -35,7 +35,7 @@ function setUp() {
     events: hub,
   } as never;
   const sessions = new Sessions({
-    clock: wallClock(),
+    clock: new ManualClock(),
     post: (input) => void posted.push(input),
     followsRules: () => true,
     onPeer: () => undefined,
@@ -91,8 +91,7 @@ test('the longest answer of commit sync is a valid message, and the transport ta
 test('a peer that floods the node with messages keeps it busy for a moment only, and the others are heard', () => {
   const { sessions, posted } = setUp();
   for (let i = 0; i < 100_000; i++) sessions.onMessage(3, Uint8Array.of(200));
-  expect(posted.length).toBeGreaterThanOrEqual(8000);
-  expect(posted.length).toBeLessThan(20_000);
+  expect(posted.length).toBe(8000);
   sessions.onMessage(2, Uint8Array.of(2));
   expect(posted.at(-1)).toMatchObject({ type: 'message', peer: 2 });
 });
