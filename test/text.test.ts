@@ -43,9 +43,9 @@ describe.each(Object.entries(ENCODINGS))('a file in %s', (_, encode) => {
     expect(parseSettings(givenSettings(home, {}, {})).api).toBeDefined();
   });
 
-  test('approves a change of the committee', () => {
+  test('approves a change of the committee', async () => {
     const home = folderWith('approvals.txt', encode('7, dave leaves\r\n'));
-    expect(approvals(home).isApproved({ data: { value: 7, description: 'dave leaves' } })).toBe(true);
+    expect(await approvals(home).isApproved({ data: { value: 7, description: 'dave leaves' } })).toBe(true);
   });
 
   test('gives a model', async () => {

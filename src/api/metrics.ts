@@ -23,7 +23,7 @@ export interface MetricsPort {
   /** Such as http://127.0.0.1:9464. */
   readonly url: string;
   /** Answers from this service from now on. */
-  attach(service: NodeService): void;
+  attach(service: NodeService | undefined): void;
   close(): Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Keys change in place. They wait in `next-keys/`, the running validator marks them as agreed, and the next start takes them.
- * `pq start` restarts by itself. The last-signed record stays: it belongs to an earlier epoch, so the new keys begin with an empty one.
+ * `pq start` takes them while it runs. The last-signed record stays: it belongs to an earlier epoch, so the new keys begin with an empty one.
  */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { fromHex, toHex } from '../bytes.ts';
@@ -54,27 +54,46 @@ export function hasAgreedKeys(home: string): boolean {
  * The keys with which a validator starts. Agreed keys replace the old ones first, if the password opens them. Throws `STORE_LOCKED`, the
  * codes of the keystore, and the errors of the disk.
  */
-export async function keysForStart(home: string, password: string): Promise<StoredKeys> {
-  const { nextKeys } = homePaths(home);
-  const isAgreed = hasAgreedKeys(home);
-  const keys = await readHomeKeys(isAgreed ? nextKeys : home, password);
-  if (isAgreed) putInPlace(home, keys);
-  removeDraftsOf(nextKeys);
-  return keys;
+export async function keysForStart(home: string, password: string): Promise<StoredKeys & { password: string }> {
+  const next = hasAgreedKeys(home) ? await openNextKeys(home, password) : undefined;
+  const keys = next === undefined ? await readHomeKeys(home, password) : { seed: next.seed };
+  if (next !== undefined) putInPlace(home, next);
+  removeDraftsOf(homePaths(home).nextKeys);
+  return { ...keys, password };
+}
+
+/** Opened keys, and the contents of their two files. */
+export interface NextKeys {
+  readonly seed: Uint8Array;
+  readonly keystore: Uint8Array;
+  readonly entry: Genesis['validators'][number];
+}
+
+export async function openNextKeys(home: string, password: string): Promise<NextKeys> {
+  const { entry, nextKeys } = homePaths(home);
+  const { seed } = await readHomeKeys(nextKeys, password);
+  // The operator may have changed the address since the keys were made.
+  const details = parseUserJson(decodeText(readFileSync(entry), entry)) as ValidatorDetails;
+  const keystore = readFileSync(homePaths(nextKeys).keystore);
+  return { seed, keystore, entry: entryOf(identityFromSeed(seed), details) };
+}
+
+export function writeKeys(folder: string, keys: NextKeys): void {
+  const { keystore, entry } = homePaths(folder);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  replaceFile(keystore, keys.keystore, { mode: 0o600 });
+  replaceJsonFile(entry, keys.entry);
+  removeDraftsOf(keystore);
+  removeDraftsOf(entry);
 }
 
 /** `next-keys/` stays whole until the last step, so a start after a kill repeats all steps. */
-function putInPlace(home: string, { seed }: StoredKeys): void {
-  const { data, keystore, entry, nextKeys } = homePaths(home);
+export function putInPlace(home: string, keys: NextKeys): void {
+  const { data, nextKeys } = homePaths(home);
   mkdirSync(data, { recursive: true, mode: 0o700 });
   const lock = DirectoryLock.acquire(data);
   try {
-    // The operator may have changed the address since the keys were made.
-    const details = parseUserJson(decodeText(readFileSync(entry), entry)) as ValidatorDetails;
-    replaceFile(keystore, readFileSync(homePaths(nextKeys).keystore), { mode: 0o600 });
-    replaceJsonFile(entry, entryOf(identityFromSeed(seed), details));
-    removeDraftsOf(keystore);
-    removeDraftsOf(entry);
+    writeKeys(home, keys);
     removeFolder(nextKeys);
   } finally {
     lock.release();

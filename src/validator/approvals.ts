@@ -9,6 +9,7 @@ import { shortKey } from '../node/drive/upgrades.ts';
 import type { Log } from '../node/log.ts';
 import { PROTOCOL_DATA } from '../records/proposals.ts';
 import { decodeText } from '../text.ts';
+import type { WaitingKeys } from './waiting-keys.ts';
 
 /** Least time between two log lines about the same change. A node may judge one proposal twice. Milliseconds. */
 const SAME_LINE_MS = 1_000;
@@ -56,23 +57,21 @@ function approvalsOf(home: string): string {
   return existsSync(file) ? decodeText(readFileSync(file), file) : '';
 }
 
-/** True if a change only gives this member the keys that wait in its home. Its operator has agreed to that by making them. */
-function isOwnRotation(home: string, { value }: { readonly value?: unknown }): boolean {
-  const waiting = wholeNextKeys(home);
-  return waiting !== undefined && value === `${waiting.name} gets the new key ${shortKey(waiting.publicKey)}`;
-}
-
 /** The operator's say on changes of the committee. The file is read for each change, so it may be written while the validator runs. */
-export function approvals(home: string, log: Log): UpgradeGuard {
+export function approvals(home: string, log: Log, waitingKeys?: WaitingKeys): UpgradeGuard {
   const file = approvalsFile(home);
   let lacked = { line: '', atMs: 0 };
   /** The last change whose keys were missing. */
   let lost: { readonly line: string; readonly error: PqError } | undefined;
   return {
-    isApproved({ data }) {
+    async isApproved({ data }) {
       const line = approvalLine(data);
       try {
-        if (isOwnRotation(home, data)) return true;
+        const waiting = wholeNextKeys(home);
+        const own = waiting && `${waiting.name} gets the new key ${shortKey(waiting.publicKey)}`;
+        if (own !== undefined && line.includes(own)) await waitingKeys?.openForVote();
+        // The operator has agreed to these keys by making them.
+        if (own !== undefined && data.value === own) return true;
         requireKeysOf(home, line);
         return hasApproval(approvalsOf(home), line);
       } catch (error) {

@@ -1,16 +1,17 @@
 /** Marks the waiting keys of a home as agreed, once the running validator and its peers have reached their epoch. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConsensusEvent } from '../consensus/events.ts';
-import { hasAgreedKeys, markAgreed, nextKeyOf } from '../home/next-keys.ts';
+import { homePaths } from '../disk/home-layout.ts';
+import { hasAgreedKeys, markAgreed, type NextKeys, nextKeyOf, wholeNextKeys, writeKeys } from '../home/next-keys.ts';
 import { noteChain } from '../node/known-network.ts';
 import type { Log } from '../node/log.ts';
 import type { Problem } from '../node/problem.ts';
 import type { Store } from '../store/store.ts';
 import type { RunningNode } from './running-node.ts';
+import type { WaitingKeys } from './waiting-keys.ts';
 
 /** The time between two questions to the members, and between two tries to take the keys. Milliseconds. */
 const ASK_MS = 250;
-const RETRY_MS = 5_000;
 /** The operator is warned when the members have not confirmed the epoch after so many questions. */
 const QUIET_ASKS = 60;
 
@@ -23,8 +24,10 @@ export interface NextKeysWatchParts {
   readonly home: string;
   readonly store: Pick<Store, 'sync'>;
   readonly log: Log;
-  /** Restarts the validator with the agreed keys. It rejects if it cannot do that now. Without it, the operator is asked to restart. */
-  readonly restart: (() => Promise<void>) | undefined;
+  /** Undefined if the validator has no password. */
+  readonly waitingKeys?: WaitingKeys | undefined;
+  /** Lets the validator go on with the agreed keys. Without it, the operator is asked to restart. */
+  readonly onAgreed?: ((keys: NextKeys) => void) | undefined;
 }
 
 export class NextKeysWatch {
@@ -57,10 +60,15 @@ export class NextKeysWatch {
   }
 
   async #look(): Promise<void> {
-    const { home, store } = this.#parts;
+    const { home, store, waitingKeys } = this.#parts;
     const node = this.#node;
-    const key = node?.index === null && !this.#hasBegun ? nextKeyOf(home) : undefined;
-    if (key === undefined || !node?.members().some(({ publicKey }) => publicKey.startsWith(key))) return;
+    if (node?.index !== null || this.#hasBegun) return;
+    const voted = waitingKeys?.voted;
+    const key = [voted?.entry.publicKey, nextKeyOf(home)].find(
+      (each) => each !== undefined && node.members().some(({ publicKey }) => publicKey.startsWith(each)),
+    );
+    if (key === undefined) return;
+    const held = key === voted?.entry.publicKey ? voted : undefined;
     this.#hasBegun = true;
     try {
       const chain = node.epochChain();
@@ -71,25 +79,31 @@ export class NextKeysWatch {
         await delay(ASK_MS, undefined, { ref: false });
         if (this.#isStopped) return;
       }
+      // The files may have been damaged since the vote, and a start after a crash needs them.
+      const stored = wholeNextKeys(home) && (await waitingKeys?.look());
+      if (held !== undefined && held !== stored) writeKeys(homePaths(home).nextKeys, held);
       markAgreed(home);
     } catch (error) {
       const message = `The members have agreed to the new keys, but this validator cannot note that. Check the disk and the permissions of next-keys/, and restart. ${(error as Error).message}`;
       return this.#report('NEXT_KEYS_UNMARKED', message);
     }
-    await this.#restart();
+    await this.#take(key, held);
   }
 
-  async #restart(): Promise<void> {
-    const { restart } = this.#parts;
-    const needed = `${AGREED} It signs nothing with the old ones: restart it.`;
-    if (restart === undefined) return this.#report('RESTART_NEEDED', needed);
+  /** The others can agree without this member's vote. It then holds no keys yet, and waits until their files open. */
+  async #take(key: string, held: NextKeys | undefined): Promise<void> {
+    const { waitingKeys, onAgreed } = this.#parts;
+    if (waitingKeys === undefined || onAgreed === undefined)
+      return this.#report('RESTART_NEEDED', `${AGREED} It signs nothing with the old ones: restart it.`);
     while (!this.#isStopped) {
+      // The first pause lets clients get the last decisions of the epoch.
+      await delay(ASK_MS, undefined, { ref: false });
       try {
-        return await restart();
+        const keys = held ?? (await waitingKeys.open());
+        if (keys.entry.publicKey.startsWith(key)) return onAgreed(keys);
       } catch (error) {
-        this.#report('RESTART_NEEDED', `${needed} It cannot do that by itself: ${(error as Error).message}`);
+        this.#report('NEXT_KEYS_MISSING', `${AGREED} ${(error as Error).message}`);
       }
-      await delay(RETRY_MS, undefined, { ref: false });
     }
   }
 

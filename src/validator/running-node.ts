@@ -222,18 +222,18 @@ export class RunningNode implements Node {
     }
   }
 
-  stop(): Promise<void> {
-    return this.#stop(0);
+  stop({ keepsAgent = false } = {}): Promise<void> {
+    return this.#stop(0, keepsAgent);
   }
 
   /** Never rejects. If a part fails to close, the error is logged, the exit code is 1, and the other parts are closed all the same. */
-  #stop(code: 0 | 1): Promise<void> {
-    this.#stopping ??= this.#close().then((clean) => this.#exit.resolve(clean ? code : 1));
+  #stop(code: 0 | 1, keepsAgent = false): Promise<void> {
+    this.#stopping ??= this.#close(keepsAgent).then((clean) => this.#exit.resolve(clean ? code : 1));
     return this.#stopping;
   }
 
   /** Ends signing, sends the notifications that are due, then closes the parts in order. The store comes last, because other parts write to it. */
-  async #close(): Promise<boolean> {
+  async #close(keepsAgent: boolean): Promise<boolean> {
     const { store, lastSigned, agent } = this.#parts;
     const { all } = this.#core.features;
     const featuresBefore = (part: Feature['closesBefore']): (() => Promise<void> | undefined)[] =>
@@ -255,7 +255,7 @@ export class RunningNode implements Node {
       () => this.#core.archivist.stop(),
       () => this.#core.sessions.close(),
       ...featuresBefore('agent'),
-      () => agent.close(),
+      () => (keepsAgent ? undefined : agent.close()),
       ...featuresBefore('store'),
       () => this.#core.timeWatch.stop(),
       () => lastSigned.close(),

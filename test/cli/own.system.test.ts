@@ -60,15 +60,15 @@ test('the template of config.yaml explains every setting, and each of its exampl
   expect(Object.keys(parseSettings(givenSettings(homeWith(uncommented), {}, {})))).toEqual(Object.keys(SETTINGS));
 });
 
-test('a validator approves the changes of the committee that its operator has written down, and no other', () => {
+test('a validator approves the changes of the committee that its operator has written down, and no other', async () => {
   const home = temporaryDirectory();
   const data = { description: 'ends epoch 0', parameter: 'committee', value: 'dave leaves' };
   const judge = () => approvals(home, () => {}).isApproved({ kind: 'protocol/upgrade', data, text: '' });
-  expect(judge()).toBe(false);
+  expect(await judge()).toBe(false);
   writeFileSync(join(home, 'approvals.txt'), `${approvalLine({ ...data, description: 'ends epoch 1' })}\n`);
-  expect(judge()).toBe(false);
+  expect(await judge()).toBe(false);
   writeFileSync(join(home, 'approvals.txt'), `${approvalLine(data)}\n`);
-  expect(judge()).toBe(true);
+  expect(await judge()).toBe(true);
 });
 
 test('init, genesis, start and status make a network that decides on a record, and learns', async () => {

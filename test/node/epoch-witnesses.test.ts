@@ -4,7 +4,13 @@ import { EpochWitnesses } from '../../src/node/epoch-witnesses.ts';
 /** Member 0 of `size` equal members is in epoch 1. `epochs`: those of its connected peers, from member 1; null for an earlier release. */
 function witnessesOf(size, epochs) {
   const peers = epochs.map((_, i) => i + 1);
-  const committee = { epoch: 1, stakes: Array(size).fill(1), total: size, validity: Math.ceil(size / 3) };
+  const committee = {
+    epoch: 1,
+    stakes: Array(size).fill(1),
+    total: size,
+    quorum: Math.floor((2 * size) / 3) + 1,
+    validity: Math.ceil(size / 3),
+  };
   const channel = {
     offer() {},
     peersWith: () => peers.filter((peer) => epochs[peer - 1] !== null),
@@ -29,4 +35,16 @@ test('a member of an earlier release counts when it has been connected for a whi
   const answers = [];
   for (let i = 0; i < 40; i++) answers.push(await witnesses.areEnough(1));
   expect(answers.indexOf(true)).toBe(39);
+});
+
+test.each([
+  [2, [1], 39],
+  [3, [], 39],
+  [2, [0], -1],
+  [1, [1], -1],
+])('a stake of %i in 4 with peers in the epochs %j goes on later only in a quorum', async (stake, epochs, call) => {
+  const witnesses = witnessesOf(4, epochs);
+  const answers = [];
+  for (let i = 0; i < 50; i++) answers.push(await witnesses.areEnough(stake));
+  expect(answers.indexOf(true)).toBe(call);
 });

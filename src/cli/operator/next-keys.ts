@@ -56,7 +56,7 @@ export async function requireSamePassword(home: string, password: string): Promi
   const { nextKeys } = homePaths(home);
   await readHomeKeys(nextKeys, password).catch((error: unknown) => {
     if (!isPqError(error, 'KEYSTORE_PASSWORD')) throw error;
-    const message = `The new keys in ${nextKeys} have another password, so the validator could not take them. Change their password first: run pq keys export and pq keys import with --home ${nextKeys}.`;
+    const message = `The new keys in ${nextKeys} are damaged or have another password, so the validator could not take them. Put a whole copy back, or change their password first: run pq keys export and pq keys import with --home ${nextKeys}.`;
     throw new UsageError('NEXT_KEYS_PASSWORD', message, { home }, error);
   });
 }

@@ -114,7 +114,7 @@ function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegment
 
 /** The old keys are no member's any more, so the other lines would describe a stranger. */
 function restartLineOf({ problems }: NodeStatus): string | undefined {
-  const restart = problems?.find(({ code }) => code === 'RESTART_NEEDED' || code === 'NEXT_KEYS_UNCONFIRMED');
+  const restart = problems?.find(({ code }) => code === 'RESTART_NEEDED' || code.startsWith('NEXT_KEYS_'));
   return restart && lineOf(restart);
 }
 

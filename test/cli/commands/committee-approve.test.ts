@@ -62,15 +62,15 @@ test.each([
   expect(readFileSync(approvalsFile(home))).toEqual(after);
   if (before) expect(after.subarray(0, before.length)).toEqual(before);
   const data = { value: 'zoë leaves', description: 'ends epoch 0' };
-  expect(approvals(home, () => {}).isApproved({ data })).toBe(true);
+  expect(await approvals(home, () => {}).isApproved({ data })).toBe(true);
 });
 
-test('a validator logs the line that it lacks, once for one proposal', () => {
+test('a validator logs the line that it lacks, once for one proposal', async () => {
   const [home, lines] = [temporaryDirectory(), []];
   writeFileSync(approvalsFile(home), 'dave  leaves, ends epoch 0\n');
   const guard = approvals(home, (line) => lines.push(line));
   const data = { value: 'dave leaves', description: 'ends epoch 0' };
-  expect(guard.isApproved({ data })).toBe(false);
+  expect(await guard.isApproved({ data })).toBe(false);
   guard.onRejected({ data });
   guard.onRejected({ data });
   expect(lines).toMatchObject([{ code: 'APPROVAL_MISSING', data: { line: 'dave leaves, ends epoch 0' } }]);

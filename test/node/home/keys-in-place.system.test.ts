@@ -1,5 +1,5 @@
 /** Every quorum of three members needs all of them, so a member without its keys stops the network. */
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { addApproval } from '../../../src/cli/commands/committee-approve.ts';
@@ -87,15 +87,51 @@ test('three members keep deciding through lost waiting keys, a change of keys, a
   await decideAt(members, 'bob', 'after the recovery');
 });
 
-test('a validator does not restart into files that it has not read, and takes its keys after the reload', async () => {
+const ROTATION = '--rotate alice=alice/next-keys/consent.json';
+
+test('a member rejects keys that do not open, and takes whole ones with the settings and policy that it has loaded', async () => {
   const members = await startMembers({ alice: MODEL });
   const alice = members.running.get('alice');
+  const pathOf = (file) => join(members.folder, file);
   await members.pq('keys rotate --home alice');
-  writeFileSync(join(members.folder, 'alice.json'), JSON.stringify({ kind: 'loan', ...MODEL, bias: -1 }));
-  await expect.poll(async () => (await members.pq('status --home alice')).stdout, SOON).toContain('alice.json');
-  await members.pq('committee propose --home alice --rotate alice=alice/next-keys/consent.json');
-  await alice.says(/RESTART_NEEDED.*pq model reload/);
-  expect(await members.pq('model reload --home alice')).toMatchObject({ code: 0 });
+  const whole = readFileSync(pathOf('alice/next-keys/keystore.json'), 'utf8');
+  const { message } = JSON.parse(whole).crypto.cipher;
+  writeFileSync(pathOf('alice/next-keys/keystore.json'), whole.replace(message, [...message].reverse().join('')));
+  const propose = () => members.pq(`committee propose --home alice ${ROTATION}`);
+  expect(await propose()).toMatchObject({ code: 1 });
+  await alice.says(/NEXT_KEYS_MISSING.*cannot be opened/);
+
+  writeFileSync(pathOf('alice/next-keys/keystore.json'), whole);
+  const config = readFileSync(pathOf('alice/config.yaml'));
+  appendFileSync(pathOf('alice/config.yaml'), 'modles: []\n');
+  writeFileSync(pathOf('alice.json'), JSON.stringify({ kind: 'loan', ...MODEL, bias: 100 }));
+  // On a busy machine, the first vote may come too late.
+  await expect.poll(propose, SOON).toMatchObject({ code: 0 });
   await alice.says(/NEW_KEYS.*STARTED/s);
   await decideAt(members, 'alice', 'with new keys');
+
+  writeFileSync(pathOf('alice/config.yaml'), config);
+  expect((await members.pq('status --home alice')).stdout).toMatch(/POLICY_CHANGED.*alice\.json/s);
+  expect(await members.pq('model reload --home alice --force')).toMatchObject({ code: 0 });
+  const client = await verifying(members, 'alice');
+  expect(await client.propose({ kind: 'loan', data: { risk: -1 } })).toMatchObject({ decision: 'REJECTED' });
+  await members.stop('alice');
+  expect(await alice.code()).toBe(0);
+});
+
+test('a member with half of the stake takes the keys of its vote while another is down, even if their files are gone', async () => {
+  const members = await startMembers({ alice: MODEL, bob: MODEL, carol: MODEL }, { stakes: { alice: 2 } });
+  await members.stop('carol');
+  await members.pq('keys rotate --home alice');
+  await members.pq(`committee approve --home bob ${ROTATION}`);
+  const propose = () => members.pq(`committee propose --home bob ${ROTATION} --allow-pause`);
+  await expect.poll(propose, SOON).toMatchObject({ code: 0 });
+  rmSync(join(members.folder, 'alice/next-keys'), { recursive: true, force: true });
+  await members.running.get('alice').says(/NEW_KEYS.*STARTED/s);
+  await decideAt(members, 'bob', 'without carol');
+
+  await members.stop('alice');
+  for (const name of ['alice', 'carol']) members.start(name);
+  await members.ready('carol');
+  await decideAt(members, 'carol', 'with carol');
 });

@@ -72,18 +72,18 @@ test('the password of a home changes only after that of its waiting keys, and th
   expect(existsSync(nextKeys)).toBe(false);
 });
 
-test('a validator approves its waiting keys by itself, but nothing more, and not without their keystore', () => {
+test('a validator approves its waiting keys by itself, but nothing more, and not without their keystore', async () => {
   const { home, nextKeys, approvals: file } = agreedHome();
   const publicKey = fromHex(jsonIn(homePaths(nextKeys).entry).publicKey);
   const own = `alice gets the new key ${shortKey(publicKey)}`;
   const isApproved = (value) => approvals(home, () => {}).isApproved({ data: { value, description: 'ends epoch 7' } });
-  expect(isApproved(own)).toBe(true);
-  expect(isApproved(`bob leaves, ${own}`)).toBe(false);
+  expect(await isApproved(own)).toBe(true);
+  expect(await isApproved(`bob leaves, ${own}`)).toBe(false);
   writeFileSync(file, `${inPlaceLine(publicKey)}\nbob leaves, ${own}, ends epoch 7\n`);
-  expect(isApproved(`bob leaves, ${own}`)).toBe(true);
+  expect(await isApproved(`bob leaves, ${own}`)).toBe(true);
   rmSync(homePaths(nextKeys).keystore);
-  expect(isApproved(own)).toBe(false);
-  expect(isApproved(`bob leaves, ${own}`)).toBe(false);
+  expect(await isApproved(own)).toBe(false);
+  expect(await isApproved(`bob leaves, ${own}`)).toBe(false);
 });
 
 function linkKeystore({ home, keystore }) {

@@ -42,10 +42,9 @@ test('members change their keys in place, also if they are down during the decis
   const expectQuietApproval = async (name) => {
     await members.ready(name);
     expect(await (await members.client(name)).propose(loan(name))).toMatchObject({ accepted: true });
-    expect(warningsIn(running.get(name).output.split('NEW_KEYS')[1])).toEqual(usualWarnings);
+    expect(warningsIn(running.get(name).output.split('NEW_KEYS')[1])).toEqual([]);
   };
 
-  const usualWarnings = warningsOf('a');
   const a = await members.client('a');
   writeFileSync(join(folder, 'old.csv'), `customer,at\n${`busy,${new Date().toISOString()}\n`.repeat(3)}`);
   await pq('windows import old.csv --time at --home a');
