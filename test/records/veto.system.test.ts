@@ -130,7 +130,10 @@ test('the log warns of an approval against a veto that did not fire at the vote'
 test("neither a review, a repeated call nor a failover gets past a member's veto", async () => {
   const { network, agents } = await start({ review: { card: {} } });
   const [own, other] = [network.node(0), network.node(1)];
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
   const beforeVeto = await connect(network.urls);
+  expect(warn).not.toHaveBeenCalled();
   await own.propose(card('before'));
   const { id } = await own.propose(card('case', { doubt: true }));
   await own.answerReview(id, 'APPROVE');
@@ -153,8 +156,15 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
     folder,
     `propose a.csv --kind card --api ${network.urls[0]} --api ${network.urls[1]}`,
   );
-  expect([rowsOf(stdout)[0].reason, stderr]).toEqual(['RECORD_VETOED', expect.stringContaining('only to')]);
+  expect([rowsOf(stdout)[0].reason, stderr]).toEqual(['RECORD_VETOED', expect.stringContaining('Give only this URL')]);
+  await connect(network.urls[0]);
+  for (const failover of [true, false]) await connect(network.urls, { failover });
+  const warning = [expect.stringMatching(/^CLIENT_FAILOVER: .* has vetoes/)];
+  expect(warn.mock.calls).toEqual([warning]);
   const early = await connect(network.urls);
+  expect(warn.mock.calls).toEqual([warning, warning]);
+  await early.status();
+  expect(warn).toHaveBeenCalledTimes(2);
   await network.stop(0);
   const connections = [early, beforeVeto, await connect(network.urls, { failover: false })];
   const ends = connections.map((each) =>
@@ -167,8 +177,7 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
   await expect(other.get({ kind: 'card', key: 'down' })).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
 
   // These connections cannot know of the veto.
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+  warn.mockClear();
   await (await connect(network.urls, { failover: true })).submit(card('chosen'));
   expect(warn).not.toHaveBeenCalled();
   const late = await connect(network.urls);

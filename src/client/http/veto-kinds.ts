@@ -24,6 +24,7 @@ export function isUndeclared(kind: string, { onlyKinds }: Pick<Status, 'onlyKind
 
 export class VetoKinds {
   readonly #node: HttpNode;
+  readonly #onVeto: () => void;
   #kinds = new Set<string>();
   #status: Status | undefined;
   #hasTold = false;
@@ -35,7 +36,9 @@ export class VetoKinds {
   /** By `performance.now()`. */
   #nextMs = 0;
 
-  constructor(node: HttpNode) {
+  /** `onVeto` is called whenever the node tells of a veto. */
+  constructor(node: HttpNode, onVeto: () => void) {
+    this.#onVeto = onVeto;
     this.#node = node;
   }
 
@@ -45,6 +48,7 @@ export class VetoKinds {
     this.#hasTold = true;
     this.#digest = this.#node.vetoesDigest;
     this.#isWithheld = false;
+    if (this.#kinds.size > 0) this.#onVeto();
   }
 
   /** Call it with the error of a call of `Status` at the node. */
@@ -65,7 +69,9 @@ export class VetoKinds {
 
   /** Call it with the node's errors. A reload may have added a veto since its status. */
   refused(kind: string, error: unknown): void {
-    if (isPqError(error, 'RECORD_VETOED') || isPqError(error, 'VETO_UNKNOWN')) this.#kinds.add(kind);
+    if (!isPqError(error, 'RECORD_VETOED') && !isPqError(error, 'VETO_UNKNOWN')) return;
+    this.#kinds.add(kind);
+    this.#onVeto();
   }
 
   /** `isAway`: calls go to another node now, so the first one cannot refuse them. It is asked for its vetoes then. */
