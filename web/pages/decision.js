@@ -12,7 +12,7 @@ import { drawReview } from './review.js';
  * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.
  * @typedef {object} Shown
  * @property {import('../api.js').Proposal} answer
- * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
+ * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], signedVotes?: { validator: string, late?: true }[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
  * @property {AbortSignal} signal
  */
 
@@ -174,13 +174,16 @@ function fieldsIn(data, prefix) {
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
-function drawVotes(body, { answer: { votes = [], accepted, review } }) {
+function drawVotes(body, { answer: { votes = [], accepted, review }, proof }) {
   if (accepted && review?.case !== undefined)
     return put(
       body,
       html`<p>The validators followed the ruling. The votes of the models are in ${linkTo(review.case)}</p>`,
     );
+  const signed = proof instanceof Error ? [] : (proof.signedVotes ?? []);
   const rows = votes.map(({ validator, model, verdict, confidence = 0 }) => {
+    if (signed.some((vote) => vote.late && vote.validator === validator))
+      return html`<tr><th>${validator}</th><td colspan="2">The node shows a vote from after the decision.</td></tr>`;
     const letter = verdict === 'APPROVE' ? 'A' : verdict === 'REJECT' ? 'R' : '-';
     const sure = letter !== '-' && confidence > 0 && `, ${percent(confidence)} sure`;
     return html`<tr><th>${validator}</th><td><b class="v-${letter}">${VERDICTS[letter].join(' ')}</b>${sure}</td>

@@ -36,7 +36,7 @@ print(json.dumps(answer.record or {"kind": answer.kind, "key": answer.key}))
 if answer.plain:
     print(json.dumps(answer.plain))
 for vote in answer.signed_votes or []:
-    print(json.dumps(vote.validator), vote.verdict, vote.policy)
+    print(json.dumps(vote.validator), vote.verdict, vote.policy + (" late: not counted" if vote.late else ""))
 unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", *([] if answer.kind else ["kind"])]
 if unchecked := [name for name in unproved if name in raw]:
     print("Not checked, except as far as they give act:", ", ".join(unchecked), file=sys.stderr)

@@ -22,14 +22,17 @@ REMEMBERED_LAYOUTS = 8
 REMEMBERED_NODES = 4096
 PROOF_FIXED_BYTES = 56
 ARCHIVE_PROOF_FIXED_BYTES = 32
+BALLOTS_AT = 104
 UNSUPPORTED = {28: "a proof for a checkpoint", 24: "the proof of a shared model", 8: "a bare certificate"}
 LEAF = struct.Struct("<32sBBHI")
-COMMIT = struct.Struct("<Q32s38xQ32x32s64xI32s32s32s")
+COMMIT = struct.Struct("<Q32sI34xQ32x32s64xI32s32s32s")
 
-Commit = namedtuple("Commit", "number previous time_ms decisions_root epoch committee next_committee chain")
+Commit = namedtuple("Commit", "number previous round time_ms decisions_root epoch committee next_committee chain")
 Committee = namedtuple("Committee", "first_commit stakes keys names required")
-# Only an archive proof shows the sender, which is the hash of the record's key.
-Decision = namedtuple("Decision", "id decision reason confidence receipt commit position time_ms sender epoch")
+# Only an archive proof shows the ballots and the sender, which is the hash of the record's key. It lacks the round.
+Decision = namedtuple(
+    "Decision", "id decision reason confidence receipt commit position time_ms sender epoch round ballots"
+)
 
 
 def sha3(*parts: bytes) -> bytes:
@@ -142,7 +145,9 @@ class Chain:
         commit = self._commits(certificate)[0]
         root = merkle_root(leaf, position, count, path)
         require(root == commit.decisions_root, "PROOF_ROOT", "The commit does not have this decision")
-        return Decision._make((*LEAF.unpack(leaf), commit.number, position, commit.time_ms, None, commit.epoch))
+        return Decision._make(
+            (*LEAF.unpack(leaf), commit.number, position, commit.time_ms, None, commit.epoch, commit.round, None)
+        )
 
     def _archived(self, proof: bytes) -> Decision:
         seal, entry, *paths = container(proof, "* * I I * I I *")
@@ -157,7 +162,8 @@ class Chain:
         page = merkle_root(entry, *paths[:3])
         require(merkle_root(page, *paths[3:]) == root, "PROOF_ROOT", "The segment does not have this decision")
         sender = key_hash if any(key_hash) else b""
-        return Decision._make((*LEAF.unpack(leaf), commit, position, time_ms, sender, epoch))
+        ballots = [ballot for (ballot,) in struct.iter_unpack("<H", entry[BALLOTS_AT:])]
+        return Decision._make((*LEAF.unpack(leaf), commit, position, time_ms, sender, epoch, None, ballots))
 
     def _commits(self, certificate: bytes) -> list[Commit]:
         commits = self._certified(certificate)

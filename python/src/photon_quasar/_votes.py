@@ -13,17 +13,20 @@ from ._records import Json
 MAX_BYTES = 2**24
 MAX_MEMBERS = 128
 APPROVED_BY_QUORUM = (1, 0)
-# Chain, epoch, author, payloadRoot, proposals, modelId, and the hash of the votes.
-PREIMAGE = struct.Struct("<x32sI4xH8x32s4xI2x32s32x32s32x")
+BALLOT_CONFIDENCE_BITS = 14
+BALLOT_VERDICTS = (None, "APPROVE", "REJECT", "ABSTAIN")
+# Chain, epoch, round, author, payloadRoot, proposals, modelId, and the hash of the votes.
+PREIMAGE = struct.Struct("<x32sIIH8x32s4xI2x32s32x32s32x")
 
 
 @dataclass(frozen=True)
 class SignedVote:
-    """A member's verdict, and the id of the policy that it has named, in hex."""
+    """A member's verdict, and the id of the policy that it has named, in hex. A `late` vote was not counted."""
 
     validator: str
     verdict: str
     policy: str
+    late: bool = False
 
 
 def signed_votes(chain: Chain, decision: Decision, encoded: bytes) -> tuple[list[SignedVote], bool]:
@@ -35,14 +38,14 @@ def signed_votes(chain: Chain, decision: Decision, encoded: bytes) -> tuple[list
     targets = {}
     for carrier in carriers:
         preimage, position, path = container(carrier, "221s I *")
-        *origin, _, root, count, _, _ = PREIMAGE.unpack(preimage)
+        *origin, _, _, root, count, _, _ = PREIMAGE.unpack(preimage)
         require(origin == [chain.id, decision.epoch], "VOTES_ORIGIN", "A block is of another network or epoch")
         require(root_above(decision.id, position, count, path) == root, "VOTES_PATH", "A block lacks this proposal")
         targets[sha3(b"pq/header/1", preimage)] = position, count
     shown, used, approving, previous = [], set(), 0, -1
     for voter in voters:
         preimage, votes, index, signature = container(voter, "221s * H 3309s")
-        *origin, author, _, _, policy, votes_hash = PREIMAGE.unpack(preimage)
+        *origin, block_round, author, _, _, policy, votes_hash = PREIMAGE.unpack(preimage)
         require(origin == [chain.id, decision.epoch], "VOTES_ORIGIN", "A vote is of another network or epoch")
         require(previous < author < len(committee.keys), "VOTES_AUTHOR", "A voter is repeated, or is no member")
         previous = author
@@ -53,8 +56,12 @@ def signed_votes(chain: Chain, decision: Decision, encoded: bytes) -> tuple[list
         require(digest in targets, "VOTES_TARGET", "A vote is on another block")
         used.add(digest)
         verdict = verdict_at(*targets[digest], *lists)
-        approving += committee.stakes[author] if verdict == "APPROVE" else 0
-        shown.append(SignedVote(committee.names[author], verdict, policy.hex()))
+        if decision.ballots is None:
+            late = block_round > decision.round
+        else:
+            late = verdict != BALLOT_VERDICTS[decision.ballots[author] >> BALLOT_CONFIDENCE_BITS]
+        approving += committee.stakes[author] if verdict == "APPROVE" and not late else 0
+        shown.append(SignedVote(committee.names[author], verdict, policy.hex(), late))
     require(shown and len(used) == len(carriers), "VOTES_TARGET", "A block has no vote")
     needs_approvals = (decision.decision, decision.reason) == APPROVED_BY_QUORUM
     return shown, not needs_approvals or approving >= committee.required

@@ -4,6 +4,7 @@ import { PqError } from '../../errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import type { BallotVerdict } from '../../protocol/proofs/archive-entry.ts';
+import { decodeProof } from '../../protocol/proofs/proof.ts';
 import type { CheckedVote } from '../../protocol/proofs/signed-votes.ts';
 import type { VerifiedDecision } from '../../protocol/proofs/verifier.ts';
 import { fieldsOf } from './answer-fields.ts';
@@ -14,6 +15,8 @@ export interface SignedVote {
   readonly verdict: BallotVerdict;
   /** The id of the member's policy: 64 hex digits. `pq policy show` prints the text behind it. */
   readonly policy: string;
+  /** Present if the vote came after the decision. It was not counted, and its member may have voted otherwise before. */
+  readonly late?: true;
 }
 
 /** The numbers that a member has signed with its vote. */
@@ -29,6 +32,7 @@ export interface SignedScore {
 export interface ShownVotes {
   readonly signedVotes: readonly SignedVote[];
   readonly signedScores: readonly SignedScore[];
+  readonly lacksApprovals?: true;
 }
 
 const ZERO_LOGIT = 128;
@@ -36,12 +40,28 @@ const STEPS_PER_LOGIT = 16;
 /** An answer's `votes` name a policy by so many hex digits. */
 const SHORT_POLICY = 16;
 
-export function shownVotesOf(votes: readonly CheckedVote[], { validators }: Committee): ShownVotes {
+/** `proof`: the bytes that have proved `shown`. */
+export function shownVotesOf(
+  votes: readonly CheckedVote[],
+  committee: Committee,
+  shown: VerifiedDecision,
+  proof: Uint8Array,
+): ShownVotes {
+  const { validators } = committee;
+  // An archive proof lacks the deciding round, but has the verdicts that were counted.
+  const lastRound = shown.archived ? undefined : decodeProof(proof).certificate.commits[0]!.leader.round;
+  const timely = votes.filter(({ author, verdict, round }) =>
+    lastRound === undefined
+      ? shown.archived?.votes.some((vote) => vote.validator === validators[author]!.name && vote.verdict === verdict)
+      : round <= lastRound,
+  );
   return {
-    signedVotes: votes.map(({ author, verdict, policy }) => ({
-      validator: validators[author]!.name,
-      verdict,
-      policy: toHex(policy),
+    ...(!coversDecision(timely, committee, shown) && { lacksApprovals: true }),
+    signedVotes: votes.map((vote) => ({
+      validator: validators[vote.author]!.name,
+      verdict: vote.verdict,
+      policy: toHex(vote.policy),
+      ...(!timely.includes(vote) && { late: true }),
     })),
     signedScores: votes.map(({ author, confidence, proposals, logit }) => ({
       validator: validators[author]!.name,
@@ -60,11 +80,7 @@ export function rangeOfSigned(p: number): [least: number, most: number] {
 }
 
 /** False if a quorum has approved the proposal, and the signed approvals have too little stake for that. */
-export function coversDecision(
-  votes: readonly CheckedVote[],
-  committee: Committee,
-  { decision }: VerifiedDecision,
-): boolean {
+function coversDecision(votes: readonly CheckedVote[], committee: Committee, { decision }: VerifiedDecision): boolean {
   if (decision.decision !== 'APPROVED' || decision.reason !== 'QUORUM') return true;
   const approving = votes.filter(({ verdict }) => verdict === 'APPROVE');
   return approving.reduce((sum, { author }) => sum + committee.validators[author]!.stake, 0) >= committee.requiredVotes;
@@ -88,7 +104,7 @@ export function uncheckedBeside(said: unknown, signed: readonly SignedVote[]): s
       throw new PqError('PROOF_MISMATCH', message, { field: 'votes' });
     }
     seen.add(validator);
-    if (own === undefined) unchecked.add('votes');
+    if (own === undefined || own.late) unchecked.add('votes');
     for (const field of Object.keys(others)) unchecked.add(`votes.${field}`);
   }
   return unchecked.has('votes') ? ['votes'] : [...unchecked];
