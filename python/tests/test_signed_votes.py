@@ -18,7 +18,26 @@ VERIFIER = Verifier(VECTORS["genesis"])
 def test_each_vote_has_its_verdict_and_policy():
     answer = VERIFIER.verify(ANSWER)
     assert answer.verified
-    assert [asdict(vote) for vote in answer.signed_votes] == VECTORS["signedVotes"]
+    assert [asdict(vote) for vote in answer.signed_votes] == [each | {"late": False} for each in VECTORS["signedVotes"]]
+
+
+@pytest.mark.parametrize(
+    ("file", "name", "late"),
+    [
+        ("late-votes", "certified", ["alice"]),
+        ("late-votes", "sealed", ["alice"]),
+        ("second-votes", "counted", []),
+        ("second-votes", "later", ["node-1", "node-2", "node-3", "node-4"]),
+    ],
+)
+def test_votes_after_the_decision_are_marked(file, name, late):
+    saved = json.loads((ROOT / f"test/compatibility/fixtures/eb6c3af1/{file}.json").read_bytes())
+    verifier = Verifier(saved["genesis"])
+    if "epochs" in saved:
+        verifier.follow(b64decode(saved["epochs"]))
+    answer = verifier.verify(saved[name])
+    assert answer.verified
+    assert [vote.validator for vote in answer.signed_votes if vote.late] == late
 
 
 def test_too_few_approvals_leave_the_answer_unverified():

@@ -3,6 +3,7 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { filesOf } from '../compatibility/release.ts';
 import { findChromium } from '../verify/chromium.ts';
 
 const CHROMIUM = findChromium();
@@ -85,6 +86,18 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await page.getByText('Open its page').click();
     await expect.poll(() => text(page, '#route'), SOON).toContain('PROOF_MISMATCH');
     expect(await text(page, '#route')).not.toMatch(/loan-1|Rejected/);
+  });
+
+  it('does not show a late vote as a vote of the decision', async () => {
+    const { genesis, certified } = filesOf('eb6c3af1').json('late-votes.json');
+    const votes = [{ validator: 'alice', verdict: 'APPROVE' }, ...certified.votes];
+    const page = await browser.newPage();
+    await page.route('**/v1/genesis', (route) => route.fulfill({ json: genesis }));
+    await page.route('**/pq.v1.Decisions/Get?*', (route) => route.fulfill({ json: { ...certified, votes } }));
+    await page.goto(`${network.urls[0]}/#/decisions/${certified.id}`);
+    await expect
+      .poll(() => text(page, '#route'), SOON)
+      .toMatch(/alice\s+The node shows a vote from after the decision/);
   });
 
   it('fits a desktop screen and the width of a phone', async () => {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** The commit of the newest release. */
-export const LAST_RELEASE = 'b5ac8780';
+export const LAST_RELEASE = 'eb6c3af1';
 
 /** Readers of the files that the release with this commit wrote. */
 export function filesOf(release: string) {
