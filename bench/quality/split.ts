@@ -2,6 +2,7 @@
 import { DEFAULT_ALARM_BUDGET } from '../../src/agent/training/alarm-budget.ts';
 import { generator, shuffle } from '../../src/agent/training/random.ts';
 import { numericFields, type Source } from '../../src/app/learning/agreed-features.ts';
+import type { Example } from '../../src/app/learning/evidence.ts';
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { tryBudget } from '../../src/cli/learning/budgets.ts';
 import { type Column, specOf } from '../../src/cli/learning/columns.ts';
@@ -24,6 +25,9 @@ type Items = readonly TrainingItem[];
 export type Dealing = 'even' | 'uneven';
 
 const MEMBERS = 4;
+const LAYERS = [16];
+/** Labels of each class that a member publishes. */
+const PUBLISHED = 128;
 const TEST_SHARE = 0.3;
 /** `pq learn` holds out this share of its file, and chooses the thresholds on it. */
 const HELD_OUT_SHARE = 0.2;
@@ -37,13 +41,31 @@ export function measurementsOf(python: string | undefined): Record<string, (spli
       'uneven own trees': async (split) => split.ownTrees(python, 'uneven'),
       ...ruleMeasurements(python),
     }),
-    'even shared model': (split) => split.sharedModel('even'),
-    'uneven shared model': (split) => split.sharedModel('uneven'),
-    'uneven shared model, 1 of 4 lies: negated mean': (split) => split.sharedModel('uneven', 1),
+    ...sharedMeasurements('shared model'),
+    ...sharedMeasurements('shared network', LAYERS),
     'one liar': (split) => split.withLiar(),
     'one liar, epsilon 8': (split) => split.withLiar({ epsilon: 8 }),
     ...forestMeasurements(),
   };
+}
+
+function sharedMeasurements(
+  name: string,
+  layers?: readonly number[],
+): Record<string, (split: Split) => Promise<Figures>> {
+  return {
+    [`even ${name}`]: (split) => split.sharedModel('even', { layers }),
+    [`uneven ${name}`]: (split) => split.sharedModel('uneven', { layers }),
+    [`uneven ${name}, 1 of 4 lies: negated mean`]: (split) => split.sharedModel('uneven', { layers, liars: 1 }),
+    [`uneven ${name}, 1 of 4 lies, published labels`]: (split) =>
+      split.sharedModel('uneven', { layers, liars: 1, publishes: true }),
+  };
+}
+
+interface SharedOptions {
+  readonly layers: readonly number[] | undefined;
+  readonly liars?: number;
+  readonly publishes?: boolean;
 }
 
 export class Split {
@@ -51,11 +73,13 @@ export class Split {
   readonly #train: Items;
   readonly test: Items;
   readonly #spec: SharedModelSpec;
+  readonly #columns: Parameters<typeof specOf>[1];
 
   constructor(items: Items, columns: readonly Pick<Column, 'path' | 'isText'>[], seed: number) {
     const mixed = [...items];
     shuffle(mixed, generator(seed));
     this.#seed = seed;
+    this.#columns = columns;
     [this.test, this.#train] = divided(mixed, TEST_SHARE);
     this.#spec = specOf(this.#train, columns);
   }
@@ -79,10 +103,17 @@ export class Split {
     return { auc: areaUnderCurve(scored)!, inForceRound: round, badRejected, badApproved, goodRejected, undecided };
   }
 
-  /** Four members. The rule allows for one liar even if there is none. A liar sends the negated mean of the honest gradients. */
-  async sharedModel(dealing: Dealing, liars = 0): Promise<Figures> {
-    const task = { spec: this.#spec, members: this.members(dealing, MEMBERS - liars), liars, rounds: DEFAULT_ROUNDS };
-    return figuresOf(this.#scores((await this.#learn(task, 'negated mean')).weights, this.test));
+  /** Four members. The rule allows for one liar even if there is none. A liar sends the negated mean of the honest gradients, and publishes flipped labels. */
+  async sharedModel(dealing: Dealing, { layers, liars = 0, publishes }: SharedOptions): Promise<Figures> {
+    const spec = layers === undefined ? this.#spec : specOf(this.#train, this.#columns, layers);
+    const members = this.members(dealing, MEMBERS - liars);
+    const lying = Array.from({ length: liars }, () => this.#train.map((item) => ({ ...item, reject: !item.reject })));
+    const published = publishes ? publishedBy([...members, ...lying], spec) : [];
+    const { weights } = await this.#learn(
+      { spec, members, liars, rounds: DEFAULT_ROUNDS },
+      { lie: 'negated mean', published },
+    );
+    return figuresOf(new Evaluation(loadKernels(), spec, this.test).scores(weights));
   }
 
   pooledTrees(python: string): Figures {
@@ -101,9 +132,9 @@ export class Split {
       : dealtUnevenly(this.#spec, this.#train, count, generator(this.#seed));
   }
 
-  async #learn(task: Omit<LearningTask, 'heldOut'>, lie: OfflineOptions['lie'] = 'scaled') {
-    return (await learnOffline(loadKernels(), task, { rule: 'robust', lie, random: generator(this.#seed) })).inForce
-      .state;
+  async #learn(task: Omit<LearningTask, 'heldOut'>, options: Pick<OfflineOptions, 'lie' | 'published'> = {}) {
+    return (await learnOffline(loadKernels(), task, { rule: 'robust', ...options, random: generator(this.#seed) }))
+      .inForce.state;
   }
 
   #scores(weights: Float32Array, items: Items): Scored[] {
@@ -139,6 +170,15 @@ export class Split {
 /** `caught`: the share of bad rows above the score that 1 % of the good rows exceed. */
 function figuresOf(scored: readonly Scored[]): Figures {
   return { auc: areaUnderCurve(scored)!, caught: recallAt(scored, DEFAULT_ALARM_BUDGET.falseAlarms / 100)! };
+}
+
+function publishedBy(members: readonly Items[], spec: SharedModelSpec): Example[] {
+  const read = sourceReaderOf(spec);
+  return members.flatMap((items, author) =>
+    byLabel(items)
+      .flatMap((some) => some.slice(0, PUBLISHED))
+      .map((item, i) => ({ author, proposal: Uint8Array.of(i >> 8, i), reject: item.reject, source: read(item) })),
+  );
 }
 
 function byLabel(items: Items): [bad: Items, good: Items] {
