@@ -4,7 +4,7 @@ import type { LogLine } from '../../src/node/log.ts';
 import type { AuthorIndex } from '../../src/protocol/types.ts';
 import { ManualClock } from './manual-clock.ts';
 
-test('a peer cannot fill the log: the same fault is not logged again at once', () => {
+test('a peer cannot fill the log: the same fault is not logged again at once, and an ordinary refusal never', () => {
   const lines: LogLine[] = [];
   const reporter = { report: () => undefined };
   const bookkeeper = new Bookkeeper({
@@ -17,6 +17,7 @@ test('a peer cannot fill the log: the same fault is not logged again at once', (
   for (let i = 0; i < 1000; i++) refuse(3, 'SSZ_TRUNCATED');
   refuse(3, 'BLOCK_SIGNATURE');
   refuse(2, 'SSZ_TRUNCATED');
+  for (const ordinary of ['CERTIFICATE_EPOCH', 'HISTORY_PRUNED']) refuse(1, ordinary);
   expect(lines.map(({ message, data }) => [message, data?.peer])).toEqual([
     ['SSZ_TRUNCATED', 3],
     ['BLOCK_SIGNATURE', 3],

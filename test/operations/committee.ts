@@ -21,7 +21,7 @@ function committeeOptions({ model }: Network): string {
 }
 
 /** All members that sign approve a change, and one that is not `concerned` proposes it. */
-async function agree(network: Network, change: string, concerned?: Member): Promise<void> {
+export async function agree(network: Network, change: string, concerned?: Member): Promise<void> {
   const { machine, model } = network;
   const proposer = model.signing.findLast((member) => member !== concerned)!;
   const propose = `committee propose --home ${proposer.home} ${change}`;
