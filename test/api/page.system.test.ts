@@ -56,6 +56,7 @@ function quietService() {
     status: () => ({ epoch: 0, members: [], peers: [], validator: null, problem: null, modelProblems: [] }),
     stats: () => ({ proposalsDecided: {}, mempool: 0 }),
     isAttempt: () => false,
+    recentEvents: { replay() {} },
     learning: { models: [], hallucinations: () => [] },
     events: {
       subscribe: (_: unknown, listener: (event: NodeEvent) => void) => {
@@ -127,6 +128,41 @@ describe('the view of a node', () => {
     await open.return(undefined);
     await vi.advanceTimersByTimeAsync(1000);
     expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it.each([
+    ['quiet', 1],
+    ['busy', 1500],
+  ])('opens on a %s node with its recent decisions, although nobody has listened', async (_, count) => {
+    const { start } = await recordsNetwork(1, 'approve');
+    const { service } = await start(0);
+    const subscribe = vi.spyOn(service.events, 'subscribe');
+    (await testApi()).attach(service);
+    const record = { kind: 'order', data: { ...judged('approve'), note: 'x'.repeat(7000) } };
+    for (let left = count; left > 0; left -= 100) {
+      const taken = await service.records.submitMany(Array(Math.min(left, 100)).fill(record));
+      await service.records.outcomesOf(taken, { timeout: 60_000 });
+    }
+    const { id } = await service.records.propose({ kind: 'order', data: judged('reject') }, { timeout: 60_000 });
+    expect(subscribe).not.toHaveBeenCalled();
+    const texts = await Array.fromAsync(viewOf(service).read('', AbortSignal.abort()));
+    const rowsOf = (name) => texts.flatMap((text) => JSON.parse(text.split('data: ')[1])[name] ?? []);
+    const [, number] = rowsOf('proposals').find((row) => row[2] === id);
+    expect(rowsOf('decisions')).toContainEqual([expect.any(Number), number, expect.any(Number), 'R', 'QUORUM']);
+    expect(rowsOf('votes').at(-1)[5]).toBe('R');
+    expect(rowsOf('certificates')).not.toEqual([]);
+  });
+
+  it('stops listening some time after its last reader has left', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const { service, listeners } = quietService();
+    const view = viewOf(service);
+    await Array.fromAsync(view.read('', AbortSignal.abort()));
+    await vi.advanceTimersByTimeAsync(60_000);
+    for (const listener of listeners) listener(dagEvent(0, []));
+    expect(listeners.size).toBe(0);
+    expect(viewOf(service)).not.toBe(view);
   });
 
   it('says why a node stops itself before its streams end', async () => {

@@ -45,8 +45,6 @@ export const VIEW_TOPICS: readonly Topic[] = ['dag', 'wave', 'prism', 'horizon',
 const MAX_ROWS = 500;
 /** Votes in one message. They bound how many blocks are followed: every validator votes on each. */
 const MAX_VOTES = 256;
-/** The same while no page is open. A page that opens later shows only the newest proposals. */
-const UNREAD_VOTES = 16;
 /** Blocks and proposals whose votes and decisions are passed on. */
 const MAX_FOLLOWED = 4096;
 /** Stands for the number of every proposal by which the members train a shared model, rule on a case or publish labels. */
@@ -56,8 +54,6 @@ const OWN_SUMMARIES = [LEARNING_SUMMARY, `${RULING_KIND} `, `${LABELS_KIND} `];
 
 /** Converts the events of a node to rows. On a busy node only some blocks are followed, so that messages stay small. */
 export class ViewRows {
-  /** False while no page is open. */
-  isRead = true;
   readonly #nowMs: () => number;
   readonly #validators: number;
   readonly #isAttempt: IsAttempt;
@@ -136,7 +132,7 @@ export class ViewRows {
     const isOwn = (summary: string): boolean => OWN_SUMMARIES.some((start) => summary.startsWith(start));
     const shown = [...described.entries()].filter(([, { summary }]) => !isOwn(summary));
     for (const { id, summary } of described) if (isOwn(summary)) this.#proposals.set(id, OWN);
-    const most = Math.max(1, Math.floor((this.isRead ? MAX_VOTES : UNREAD_VOTES) / this.#validators));
+    const most = Math.max(1, Math.floor(MAX_VOTES / this.#validators));
     if (shown.length === 0 || this.#followedNow >= most) return;
     this.#followedNow += 1;
     this.#blocks.set(`${round}/${author}`, true);

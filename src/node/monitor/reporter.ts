@@ -8,6 +8,7 @@ import {
   type ProposalOpinion,
 } from '../../client/events.ts';
 import { withoutFolders } from '../../client/file-names.ts';
+import type { Topic } from '../../client/messages.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import { OPINION } from '../../kernels/kernels.ts';
@@ -19,7 +20,8 @@ import type { AcceptedBlock, Decision, IdentifiedProposal, Ref } from '../../pro
 import { confidenceOf, verdictOf } from '../archive/votes.ts';
 import type { Clock } from '../clock.ts';
 import type { Judgement } from '../drive/judge.ts';
-import type { EventHub } from './event-hub.ts';
+import { EventHub, type Listener } from './event-hub.ts';
+import { RecentEvents } from './recent-events.ts';
 
 /** Recent blocks whose number of proposals is remembered. Votes name only their target block. */
 const MAX_REMEMBERED_BLOCKS = 8_192;
@@ -61,6 +63,7 @@ export class Reporter {
   /** The early votes that were reported, by voter and target. The voter's next block repeats them. */
   readonly #earlyVotes = new BoundedMap<string, true>(MAX_REMEMBERED_BLOCKS);
   readonly #commitBlocks = new BoundedMap<number, number>(MAX_REMEMBERED_COMMITS);
+  #recent: RecentEvents<Reporter> | undefined;
 
   /**
    * `summary` describes a proposal in one line. `status` returns the current state of the consensus. Both are called only when somebody
@@ -78,6 +81,30 @@ export class Reporter {
     this.#status = status;
   }
 
+  /** From now on, the newest events are kept for {@link replay}. */
+  remember(): void {
+    this.#recent ??= new RecentEvents();
+  }
+
+  /** Tells the newest blocks, votes, commits, certificates and alarms of this epoch again. `onAge` comes first, with their age in milliseconds. */
+  replay(topics: readonly Topic[], listener: Listener, onAge: (ageMs: number) => void): void {
+    const hub = new EventHub((error) => {
+      throw error;
+    });
+    hub.subscribe(topics, listener);
+    const status = this.#status();
+    const again = new Reporter(hub, this.#clock, this.#summary, () => status);
+    const nowMs = this.#clock.now();
+    for (const { atMs, tell } of this.#recent?.all ?? []) {
+      onAge(nowMs - atMs);
+      tell(again);
+    }
+  }
+
+  #keep(bytes: number, tell: (again: Reporter) => void): void {
+    this.#recent?.add({ atMs: this.#clock.now(), bytes, tell });
+  }
+
   report(event: ConsensusEvent): void {
     switch (event.type) {
       case 'emitted':
@@ -89,7 +116,7 @@ export class Reporter {
       case 'committed':
         return this.#commitBlocks.set(event.index, event.blocks.length);
       case 'executed':
-        return this.#prism(event);
+        return this.#prism(event, this.#commitBlocks.get(event.commit.index) ?? 0);
       case 'equivocation':
         this.counters.equivocations++;
         return this.#evidence(event.first.ref, event.second.ref);
@@ -110,6 +137,7 @@ export class Reporter {
   }
 
   alarm(fatal: boolean, code: string, text: string, data: Readonly<Record<string, unknown>>): void {
+    this.#keep(text.length, (again) => again.alarm(fatal, code, text, data));
     const message = withoutFolders(text, data);
     this.#hub.emit({ type: 'alarm', atMs: this.#clock.systemMs(), fatal, code, message });
   }
@@ -122,7 +150,10 @@ export class Reporter {
     this.#hub.emit({ type: 'quorum', atMs: this.#clock.systemMs(), isReached, connectedStake, quorum });
   }
 
-  horizon({ index, digest, certificate }: Extract<ConsensusEvent, { type: 'certified' }>): void {
+  horizon(event: Extract<ConsensusEvent, { type: 'certified' }>): void {
+    const { index, digest, certificate } = event;
+    // Its signatures are those of blocks, which count already.
+    this.#keep(0, (again) => again.horizon(event));
     if (!this.#hub.wants('horizon')) return;
     const signers = certificate.entries.map((entry) => entry.fields.author);
     this.#hub.emit({
@@ -131,7 +162,7 @@ export class Reporter {
       index,
       digest: toHex(digest),
       signers,
-      // The page always listens and never reads this. Most certificates are not encoded for anything else.
+      // The page never reads this. Most certificates are not encoded for anything else.
       get bytes(): number {
         return encodeCertificate(certificate).length;
       },
@@ -170,6 +201,7 @@ export class Reporter {
   }
 
   #accepted(block: AcceptedBlock): void {
+    this.#keep(block.bytes.length, (again) => again.#accepted(block));
     if (block.payload.count > 0) this.#payloads.set(digestKey(block.ref.digest), block.payload.count);
     if (this.#hub.wants('dag')) this.#dag(block);
     if (this.#hub.wants('wave')) for (const event of this.#waves(block)) this.#hub.emit(event);
@@ -220,13 +252,15 @@ export class Reporter {
     }
   }
 
-  #prism(event: Extract<ConsensusEvent, { type: 'executed' }>): void {
-    const { decisions } = event;
+  #prism(
+    { commit, decisions }: Pick<Extract<ConsensusEvent, { type: 'executed' }>, 'commit' | 'decisions'>,
+    blocks: number,
+  ): void {
+    this.#keep(decisions.leaves.length, (again) => again.#prism({ commit, decisions }, blocks));
     for (let i = 0; i < decisions.length; i++) this.counters.decided[decisions.decisionOf(i)]++;
     if (!this.#hub.wants('prism')) return;
-    const { index, leader } = event.commit;
+    const { index, leader } = commit;
     const reports: DecisionReport[] = [];
-    // The page always listens, so this runs for every decision.
     const hex = toHex(decisions.leaves);
     for (let i = 0; i < decisions.length; i++) {
       reports.push({
@@ -237,7 +271,6 @@ export class Reporter {
         receipt: decisions.receiptOf(i),
       });
     }
-    const blocks = this.#commitBlocks.get(index) ?? 0;
     this.#hub.emit({
       type: 'prism',
       atMs: this.#clock.systemMs(),
@@ -249,6 +282,8 @@ export class Reporter {
   }
 
   #epoch({ epoch, origin, validators }: Committee): void {
+    // Events name validators by their numbers, which change with the epoch.
+    this.#recent &&= new RecentEvents();
     if (!this.#hub.wants('epoch')) return;
     const names = validators.map(({ name, stake }) => ({ name, stake }));
     const atMs = this.#clock.systemMs();
@@ -256,6 +291,7 @@ export class Reporter {
   }
 
   #evidence(first: Ref, second: Ref): void {
+    this.#keep(0, (again) => again.#evidence(first, second));
     const digests = [toHex(first.digest), toHex(second.digest)] as const;
     this.#hub.emit({
       type: 'evidence',
