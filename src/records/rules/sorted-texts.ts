@@ -30,7 +30,24 @@ export class TextIndex {
   }
 
   has(text: string): boolean {
-    return this.floorOf(text) === text;
+    if (this.size === 0 || /\P{ASCII}/u.test(text)) return this.floorOf(text) === text;
+    for (let low = 0, high = this.size; low < high; ) {
+      const middle = (low + high) >>> 1;
+      const order = this.#compare(middle, text);
+      if (order === 0) return true;
+      if (order > 0) high = middle;
+      else low = middle + 1;
+    }
+    return false;
+  }
+
+  /** Against a text in ASCII, bytes have the same order as code units. So no entry needs to be decoded. */
+  #compare(entry: number, ascii: string): number {
+    const start = this.#starts[entry]!;
+    const length = this.#starts[entry + 1]! - 1 - start;
+    for (let i = 0; i < length && i < ascii.length; i++)
+      if (this.#view[start + i] !== ascii.charCodeAt(i)) return this.#view[start + i]! - ascii.charCodeAt(i);
+    return length - ascii.length;
   }
 
   /** The greatest text that is not above this one. */
