@@ -1,4 +1,4 @@
-/** The kernel that checks the data of a record and finds its values in one pass. Its twin is the reader of records, in `src/records`. */
+/** The kernel that checks the records of a block and finds their values in one pass. Its twin is the reader of records, in `src/records`. */
 
 /** The type of the value in a slot. A text with escapes is `ESCAPED`. */
 export const TAG = {
@@ -41,14 +41,33 @@ export interface ScannedRows {
   readonly values: Float64Array;
 }
 
+/** The most records in one call. */
+export const SCAN_RECORDS = 128;
+
+/** The bytes around the data of one kind's records. */
+export interface RecordFrame {
+  /** The place of the object `data` in a body. */
+  readonly dataAt: number;
+  /** The end of each body, which names the kind. */
+  readonly tail: Uint8Array;
+  /** The field `sender` is the hash of these bytes and the key. */
+  readonly keyHead: Uint8Array;
+}
+
+/** The parts of a proposal that hold a record. The body is longer than `dataAt`, and shorter than {@link TEXT_START}. */
+export interface RecordBytes {
+  readonly body: Uint8Array;
+  readonly sender: Uint8Array;
+}
+
 /**
- * Scans the object that begins at `from`, and writes its slots into `rows` from `at` on. Returns the position behind the object, or one of
- * {@link SCAN}. A plan must not change after its first use.
+ * Scans records, and writes their slots into `rows` from `at` on. Returns for each the position behind its data, or one of {@link SCAN}.
+ * A plan must not change after its first use, and always comes with the same frame.
  */
 export type RecordScanKernel = (
   plan: ScanPlan,
-  bytes: Uint8Array,
-  from: number,
+  frame: RecordFrame,
+  records: readonly RecordBytes[],
   rows: ScannedRows,
   at: number,
-) => number;
+) => number[];

@@ -13,6 +13,9 @@ import type { Data } from './values.ts';
 export const MAX_LAYOUT_NAMES = 2048;
 const MAX_NAME_LENGTH = 200;
 
+/** In place of a slot. `ABSENT`: no known name feeds the column. `UNSURE`: several do, or the policy has not named the column. */
+export const SOURCE = { ABSENT: -1, UNSURE: -2 } as const;
+
 export interface LayoutName extends PlannedName {
   /** The names that lead to it, and its own. */
   readonly steps: readonly string[];
@@ -80,6 +83,7 @@ export class RecordLayout implements ScanPlan {
   /** The names that may hold wanted fields, and whether a number or a text may stand in their place. */
   readonly #holders: readonly { readonly slot: number; readonly mayBeScalar: boolean }[];
   readonly #slotsByKey = new Map<unknown, readonly number[] | null>();
+  readonly #sources = new WeakMap<readonly Column[], readonly number[]>();
 
   constructor(names: FieldNames, { all, members }: Record<'all' | 'members', readonly LayoutName[]>, levels: number) {
     this.members = members;
@@ -99,6 +103,17 @@ export class RecordLayout implements ScanPlan {
       if (tag === TAG.LIST || (tag > TAG.NULL && tag !== TAG.OBJECT && !mayBeScalar)) return false;
     }
     return true;
+  }
+
+  /** For each column, its only slot or one of {@link SOURCE}. The list must not change after its first use. */
+  sourcesOf(columns: readonly Column[]): readonly number[] {
+    let sources = this.#sources.get(columns);
+    if (sources === undefined) {
+      const all = columns.map((column) => this.slotsOf(column));
+      sources = all.map((slots) => (slots === null || slots.length > 1 ? SOURCE.UNSURE : (slots[0] ?? SOURCE.ABSENT)));
+      this.#sources.set(columns, sources);
+    }
+    return sources;
   }
 
   /** The slots in which a column finds its value. Null for a column that the policy has not named. */

@@ -1,5 +1,13 @@
 /** The quick path of the reader: takes the records of one kind from their bytes. Where it is unsure, the caller parses the record. */
-import { type RecordScanKernel, SCAN } from '../kernels/record-scan.ts';
+
+import { RECORD_ENCODING, recordFrameOf } from '../app/record-format.ts';
+import {
+  type RecordBytes,
+  type RecordFrame,
+  type RecordScanKernel,
+  SCAN,
+  SCAN_RECORDS,
+} from '../kernels/record-scan.ts';
 import type { Column } from './column.ts';
 import type { RecordReader } from './reader.ts';
 import { KnownNames } from './record-layout.ts';
@@ -18,15 +26,6 @@ export type ParseCause = 'name' | 'bytes' | 'shape' | 'schema' | 'whole';
 /** The number of records that were scanned, and of those that were parsed, by cause. */
 export type ReadCounts = Record<ParseCause | 'scanned', number>;
 
-/** How a record lies in its bytes. */
-export interface RecordEncoding {
-  /** The places of its canonical text, and of the object `data` in that text. */
-  readonly textAt: number;
-  readonly dataAt: number;
-  /** How many objects and lists may be open at once in the data. */
-  readonly levels: number;
-}
-
 export interface ScannerParts {
   readonly kind: string;
   readonly reader: RecordReader;
@@ -36,7 +35,6 @@ export interface ScannerParts {
   /** The fields whose texts must be decimals. */
   readonly amounts?: readonly Column<'number'>[];
   readonly kernel: RecordScanKernel;
-  readonly encoding: RecordEncoding;
   readonly counts: ReadCounts;
 }
 
@@ -48,6 +46,7 @@ const MISSES_PER_LAYOUT = 4096;
 
 export class RecordScanner {
   readonly #parts: ScannerParts;
+  readonly #frame: RecordFrame;
   readonly #known: KnownNames;
   #block: RowBlock | undefined;
   #fits: ((record: ScannedRecord) => boolean) | undefined;
@@ -58,60 +57,83 @@ export class RecordScanner {
 
   constructor(parts: ScannerParts) {
     this.#parts = parts;
+    this.#frame = recordFrameOf(parts.kind);
     this.#known = new KnownNames(parts.reader.names);
   }
 
-  /**
-   * Undefined if the record must be parsed. `hasValidEnd` gets the position behind the data, and checks the rest of the record.
-   * `parse` gives the data of a record with a new name, or undefined if that record is not valid.
-   */
-  scan(
-    bytes: Uint8Array,
-    hasValidEnd: (dataEnd: number) => boolean,
-    parse: () => Data | undefined,
-  ): ScannedRecord | undefined {
-    let result = this.#scan(bytes, hasValidEnd);
-    if (result === 'name' && this.#learn(parse())) result = this.#scan(bytes, hasValidEnd);
-    this.#parts.counts[typeof result === 'string' ? result : 'scanned']++;
-    return typeof result === 'string' ? undefined : result;
+  /** Undefined for each record that must be parsed. `parse` gives the data of a record with a new name, or undefined if that is not valid. */
+  scan<Bytes extends RecordBytes>(
+    records: readonly Bytes[],
+    parse: (record: Bytes) => Data | undefined,
+  ): (ScannedRecord | undefined)[] {
+    const all: (ScannedRecord | undefined)[] = [];
+    /** The last record that has caused a new layout. It is scanned only once more. */
+    let learned = -1;
+    while (all.length < records.length) {
+      for (const result of this.#scanSome(records, all.length)) {
+        const isLearned = result === 'name' && learned < all.length && this.#learn(parse(records[all.length]!));
+        if (isLearned) {
+          learned = all.length;
+          break;
+        }
+        this.#parts.counts[typeof result === 'string' ? result : 'scanned']++;
+        all.push(typeof result === 'string' ? undefined : result);
+      }
+    }
+    return all;
   }
 
-  #scan(bytes: Uint8Array, hasValidEnd: (dataEnd: number) => boolean): ScannedRecord | ParseCause {
-    if (this.#block === undefined) return 'name';
-    const { kernel, encoding, requiredIds, amounts = [] } = this.#parts;
+  /** Scans as many records from `first` on as the block of rows has room for. */
+  #scanSome(records: readonly RecordBytes[], first: number): (ScannedRecord | ParseCause)[] {
+    if (this.#block === undefined) return ['name'];
     const { layout } = this.#block;
-    if (this.#at + layout.slots > BLOCK_SLOTS) this.#beginBlock(layout);
-    const [block, at] = [this.#block, this.#at];
-    const end = kernel(layout, bytes, encoding.dataAt, block, at);
+    const some = records.slice(first, first + Math.min(SCAN_RECORDS, Math.floor(BLOCK_SLOTS / layout.slots)));
+    if (this.#at + some.length * layout.slots > BLOCK_SLOTS) this.#beginBlock(layout);
+    const at = this.#at;
+    const ends = this.#parts.kernel(layout, this.#frame, some, this.#block, at);
+    this.#at += some.length * layout.slots;
+    return ends.map((end, i) => this.#recordAt(at + i * layout.slots, some[i]!.body, end));
+  }
+
+  #recordAt(at: number, bytes: Uint8Array, end: number): ScannedRecord | ParseCause {
+    const { requiredIds, amounts = [] } = this.#parts;
+    const block = this.#block!;
     if (end === SCAN.NEW_NAME) return 'name';
-    if (end === SCAN.UNSURE || !hasValidEnd(end)) return 'bytes';
-    if (!layout.hasPlainShape(block.tags, at)) return 'shape';
+    if (end === SCAN.UNSURE) return 'bytes';
+    if (!block.layout.hasPlainShape(block.tags, at)) return 'shape';
     const record = new ScannedRecord(block, at, bytes);
     if (this.#fits?.(record) === false) return 'schema';
     for (const column of requiredIds) if (record.value(column) === undefined) return 'schema';
     for (const column of amounts) if (typeof record.value(column) !== 'number') return 'schema';
-    this.#at += layout.slots;
     return record;
   }
 
   /** Returns true if there is a new layout. */
   #learn(data: Data | undefined): boolean {
-    const { schema, encoding } = this.#parts;
+    const { schema } = this.#parts;
     if (data !== undefined && this.#known.learn(data)) this.#hasNewNames = true;
     this.#credit = Math.min(this.#credit + 1, FREE_LAYOUTS * MISSES_PER_LAYOUT);
     if (!this.#hasNewNames || this.#credit < MISSES_PER_LAYOUT) return false;
     this.#credit -= MISSES_PER_LAYOUT;
     this.#hasNewNames = false;
-    const layout = this.#known.layout(encoding.levels);
+    const layout = this.#known.layout(RECORD_ENCODING.levels);
     this.#fits = schema && rowCheckOf(schema, layout);
     this.#beginBlock(layout);
     return true;
   }
 
   #beginBlock(layout: RowBlock['layout']): void {
-    const { kind, reader, encoding, counts } = this.#parts;
+    const { kind, reader, counts } = this.#parts;
     const [tags, values] = [new Uint8Array(BLOCK_SLOTS), new Float64Array(BLOCK_SLOTS)];
-    this.#block = { kind, reader, layout, textAt: encoding.textAt, tags, values, onParsed: () => counts.whole++ };
+    this.#block = {
+      kind,
+      reader,
+      layout,
+      textAt: RECORD_ENCODING.textAt,
+      tags,
+      values,
+      onParsed: () => counts.whole++,
+    };
     this.#at = 0;
   }
 }

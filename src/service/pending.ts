@@ -55,9 +55,8 @@ export class PendingRecords {
 
   /** The proposals under a key, also those that are on their way to admission. `only`: those that were made for this owner. */
   under(keyHash: Uint8Array, only?: string): Proposal[] {
-    return this.#entriesOf(keyHash).flatMap(({ proposal, owner }) =>
-      only === undefined || owner === only ? proposal : [],
-    );
+    const owned = this.#entriesOf(keyHash).filter(({ owner }) => only === undefined || owner === only);
+    return owned.map(({ proposal }) => proposal);
   }
 
   /** The id of the newest proposal under a key that admission has taken. */

@@ -311,6 +311,7 @@ export class RunningNode implements Node {
       stats: this.stats(),
       status: this.status(),
       models: this.#parts.agent.stats().models,
+      judgedPaths: this.#core.reading.paths,
       readCounts: this.#core.reading.counts,
       windowGaps: this.#core.features.windows.gaps.counts,
       waitingCalls: this.service.waiting.size,

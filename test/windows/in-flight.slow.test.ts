@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { TablePages } from '../../src/cli/windows/table-pages.ts';
-import { GroupMap } from '../../src/member/windows/group-map.ts';
+import { GroupMap, wordsOf } from '../../src/member/windows/group-map.ts';
 import { InFlight } from '../../src/member/windows/in-flight.ts';
 import { Counter } from '../../src/records/windows/counter.ts';
 import { seriesFor } from '../../src/records/windows/series.ts';
@@ -52,7 +52,7 @@ test.each([1, 2, 3])('records in flight give the same values as counted ones (se
     const record = draw();
     const counted = newCounter();
     for (const each of held.values()) for (const place of counted.series.keys()) counted.count(each.record, place, NOW);
-    const values = counter.valuesOf(record, { more: inFlight, nowMs: NOW });
+    const values = counter.valuesOf(record, { more: inFlight.groups, nowMs: NOW });
     expect(values).toEqual(counted.valuesOf(record, { nowMs: NOW }));
 
     // Some records have no key, and some share one.
@@ -65,7 +65,7 @@ test.each([1, 2, 3])('records in flight give the same values as counted ones (se
       const slot = inFlight.withId(each.id);
       expect(inFlight.find(each.proposal, inFlight.identityFor(each.proposal))).toBe(slot);
       if (!random.chance(25)) continue;
-      expect([inFlight.recordAt(slot), inFlight.valuesAt(slot)]).toEqual([each.record, each.values]);
+      expect([inFlight.rows.recordAt(slot), inFlight.valuesAt(slot)]).toEqual([each.record, each.values]);
       inFlight.delete(slot);
       held.delete(number);
     }
@@ -80,8 +80,14 @@ test('a map of groups agrees with a Map while names come and go', () => {
   const names = Array.from({ length: 400 }, (_, i) => digest(`${i}`).toString('latin1', 0, 12));
   for (let step = 0; step < 20_000; step++) {
     const name = names[random.below(names.length)];
-    expect(groups.get(name)).toBe(truth.get(name) ?? -1);
-    const isAdded = random.chance(500);
-    for (const map of [groups, truth]) isAdded ? map.set(name, step) : map.delete(name);
+    expect(groups.get(wordsOf(name))).toBe(truth.get(name) ?? -1);
+    groups.reserve(1);
+    if (random.chance(500)) {
+      groups.set(wordsOf(name), 0, step);
+      truth.set(name, step);
+    } else {
+      groups.delete(wordsOf(name), 0);
+      truth.delete(name);
+    }
   }
 });

@@ -12,6 +12,7 @@ import { ArchiveFollower } from '../../src/member/windows/archive-follower.ts';
 import { giveUpImports, ROWS_CARRIER } from '../../src/member/windows/carried-windows.ts';
 import { openWindows } from '../../src/member/windows/database.ts';
 import { ImportLog } from '../../src/member/windows/import-log.ts';
+import { InFlight } from '../../src/member/windows/in-flight.ts';
 import { WindowBook } from '../../src/member/windows/window-book.ts';
 import { Windows } from '../../src/member/windows/windows.ts';
 import { parseWindowSet } from '../../src/records/windows/window-set.ts';
@@ -60,6 +61,37 @@ test('a hundred payments in one call see the counts 1 to 100, in place of a fiel
     ],
     fields: [{ field: 'n', value: '5', effect: 16 }],
   });
+});
+
+test('the metrics count the records of the kernel and of its twin', async () => {
+  const { node, call, seen } = await start(temporaryDirectory(), { n: COUNT });
+  await call('ProposeMany', { records: [card({}), card({ customer: ' Ada-4711' }), card({})], wait: '20s' });
+  const metrics = await (await fetch(`${node.api}/metrics`)).text();
+  expect(seen.map(({ n }) => n)).toEqual([1, 2, 3]);
+  expect(metrics).toMatch(/^pq_records_judged_total\{path="kernel".* 2$/m);
+  expect(metrics).toMatch(/^pq_records_judged_total\{path="twin".* 1$/m);
+});
+
+test('a trap in the kernel approves nothing and stops nothing, and a restart counts every record', async () => {
+  const home = temporaryDirectory();
+  const claim = vi.spyOn(InFlight.prototype, 'claim');
+  onTestFinished(() => claim.mockRestore());
+  const { node, show } = await start(home, { n: COUNT });
+  expect(await node.propose(card({}, 'first'))).toMatchObject({ act: 'YES' });
+  await expect.poll(() => [...claim.mock.contexts[0].all()]).toEqual([]);
+  claim.mock.contexts[0].groups.firsts.region.at = 2 ** 30;
+  expect(await node.propose(card({}, 'second'))).toMatchObject({ decision: 'EXPIRED' });
+  await expect(show()).rejects.toMatchObject({ code: 'WINDOWS_UNKNOWN' });
+  await node.stop();
+  const again = await start(home, { n: COUNT });
+  await expect.poll(() => again.show()).toEqual({ n: 2 });
+});
+
+test('the reasons of a vote keep a window of approved records that records in flight might have changed', async () => {
+  const { call } = await start(temporaryDirectory(), { n: { ...COUNT, only: 'approved' } });
+  await call('ProposeMany', { records: [card({})], wait: '20s' });
+  const { results } = await call('ProposeMany', { records: [card({}), card({})], wait: '20s' });
+  expect(await call('Explain', { id: results[1].id })).toMatchObject({ windows: [{ name: 'n', value: 1 }] });
 });
 
 test('a record counts once, also with a new id, after a restart, and after its database is lost', async () => {

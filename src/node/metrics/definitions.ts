@@ -27,6 +27,7 @@ export interface Figures {
   readonly status: NodeStatus;
   readonly models: AgentStats['models'];
   /** The number of scanned records, and of parsed records for each cause. */
+  readonly judgedPaths?: Readonly<Record<string, number>>;
   readonly readCounts?: Readonly<Record<string, number>>;
   readonly windowGaps?: readonly { readonly kind: string; readonly cause: string; readonly count: number }[];
   readonly waitingCalls: number;
@@ -230,6 +231,11 @@ export const METRICS = {
   home_parts_missing: gauge(
     'Parts of the home that may lack data of the home with the previous keys.',
     ({ status }) => status.missingParts?.length ?? 0,
+  ),
+  records_judged_total: counter(
+    'Judged records by their path. The path is kernel if WebAssembly has read the record and computed its windows, and twin if TypeScript had to. Both give the same vote.',
+    ({ judgedPaths = {} }) => Object.entries(judgedPaths),
+    ['path'],
   ),
   records_scanned_total: counter(
     'Readings of a record by the quick path, which does not parse it.',

@@ -1,6 +1,7 @@
 /** Keeps pages durable, together with a head that fits them. It migrates pages of format 1, and compacts the log, a step at a time. */
 import { utf8 } from '../../../bytes.ts';
 import { parseJson } from '../../../json.ts';
+import type { Heap } from '../../../kernels/region.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { Database } from '../../../store/database.ts';
 import type { Operation } from '../../../store/operation.ts';
@@ -34,13 +35,13 @@ export class PageStore {
   #migrated: Buffer[] = [];
   #expiry: 'due' | 'running' | undefined;
 
-  constructor(database: PageDatabase, limits?: TableLimits) {
+  constructor(database: PageDatabase, limits?: TableLimits, heap?: Heap) {
     const list = runListOf(database.get(RUNS_KEY));
     this.#database = database;
     this.#storedList = JSON.stringify(list);
     this.#log = new RunLog(database.files, list);
     for (let step = 0; step < FIRST_CHECKS && this.#log.checkStep(); step++);
-    this.table = new PageTable(this.#log, limits);
+    this.table = new PageTable(this.#log, limits, heap);
     [this.#migratedTo] = database.range(FIRST_PAGE, BEHIND_PAGES).take(1).toArray()[0] ?? [];
     if (this.#migratedTo !== undefined) this.table.former = (key) => database.get(key);
   }
@@ -58,6 +59,11 @@ export class PageStore {
   /** Throws the error of an earlier read or sync. The cache may have counted a record in part then. */
   requireWhole(): void {
     this.#log.requireWhole();
+  }
+
+  /** See {@link RunLog.fail}. */
+  fail(error: unknown): never {
+    return this.#log.fail(error);
   }
 
   /** Stores the pages as they are now, and the result of `head` with them: all or nothing. One commit runs at a time. */
