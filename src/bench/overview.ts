@@ -4,6 +4,7 @@ import { agree, calmHalf, columnsOf, middleMean, percentile, type RowSpec } from
 import { conflictRows } from './rows/conflict.ts';
 import { dagRows } from './rows/dag.ts';
 import { hashRows } from './rows/hash.ts';
+import { judgeRows } from './rows/judge.ts';
 import { learnRows } from './rows/learn.ts';
 import { merkleRows } from './rows/merkle.ts';
 import { mldsaRows } from './rows/mldsa.ts';
@@ -20,6 +21,7 @@ export const OVERVIEW: readonly (readonly [title: string, rows: () => RowSpec[],
   ['Merkle, 1 000 leaves', merkleRows, 'merkle root  leaves 1000, bytes 512'],
   ['ML-DSA-65, known key', mldsaRows, 'ml-dsa-65 verify, held keys  keys 4'],
   ['commit, 100 members', dagRows, 'commit rule + linearize  authors 100, stakes equal'],
+  ['judge a block', judgeRows, 'judge a block  records 128, windows 12, trees 120'],
   ['robust aggregation', learnRows, 'robust aggregation  n 10, d 4225'],
   ['neural net gradient', learnRows, 'gradient of a network  widths 64-64-1, rows 64'],
 ];

@@ -96,6 +96,7 @@ describe('the benchmark of the core', () => {
       'commit rule',
       'tally',
       'conflict',
+      'judge a block',
       'robust aggregation',
       'network',
     ])
