@@ -49,8 +49,8 @@ export class Outcomes {
     this.#parts = parts;
   }
 
-  /** Throws the codes of the archive. */
-  of(found: Found, details: OutcomeDetails = {}): Outcome {
+  /** `knownKey`: the record's key, if the caller has it. That saves reading its body. Throws the codes of the archive. */
+  of(found: Found, details: OutcomeDetails = {}, knownKey?: string): Outcome {
     if (found.state !== 'decided') {
       const problem = this.#parts.problem();
       return {
@@ -90,7 +90,7 @@ export class Outcomes {
       { act },
       winner && { winner: toHex(winner.id), ...(winner.isCopy && { copyOf: toHex(winner.id) }) },
       review && { review },
-      this.#archivedFields(archived, votes, standing.isClaim === true),
+      this.#archivedFields(archived, votes, standing.isClaim === true, knownKey),
       proof && isFinal && this.#proofsOf(archived, standing, details),
     );
     return details.visibility?.shown(whole) ?? whole;
@@ -120,19 +120,26 @@ export class Outcomes {
   }
 
   /** `isClaim`: the validators voted by a ruling, so their votes name no model. */
-  #archivedFields(archived: ArchivedDecision, withVotes: boolean, isClaim: boolean): Partial<Outcome> {
+  #archivedFields(
+    archived: ArchivedDecision,
+    withVotes: boolean,
+    isClaim: boolean,
+    knownKey?: string,
+  ): Partial<Outcome> {
     const { kind, proposer, entry } = archived;
     // A row that came from peers has no name. No client has handed in a claim or a ruling, although they have owners.
     const isOfClient = !isClaim && kind !== RULING_KIND;
     const client =
       archived.client || (isOfClient ? this.#parts.owners.clientAt(archived.cursor, entry.decided.id) : '');
-    const proposal = withVotes || entry.keyHash !== undefined ? archived.proposal()?.proposal : undefined;
-    const record = proposal && readRecord(this.#parts.kernels, proposal);
     const mask = this.#parts.agent.readers.maskOf(kind);
+    const lacksKey = entry.keyHash !== undefined && (knownKey === undefined || mask !== undefined);
+    const proposal = withVotes || lacksKey ? archived.proposal()?.proposal : undefined;
+    const record = proposal && readRecord(this.#parts.kernels, proposal);
     const plain = record && mask?.open(record);
+    const key = record?.key ?? knownKey;
     return {
       ...(kind !== '' && { kind }),
-      ...(record?.key !== undefined && { key: record.key }),
+      ...(key !== undefined && { key }),
       ...(plain?.key !== undefined && { plainKey: plain.key }),
       decidedMs: entry.timeMs,
       cursor: cursorText(archived.cursor),
