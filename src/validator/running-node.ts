@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClientService } from '../api/client-service.ts';
 import { equalBytes, toHex } from '../bytes.ts';
 import type { NodeStats } from '../client/events.ts';
@@ -122,6 +123,7 @@ export class RunningNode implements Node {
     const { all } = this.#core.features;
     for (const feature of all) feature.check?.();
     for (const feature of all) await feature.open?.();
+    await nextTurn();
     const recovered = await recover(this.#core.recoveryParts()).catch((error: unknown) => {
       throw this.#fatal ?? error;
     });
