@@ -123,6 +123,8 @@ export class RunningNode implements Node {
     const { all } = this.#core.features;
     for (const feature of all) feature.check?.();
     for (const feature of all) await feature.open?.();
+    // After work on the disk, the first turn comes before the waiting calls are read.
+    await nextTurn();
     await nextTurn();
     const recovered = await recover(this.#core.recoveryParts()).catch((error: unknown) => {
       throw this.#fatal ?? error;

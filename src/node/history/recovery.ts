@@ -84,6 +84,7 @@ export async function recover(parts: RecoveryParts): Promise<Recovered> {
   });
   const committed = new Set<string>();
   const snapshot = restoreNewest(parts, committed);
+  if (snapshot > 0) await nextTurn();
   await replayCommits(parts, snapshot, committed);
   return { snapshot, ...startConsensus(parts, undecided, committed) };
 }
