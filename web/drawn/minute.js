@@ -8,6 +8,7 @@ const LEFT = 54;
 const RIGHT = 50;
 const TOP = 4;
 const FOOT = 18;
+const LABEL_WIDTH = 50;
 
 export class Minute {
   constructor(element, onResize) {
@@ -47,8 +48,16 @@ export class Minute {
     const seconds = secondsOf(slots);
     this.#decisions(seconds, { ...scale, top: lanesEnd + 14, end: middle });
     this.#waits(seconds, { ...scale, top: middle + 12, end: bottom });
+    this.#unknown(Math.min(right, x(slots.all[0]?.number ?? SLOTS)), (lanesEnd + middle) / 2);
     canvas.text('60 s ago', LEFT, canvas.height - 6, { colour: 'faint' });
     canvas.text('now', right, canvas.height - 6, { colour: 'faint', align: 'right' });
+  }
+
+  /** A node keeps only its newest events for a page that opens. The time before them must not look like a standstill. */
+  #unknown(end, y) {
+    if (end < LEFT + 1) return;
+    this.canvas.box(LEFT, TOP, end - LEFT, this.canvas.height - FOOT - TOP, 'line');
+    if (end > LEFT + LABEL_WIDTH) this.canvas.text('no data', (LEFT + end) / 2, y, { size: 11.5, align: 'center' });
   }
 
   #withoutQuorum(all, { x, unit, right }, bottom, y) {

@@ -49,6 +49,7 @@ export class Slots {
     const waits = slots.flatMap((slot) => slot.waits).sort((a, b) => a - b);
     const at = (share) => waits[Math.min(waits.length - 1, Math.floor(share * waits.length))] ?? null;
     const decisions = slots.reduce((sum, slot) => sum + slot.decisions, 0);
-    return { perSecond: decisions / seconds, median: at(0.5), p95: at(0.95) };
+    const knownSeconds = Math.max(1, (slots.length * SLOT_MS) / 1000);
+    return { perSecond: decisions / knownSeconds, median: at(0.5), p95: at(0.95) };
   }
 }

@@ -11,7 +11,7 @@ const LEFT = 52;
 const WIDTH = 280;
 const CURVE_HEIGHT = 54;
 const LANE = 12;
-const ROLES = { head: 'learning', 'in force': 'votes', earlier: 'voted before' };
+const ROLES = { head: 'learning', 'in force': 'votes', earlier: 'replaced' };
 
 export function drawLearning({ learned, names, self, hello }) {
   if (hello.reader !== undefined) {
