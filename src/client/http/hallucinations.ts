@@ -73,7 +73,7 @@ export async function syncMemory(
     if (performance.now() >= untilMs) {
       const message =
         round > learned
-          ? `The network has learned ${learned} rounds, not ${round}. A round needs most members to have labels of both kinds.`
+          ? `The network has learned ${learned} rounds, not ${round}. More than two thirds of the members need records of both labels, with the fields that the model reads.`
           : 'The node has no certified commit with this model yet, or none so old any more: propose something, or ask for a newer one.';
       throw new PqError('MODEL_UNPROVEN', message, { model, round, commit });
     }

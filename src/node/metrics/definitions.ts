@@ -242,7 +242,7 @@ export const METRICS = {
     ({ readCounts }) => readCounts?.scanned ?? 0,
   ),
   records_parsed_total: counter(
-    'Readings of a record that left the quick path. The causes are name (new, or like a wanted one), bytes, shape, schema and whole (a module, a model or a rule needs more than single values).',
+    'Readings of a record that left the quick path. The causes are name (new, or like a wanted one), bytes, shape, schema and whole (a module, a model or a rule needs more than single values). With the cause whole, the kernels still judge the record.',
     ({ readCounts = {} }) => Object.entries(readCounts).filter(([cause]) => cause !== 'scanned'),
     ['cause'],
   ),
