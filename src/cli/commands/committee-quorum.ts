@@ -26,10 +26,11 @@ export async function shortfallAt(
   client: Pick<Client, 'status'>,
   committee: Committee,
   next: Members,
+  isInPlace: boolean,
 ): Promise<Shortfall | undefined> {
   for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
     const status = await client.status();
-    const shortfall = shortfallOf(status, committee, next);
+    const shortfall = shortfallOf(status, committee, next, isInPlace);
     if (shortfall === undefined || shortfall.mayPropose === 'yes' || waitedMs >= SETTLE_MS) return shortfall;
     await delay(LOOK_MS);
   }
@@ -55,7 +56,13 @@ function isNewTo({ validators }: Committee, { publicKey }: Validator): boolean {
   return !validators.some((each) => equalBytes(each.publicKey, publicKey));
 }
 
-export function shortfallOf(status: NodeStatus, committee: Committee, next: Members): Shortfall | undefined {
+/** `isInPlace`: the new keys wait in their member's home, so a running validator takes them by itself. */
+export function shortfallOf(
+  status: NodeStatus,
+  committee: Committee,
+  next: Members,
+  isInPlace = false,
+): Shortfall | undefined {
   const signing = signingNames(status);
   const absent = committee.validators.filter(({ name }) => !signing.has(name));
   const stakeNow = committee.total - stakeOf(absent);
@@ -63,7 +70,9 @@ export function shortfallOf(status: NodeStatus, committee: Committee, next: Memb
     const message = `Too little stake signs to decide anything: ${stakeNow} of ${committee.total}, and a quorum is ${committee.quorum}. This node sees no signatures of ${namesOf(absent)}, and pq status says why. Bring them back. If their data is lost, see pq recover in docs/recovery.md.`;
     return { error: new PqError('NODE_NO_QUORUM', message, { missing: namesOf(absent) }), mayPropose: 'never' };
   }
-  const missing = next.validators.filter((member) => isNewTo(committee, member) || !signing.has(member.name));
+  const missing = next.validators.filter(
+    (member) => (!isInPlace && isNewTo(committee, member)) || !signing.has(member.name),
+  );
   const { total, quorum } = committeeAfter(loadKernels(), committee, next, committee.origin);
   const stake = total - stakeOf(missing);
   if (stake >= quorum) return undefined;

@@ -124,7 +124,7 @@ test('a member with half of the stake takes the keys of its vote while another i
   await members.stop('carol');
   await members.pq('keys rotate --home alice');
   await members.pq(`committee approve --home bob ${ROTATION}`);
-  const propose = () => members.pq(`committee propose --home bob ${ROTATION} --allow-pause`);
+  const propose = () => members.pq(`committee propose --home bob ${ROTATION}`);
   await expect.poll(propose, SOON).toMatchObject({ code: 0 });
   rmSync(join(members.folder, 'alice/next-keys'), { recursive: true, force: true });
   await members.running.get('alice').says(/NEW_KEYS.*STARTED/s);
