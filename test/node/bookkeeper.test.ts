@@ -24,3 +24,14 @@ test('a peer cannot fill the log: the same fault is not logged again at once, an
     ['SSZ_TRUNCATED', 2],
   ]);
 });
+
+test.each([
+  [true, []],
+  [false, ['HISTORY_PRUNED']],
+])('deleted history is a warning only if no snapshot can replace it (%s)', (isAvailable, expected) => {
+  const codes = [];
+  const parts = { reporter: { report: () => undefined }, snapshotSync: { isAvailable } };
+  const bookkeeper = new Bookkeeper({ ...parts, log: ({ code }) => codes.push(code) });
+  bookkeeper.record({ type: 'alarm', fatal: false, code: 'HISTORY_PRUNED', message: '' });
+  expect(codes).toEqual(expected);
+});
