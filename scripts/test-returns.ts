@@ -12,6 +12,8 @@ import { Model } from '../test/operations/model.ts';
 import { comeBack, foundWithWindows, RETURNS } from '../test/operations/returns.ts';
 
 const PROGRAM = fileURLToPath(new URL('../build/cli/pq.js', import.meta.url));
+/** An older network has a snapshot that all validators keep, and so they delete no blocks after it. */
+const RUNS_PER_NETWORK = 4;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -26,20 +28,26 @@ if (kinds.length < positionals.length || !(Number(values.runs) >= 1 && Number(va
 const folder = mkdtempSync(join(tmpdir(), 'pq-returns-'));
 process.env.PQ_PASSWORD = 'correct horse';
 process.env.NODE_COMPILE_CACHE ??= join(folder, 'compiled');
-const network = { machine: await Machine.open(folder, () => PROGRAM), model: new Model() };
 console.log(`Homes and logs: ${folder}`);
-try {
-  await foundWithWindows(network);
-  for (let run = 1; run <= Number(values.runs); run++) {
-    for (const kind of kinds) {
-      const result = await comeBack(network, kind, Number(values.missed)).catch((error: Error) => {
-        process.exitCode = 1;
-        return `FAILED  ${error.message}`;
-      });
-      console.log(`${kind} ${run}: ${result}`);
-    }
-  }
-} finally {
-  await network.machine.close();
-}
+for (let first = 1; first <= Number(values.runs); first += RUNS_PER_NETWORK)
+  await runInNetwork(first, Math.min(Number(values.runs), first + RUNS_PER_NETWORK - 1));
 if (process.exitCode !== 1) rmSync(folder, { recursive: true });
+
+async function runInNetwork(first: number, last: number): Promise<void> {
+  const homes = mkdtempSync(join(folder, `run-${first}-`));
+  const network = { machine: await Machine.open(homes, () => PROGRAM), model: new Model() };
+  try {
+    await foundWithWindows(network);
+    for (let run = first; run <= last; run++) {
+      for (const kind of kinds) {
+        const result = await comeBack(network, kind, Number(values.missed)).catch((error: Error) => {
+          process.exitCode = 1;
+          return `FAILED  ${error.message}`;
+        });
+        console.log(`${kind} ${run}: ${result}`);
+      }
+    }
+  } finally {
+    await network.machine.close();
+  }
+}
