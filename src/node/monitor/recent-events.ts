@@ -4,7 +4,7 @@ const MAX_EVENTS = 4096;
 const MAX_BYTES = 8 * 1024 * 1024;
 
 interface RecentEvent<Target> {
-  /** By the monotonic clock. */
+  /** The time of the event on the monotonic clock, in milliseconds. */
   readonly atMs: number;
   /** The size of the data that it keeps alive. */
   readonly bytes: number;

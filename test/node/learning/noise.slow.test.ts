@@ -11,7 +11,7 @@ const { spec } = NeuralModel.untrained({ kind: 'k', input: ['a', 'b'], ranges: {
 const { network } = kernelsFor(kernels, spec, 400);
 const first = seededWeights(rowLength(spec.features), spec.hidden);
 
-/** Of so many members who each train on their own records, the number who would adopt the result. */
+/** Each member trains on its own records. Returns how many of them would adopt their result. */
 function adopting(members, isBad) {
   let state = 7;
   const random = () => {
