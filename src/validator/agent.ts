@@ -19,9 +19,14 @@ import { explainedOf, recordData } from '../node/drive/described.ts';
 import type { Hallucination } from '../protocol/proofs/model-state.ts';
 import type { ProposalData } from '../records/proposals.ts';
 import type { OwnNode, TrainingData } from './own-node.ts';
-import type { Adoptions } from './shared-models.ts';
 
 type MemorySource = Pick<Decisions, 'syncSharedMemory'>;
+/** The class in `shared-models.ts` is not imported, because its types would bring those of Node.js into every user's program. */
+interface Adoptions {
+  readonly firstModel: string | undefined;
+  wait(node: MemorySource, model: string, options: SyncOptions): Promise<ProvenMemory>;
+  problem(model: string): string | undefined;
+}
 type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'>;
 
 /** Number of kinds for which an agent without a node keeps approved records. */
