@@ -111,7 +111,9 @@ test('a member rejects keys that do not open, and takes whole ones with the sett
   await decideAt(members, 'alice', 'with new keys');
 
   writeFileSync(pathOf('alice/config.yaml'), config);
-  expect((await members.pq('status --home alice')).stdout).toMatch(/POLICY_CHANGED.*alice\.json/s);
+  // The validator looks at its files once a second.
+  const status = async () => (await members.pq('status --home alice')).stdout;
+  await expect.poll(status, SOON).toMatch(/POLICY_CHANGED.*alice\.json/s);
   expect(await members.pq('model reload --home alice --force')).toMatchObject({ code: 0 });
   const client = await verifying(members, 'alice');
   expect(await client.propose({ kind: 'loan', data: { risk: -1 } })).toMatchObject({ decision: 'REJECTED' });
