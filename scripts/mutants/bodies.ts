@@ -47,8 +47,8 @@ export const BODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'snapshots keep the bodies of open records',
     file: 'consensus/snapshot.ts',
-    from: '.variable(strippedProposal(proposal))',
-    to: '.variable(proposal.bytes)',
+    from: 'proposal: strippedProposal(proposal)',
+    to: 'proposal: proposal.bytes',
     tests: ['consensus/snapshot'],
   },
   {

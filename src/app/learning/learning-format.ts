@@ -3,7 +3,7 @@ import { utf8 } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { SIGNATURE_BYTES } from '../../protocol/constants.ts';
-import { SszReader, SszWriter } from '../../protocol/ssz.ts';
+import { byteList, container, struct, uint, vector } from '../../protocol/ssz-types.ts';
 import type { Proposal } from '../../protocol/types.ts';
 import { PROPOSAL_VERSION } from '../application.ts';
 
@@ -16,10 +16,10 @@ export const LEARNING_CONTEXT = 'photon-quasar/learning/1';
 const SIGNING_PREFIX = utf8('pq/learning/1');
 const KEY_PREFIX = utf8('pq/learning/key/1');
 const DIGEST_BYTES = 32;
-/** model u8, state bytes32. */
-const STATE_BODY_BYTES = 1 + DIGEST_BYTES;
-/** model u8, proposal bytes32, reject u8. */
-const LABEL_FIXED_BYTES = 2 + DIGEST_BYTES;
+const CHANGE = struct({ model: uint(8), state: vector(DIGEST_BYTES) });
+const GRADIENT = container({ model: uint(8), state: vector(DIGEST_BYTES), code: byteList() });
+const LABEL = container({ model: uint(8), proposal: vector(DIGEST_BYTES), reject: uint(8), source: byteList() });
+const SIGNED_HEAD = struct({ version: uint(8), kind: uint(16), expiryMs: uint(64) });
 const SENDER_BYTES = 2;
 const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -55,17 +55,9 @@ export type LearningBody = GradientBody | LabelBody | ChangeBody;
 export type LearningProposal = LearningBody & { readonly author: number | null };
 
 export function encodeBody(body: LearningBody): Uint8Array {
-  if (body.kind === LABEL_KIND) {
-    const writer = new SszWriter(LABEL_FIXED_BYTES + 4).u8(body.model).vector(body.proposal, DIGEST_BYTES);
-    return writer.u8(Number(body.reject)).variable(utf8(body.source)).finish();
-  }
-  if (body.kind !== GRADIENT_KIND)
-    return new SszWriter(STATE_BODY_BYTES).u8(body.model).vector(body.state, DIGEST_BYTES).finish();
-  return new SszWriter(STATE_BODY_BYTES + 4)
-    .u8(body.model)
-    .vector(body.state, DIGEST_BYTES)
-    .variable(body.code)
-    .finish();
+  if (body.kind === LABEL_KIND)
+    return LABEL.encode({ ...body, reject: Number(body.reject), source: utf8(body.source) });
+  return body.kind === GRADIENT_KIND ? GRADIENT.encode(body) : CHANGE.encode(body);
 }
 
 /** The unsigned proposal of a body. */
@@ -74,7 +66,7 @@ export function learningProposal(
   author: number | null,
   expiryMs: number,
 ): Omit<Proposal, 'signature'> {
-  const sender = author === null ? new Uint8Array(0) : new SszWriter(SENDER_BYTES).u16(author).finish();
+  const sender = author === null ? new Uint8Array(0) : uint(16).encode(author);
   return { version: PROPOSAL_VERSION, kind: body.kind, expiryMs, sender, body: encodeBody(body) };
 }
 
@@ -84,9 +76,7 @@ export function learningDigest(
   chainId: Uint8Array,
   proposal: Omit<Proposal, 'signature'>,
 ): Uint8Array {
-  const { version, kind, expiryMs, sender, body } = proposal;
-  const head = new SszWriter(11).u8(version).u16(kind).u64(expiryMs).finish();
-  return kernels.sha3_256(SIGNING_PREFIX, chainId, head, sender, body);
+  return kernels.sha3_256(SIGNING_PREFIX, chainId, SIGNED_HEAD.encode(proposal), proposal.sender, proposal.body);
 }
 
 /** Decodes a proposal. Returns null when it is not a valid encoding. Pure; never throws. */
@@ -99,21 +89,11 @@ export function readLearning({ version, kind, sender, body, signature }: Proposa
     return null;
   try {
     const author = isSigned ? sender[0]! + 256 * sender[1]! : null;
-    const reader = new SszReader(body);
-    if (kind === GRADIENT_KIND) {
-      reader.enter(0, reader.length, STATE_BODY_BYTES + 4);
-      const [model, state] = [reader.u8(), reader.vector(DIGEST_BYTES)];
-      return { kind, author, model, state, code: reader.byteList(reader.offset(), reader.length, reader.length) };
-    }
-    if (kind === LABEL_KIND) {
-      reader.enter(0, reader.length, LABEL_FIXED_BYTES + 4);
-      const [model, proposal, reject] = [reader.u8(), reader.vector(DIGEST_BYTES), reader.u8()];
-      const source = text.decode(reader.byteList(reader.offset(), reader.length, reader.length));
-      return reject > 1 ? null : { kind, author, model, proposal, reject: reject === 1, source };
-    }
-    if (kind !== ADOPTION_KIND && kind !== ROLLBACK_KIND) return null;
-    reader.enterFixed(0, reader.length, STATE_BODY_BYTES);
-    return { kind, author, model: reader.u8(), state: reader.vector(DIGEST_BYTES) };
+    if (kind === GRADIENT_KIND) return { kind, author, ...GRADIENT.decode(body) };
+    if (kind === ADOPTION_KIND || kind === ROLLBACK_KIND) return { kind, author, ...CHANGE.decode(body) };
+    if (kind !== LABEL_KIND) return null;
+    const { model, proposal, reject, source } = LABEL.decode(body);
+    return reject > 1 ? null : { kind, author, model, proposal, reject: reject === 1, source: text.decode(source) };
   } catch (error) {
     // Not SSZ, or not UTF-8.
     if (isPqError(error) || error instanceof TypeError) return null;

@@ -2,7 +2,7 @@
 import { toHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { refuseAbove, SszReader, SszWriter } from '../ssz.ts';
+import { byteList, container, list, uint, vector } from '../ssz-types.ts';
 
 export interface ModelState {
   /** Learning rounds since genesis. */
@@ -30,22 +30,25 @@ export interface Hallucination extends Omit<ModelState, 'parent'> {
 }
 
 const DIGEST_BYTES = 32;
-/** round u32, parent bytes32, timeMs u64, evidence u32, offsets of contributors and weights. */
-const FIXED_BYTES = 4 + DIGEST_BYTES + 8 + 4 + 8;
 const MAX_CONTRIBUTORS = 128;
 const MAX_WEIGHTS = 4097;
 const PREFIX = utf8('pq/model-state/1');
+const STATE = container<Omit<ModelState, 'weights'> & { readonly weights: Uint8Array }>({
+  round: uint(32),
+  parent: vector(DIGEST_BYTES),
+  timeMs: uint(64),
+  evidence: uint(32),
+  contributors: list(uint(16), MAX_CONTRIBUTORS),
+  weights: byteList(4 * MAX_WEIGHTS),
+});
 
 export function firstState(weights: Float32Array, timeMs: number): ModelState {
   const parent = new Uint8Array(DIGEST_BYTES);
   return { round: 0, parent, timeMs, contributors: [], evidence: 0, weights };
 }
 
-export function encodeState({ round, parent, timeMs, contributors, evidence, weights }: ModelState): Uint8Array {
-  const authors = new SszWriter(2 * contributors.length);
-  for (const author of contributors) authors.u16(author);
-  const writer = new SszWriter(FIXED_BYTES).u32(round).vector(parent, DIGEST_BYTES).u64(timeMs).u32(evidence);
-  return writer.variable(authors.finish()).variable(bytesOf(weights)).finish();
+export function encodeState(state: ModelState): Uint8Array {
+  return STATE.encode({ ...state, weights: bytesOf(state.weights) });
 }
 
 /**
@@ -53,15 +56,8 @@ export function encodeState({ round, parent, timeMs, contributors, evidence, wei
  * weights, or for weights that are not finite.
  */
 export function decodeState(bytes: Uint8Array, weights?: number): ModelState {
-  const reader = new SszReader(bytes);
-  reader.enter(0, reader.length, FIXED_BYTES);
-  const [round, parent, timeMs, evidence] = [reader.u32(), reader.vector(DIGEST_BYTES), reader.u64(), reader.u32()];
-  const [authorsAt, weightsAt] = [reader.offset(), reader.offset()];
-  const encoded = reader.raw(weightsAt, reader.length);
-  refuseAbove(encoded.length, 4 * MAX_WEIGHTS);
+  const { round, parent, timeMs, contributors, evidence, weights: encoded } = STATE.decode(bytes);
   const numbers = floatsOf(encoded, weights ?? Math.floor(encoded.length / 4));
-  const count = reader.enterList(authorsAt, weightsAt, 2, MAX_CONTRIBUTORS);
-  const contributors = Array.from({ length: count }, () => reader.u16());
   return { round, parent: Uint8Array.from(parent), timeMs, contributors, evidence, weights: numbers };
 }
 
