@@ -43,16 +43,11 @@ export async function* listNodes(
       const listing = listings.get(source) ?? new Listing(source, direction, true);
       listings.set(source, listing);
       const [row] = listing.pass(cursor).rows;
-      if (row === undefined && !listing.hasMore) {
-        // A node with a warning cannot confirm the end, but the next one may.
-        if (ended !== undefined && listing.warning)
-          throw new PqError('NODE_BEHIND', `${source.name}: ${listing.warning}`);
-        return true;
-      }
+      if (row === undefined && !listing.hasMore) return endOf(source, listing, ended !== undefined);
       if (row === undefined) {
-        await listing.read();
-        [pages, answeredMs] = [pages + 1, clock.now()];
-        if (listing.warning && ended === undefined) onWarning?.(listing.warning);
+        await readPage(listing, ended !== undefined, onWarning);
+        pages += 1;
+        answeredMs = clock.now();
         continue;
       }
       const outcome = await proved(source, row);
@@ -76,11 +71,11 @@ export async function* listNodes(
     if (source === ended) continue;
     try {
       failures.delete(source);
-      if (yield* turnOf(source)) {
-        if (witness === undefined || ended !== undefined) return;
-        ended = source;
-        failures.clear();
-      }
+      const hasEnded = yield* turnOf(source);
+      if (!hasEnded) continue;
+      if (witness === undefined || ended !== undefined) return;
+      ended = source;
+      failures.clear();
     } catch (error) {
       signal?.throwIfAborted();
       if (!isPqError(error)) throw error;
@@ -88,15 +83,35 @@ export async function* listNodes(
       if (!isTemporary(error)) listings.delete(source);
     }
     const errors = [...failures.values()];
-    if (errors.length < sources.length - (ended === undefined ? 0 : 1)) continue;
-    const mayRetry = (limitMs: number): boolean => clock.now() - answeredMs < limitMs && rounds < MAX_FAILED_ROUNDS;
-    if (ended !== undefined) {
-      const isBehind = errors.some(({ code }) => code === 'NODE_STARTING');
-      if (!isBehind || !mayRetry(BEHIND_MS)) return onFailed(unconfirmed(errors, true));
-    } else if (!errors.some(isTemporary) || !mayRetry(TRY_MS)) {
-      throw errors.find((error) => !isTemporary(error)) ?? errors.at(-1);
-    }
+    const isConfirming = ended !== undefined;
+    if (errors.length < sources.length - Number(isConfirming)) continue;
+    if (rounds >= MAX_FAILED_ROUNDS || !mayRetry(errors, isConfirming, clock.now() - answeredMs))
+      return onFailed(giveUp(errors, isConfirming));
     failures.clear();
     await backOff(clock, rounds++, signal);
   }
+}
+
+/** `isConfirming`: another node has no more decisions, and this one is asked whether that is true. */
+async function readPage(listing: Listing, isConfirming: boolean, onWarning: ListOptions['onWarning']): Promise<void> {
+  await listing.read();
+  if (listing.warning && !isConfirming) onWarning?.(listing.warning);
+}
+
+/** A node with a warning cannot confirm the end, but the next one may. Throws `NODE_BEHIND`. */
+function endOf({ name }: DecisionSource, { warning }: Listing, isConfirming: boolean): true {
+  if (isConfirming && warning) throw new PqError('NODE_BEHIND', `${name}: ${warning}`);
+  return true;
+}
+
+/** `errors`: one of each node that is still asked. `silentMs`: the time since the last answer. */
+function mayRetry(errors: readonly PqError[], isConfirming: boolean, silentMs: number): boolean {
+  if (isConfirming) return silentMs < BEHIND_MS && errors.some(({ code }) => code === 'NODE_STARTING');
+  return silentMs < TRY_MS && errors.some(isTemporary);
+}
+
+/** Returns a warning if only the confirmation of the end is missing. Otherwise the list is incomplete, so it throws. */
+function giveUp(errors: PqError[], isConfirming: boolean): PqError {
+  if (isConfirming) return unconfirmed(errors, true);
+  throw errors.find((error) => !isTemporary(error)) ?? errors.at(-1);
 }
