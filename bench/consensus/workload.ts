@@ -39,7 +39,7 @@ export function genesisOf(workload: Workload, validators: number): Genesis {
   return { ...devnet, chainName: `pq-bench-${workload}-${validators}`, parameters, application };
 }
 
-export function applicationOf(workload: Workload): Genesis['application'] {
+function applicationOf(workload: Workload): Genesis['application'] {
   if (workload === 'opaque') return { name: 'kv', state: [] };
   const payments = Array.from({ length: ACCOUNTS }, (_, index) => {
     return { publicKey: toHex(account(index).publicKey), balance: BALANCE };

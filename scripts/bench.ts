@@ -1,0 +1,34 @@
+/** `npm run bench -- NAME [OPTIONS]` runs one benchmark. Without a name, it lists them. */
+import { spawnSync } from 'node:child_process';
+
+interface Benchmark {
+  readonly measures: string;
+  /** The arguments of Node.js. Default: the file of this name in `bench/`, whose first lines list its options. */
+  readonly args?: readonly string[];
+}
+
+const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
+  consensus: { measures: 'the rate, latency and CPU time of whole networks' },
+  finality: { measures: 'where the time of a lone proposal goes' },
+  history: { measures: 'lookups and restarts with a large archive' },
+  pace: { measures: 'this build against another one' },
+  programs: { measures: 'the rates at which programs get decisions' },
+  quality: { measures: 'shared models and forests on labelled tables' },
+  qzmq: { measures: 'QZMQ against CURVE and TLS' },
+  robust: { measures: 'learning while some members lie' },
+  sim: { measures: 'the messages of large committees', args: ['--max-old-space-size=14000', 'bench/sim.ts'] },
+  sizing: { measures: 'the disk and network that a validator needs' },
+  stages: { measures: 'the CPU time of a record, stage by stage' },
+  wasm: { measures: 'WebAssembly against TypeScript', args: ['src/cli/main.ts', 'bench', 'wasm', '--all'] },
+  windows: { measures: 'the gain and the cost of windows on card payments' },
+};
+
+const [name = '--help', ...options] = process.argv.slice(2);
+if (Object.hasOwn(BENCHMARKS, name)) {
+  const args = BENCHMARKS[name]!.args ?? [`bench/${name}.ts`];
+  process.exitCode = spawnSync(process.execPath, [...args, ...options], { stdio: 'inherit' }).status ?? 1;
+} else {
+  console.log('Usage: npm run bench -- NAME [OPTIONS]\n');
+  for (const [each, { measures }] of Object.entries(BENCHMARKS)) console.log(`  ${each.padEnd(11)}${measures}`);
+  process.exitCode = name === '--help' ? 0 : 2;
+}
