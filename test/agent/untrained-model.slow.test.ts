@@ -54,7 +54,8 @@ test.for([
 ])('hidden layers learn "exactly one of two" %s', async ([, options, privacy]) => {
   const { spec } = NeuralModel.untrained({ kind: 'pair', ...options });
   const item = () => {
-    const [a, b] = [0, 1].map(() => 42 * share() + 58 * random.below(2));
+    const a = 42 * share() + 58 * random.below(2);
+    const b = 42 * share() + 58 * random.below(2);
     return { kind: 'pair', data: { a, b, side: b > 50 ? 'high' : 'low' }, text: '', reject: isOneOfTwo({ a, b }) };
   };
   const members = [0, 1, 2, 3].map(() => Array.from({ length: privacy ? 1000 : 200 }, item));

@@ -87,7 +87,8 @@ test('a node of its own learns the model of its agent, approves nothing that it 
 
 /** A pair is bad if exactly one of its two fields is above 50. */
 function pair() {
-  const [a, b] = [0, 1].map(() => random.below(43) + 58 * random.below(2));
+  const a = random.below(43) + 58 * random.below(2);
+  const b = random.below(43) + 58 * random.below(2);
   return { input: { kind: 'pair', data: { a, b } }, feedback: a > 50 !== b > 50 ? -1 : 1 };
 }
 
@@ -107,7 +108,8 @@ test.for([0, 1])('four agents learn "exactly one of two" while %i of them flip t
   const outcomes = await Promise.all(pairs.map(({ input }) => network.propose(input)));
   const right = outcomes.filter(({ decision }, i) => decision === (pairs[i].feedback < 0 ? 'REJECTED' : 'APPROVED'));
   expect(right.length).toBeGreaterThanOrEqual(95);
-  const [bad, good] = [90, 20].map((a) => ({ kind: 'pair', data: { a, b: 20 } }));
+  const bad = { kind: 'pair', data: { a: 90, b: 20 } };
+  const good = { kind: 'pair', data: { a: 20, b: 20 } };
   expect((await agents[0].explain(bad, [good])).fields[0]).toMatchObject({ field: 'a' });
 });
 

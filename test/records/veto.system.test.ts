@@ -156,7 +156,8 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
     folder,
     `propose a.csv --kind card --api ${network.urls[0]} --api ${network.urls[1]}`,
   );
-  expect([rowsOf(stdout)[0].reason, stderr]).toEqual(['RECORD_VETOED', expect.stringContaining('Give only this URL')]);
+  expect(rowsOf(stdout)[0].reason).toBe('RECORD_VETOED');
+  expect(stderr).toContain('Give only this URL');
   await connect(network.urls[0]);
   for (const failover of [true, false]) await connect(network.urls, { failover });
   const warning = [expect.stringMatching(/^CLIENT_FAILOVER: .* has vetoes/)];

@@ -65,7 +65,8 @@ test.each([1, 2, 3])('records in flight give the same values as counted ones (se
       const slot = inFlight.withId(each.id);
       expect(inFlight.find(each.proposal, inFlight.identityFor(each.proposal))).toBe(slot);
       if (!random.chance(25)) continue;
-      expect([inFlight.rows.recordAt(slot), inFlight.valuesAt(slot)]).toEqual([each.record, each.values]);
+      expect(inFlight.rows.recordAt(slot)).toEqual(each.record);
+      expect(inFlight.valuesAt(slot)).toEqual(each.values);
       inFlight.delete(slot);
       held.delete(number);
     }
