@@ -212,3 +212,9 @@ test('a new rule with a misspelt field is refused on recent records, and a guard
   const guarded = await rulebookOf({ when: 'has(amuont) && amuont > 1', verdict: 'reject' });
   expect(tryRules(guarded, [], recent)).toEqual([expect.stringContaining('amuont')]);
 });
+
+test('a time zone that does not exist is refused before any record needs it', async () => {
+  const when = 'tries > 3 && timestamp(time).getHours("America/Los Angeles") < 6';
+  const error = { code: 'CONFIG_RULE', message: expect.stringContaining('zone "America/Los Angeles"') };
+  await expect(rulebookOf([{ when, verdict: 'reject' }])).rejects.toMatchObject(error);
+});
