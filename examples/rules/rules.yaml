@@ -1,8 +1,8 @@
 # All names, accounts and limits are invented. The windows and computed fields are in windows.json.
 schemas: {payment: home:payment.schema.json}
 lists:
-  sanctioned: {file: home:sanctions.csv, column: account}
-  exchanges: [X-1, X-2]
+  sanctioned: {file: home:sanctions.csv, holds: ids, column: account}
+  exchanges: {entries: [X-1, X-2], holds: ids}
 rules:
   payment:
     # A veto, because the other members could outvote a rejection.

@@ -1,7 +1,7 @@
 schemas: {masked.card: home:card.schema.json}
 masks:
   masked.card: {open: [amount, ratio], shared: [terminal]}
-lists: {frozen: [C-4711]}
+lists: {frozen: {entries: [C-4711], holds: ids}}
 rules:
   masked.card:
     - {when: customer in frozen, verdict: veto}

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { BlockList } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -133,26 +133,28 @@ test('a policy names the match of a list only if it is set', async () => {
 });
 
 test.each([
-  [['411100-411199'], 'range of numbers'],
-  [['4111*'], 'pattern'],
-  [['*@burner.example'], 'pattern'],
-  [['.burner.example'], 'pattern'],
-  [['198.51.100.0/33'], 'pattern'],
-  [['198.51.100.9-198.51.100.7'], 'pattern'],
-  [['411111******1111', '****1234', '*.burner.example', '198.51.100.0/24', '12-34', 'PAY *SHOP'], undefined],
-  [['0.0.0.0 a.example www.a.example'], 'pattern'],
-  [['address=/a.example/0.0.0.0'], 'pattern'],
-  [['192.0.2[.]1'], 'pattern'],
-  [['Tessa Brindle # case 4'], 'remark'],
-  [['12345678 # 2026-03-01'], 'remark'],
-  [['CH9300762011623852957 (fraud)'], 'remark'],
-  [['Store # 5', 'Store #T-5'], undefined],
-  [['1200-1234', '5512-0042', '9912-4711'], undefined],
-])('the entries %j give a note on: %s', async (entries, what) => {
+  '198.51.100.0/33',
+  '198.51.100.9-198.51.100.7',
+  '198.51.100.7 12',
+  '2001:db8::1 12',
+  '.burner.example',
+  '0.0.0.0 a.example www.a.example',
+  'address=/a.example/0.0.0.0',
+  'local-zone: "a.example." always_null',
+  'https://a.example/pay 2026',
+  '||a.example^$all',
+])('the entry %s gives one note, which names the list and advises holds', async (entry) => {
   const notes = [];
-  await listOf(entries, notes);
-  await listOf({ entries, match: 'exact' }, notes);
-  expect(notes).toEqual(what === undefined ? [] : [expect.stringContaining(what)]);
+  await listOf([entry, entry], notes);
+  await listOf({ entries: [entry], match: 'exact' }, notes);
+  expect(notes).toEqual([expect.stringMatching(/list blocked .*2 entries.*holds/)]);
+});
+
+test('ids, names and whole sites give no note', async () => {
+  const notes = [];
+  await listOf(['4111*', '411100-411199', 'Store # 5', 'TRADING CO.LTD', 'Alfa s.r.o.', 'J.P. Morgan'], notes);
+  await listOf(['*.a.example', '198.51.100.0/24', 'ann@a.example', 'https://a.example/?to=b.example'], notes);
+  expect(notes).toEqual([]);
 });
 
 test('a name with a misread apostrophe or letter loads with a note, and is found', async () => {
@@ -183,11 +185,12 @@ describe('several files', () => {
   });
 
   test('are not taken for entries in silence', async () => {
-    await expect(listOf([filesOf()[0], 'Eve'])).rejects.toMatchObject({ code: 'CONFIG_LIST' });
     const notes = [];
     expect((await listOf(['setup.exe', 'gone.txt'], notes)).has('gone.txt')).toBe(true);
     expect((await listOf({ entries: ['gone.txt'] }, notes)).has('gone.txt')).toBe(true);
-    expect(notes).toEqual([expect.stringContaining('reads no such file')]);
+    expect((await listOf(['robots.txt', 'gone.txt'], notes)).has('gone.txt')).toBe(true);
+    expect((await listOf([fileOf('Ann', 'NAME'), 'Eve'], notes)).has('Eve')).toBe(true);
+    expect(notes).toEqual(Array(3).fill(expect.stringContaining('reads no such file')));
   });
 
   test('are known to the home, to backups and to --rules', () => {
@@ -200,12 +203,15 @@ describe('several files', () => {
     const settings = structuredClone({ lists });
     resolveInHome(settings, 'h');
     expect(filesNamedIn(settings).map(({ path }) => path)).toEqual([join('h', 'a.csv'), 'b.dat', 'c.csv']);
-    const given = fileOf(JSON.stringify({ lists: { a: ['a.csv'], c: lists.c }, rules: {} }), 'rules.yaml');
+    const given = fileOf(JSON.stringify({ lists: { a: ['./a.csv'], c: lists.c }, rules: {} }), 'rules.yaml');
     expect(readRulesFile(given).lists).toEqual({ a: [join(process.cwd(), 'a.csv')], c: lists.c });
   });
 
   test.each([
     [{ file: [] }],
+    [['a.csv', { file: 'b.csv', holds: 'ids' }]],
+    [{ file: 'a.csv', holds: 'domains' }],
+    [{ file: 'a.csv', holds: 'hosts', match: 'loose' }],
     [['a.csv', { file: 'b.csv', match: 'exact' }]],
     [{ entries: ['a'], file: 'a.csv' }],
     [{ file: 'a.csv', match: 'fuzzy' }],
@@ -241,6 +247,8 @@ test('a row with cells is no comment, and gets a note', async () => {
 
 test.each([
   ['! Title: bad hosts\n||a.example^\n', ['www.a.example', 'a.example', 'www.a.example:443']],
+  ['127.0.0.1\tlocalhost\n255.255.255.255\tbroadcasthost\n10.0.0.5\tnas\n0.0.0.0 a.example\n', ['a.example']],
+  ['account\n#Order 17\n#INV.2024\n#4711\n', ['#Order 17', '#INV.2024', '#4711']],
   ['a.example\n', ['a.example:443']],
   ['at611904300234573201 # 2026\nBE68539007547034# y\n', ['AT611904300234573201', 'BE68539007547034']],
   [
@@ -258,4 +266,26 @@ test('an entry with # is no comment, and a line keeps its number below comments'
   expect((await listOf(fileOf(`# Shops\n${entries.join('\n')}`))).sha256).toBe((await listOf(entries)).sha256);
   await expect(listOf(fileOf('# A\n# B\nid\n4.11111E+15\n'))).rejects.toThrow('Line 4');
   expect((await listOf(fileOf('# Nothing is listed today.\n'))).size).toBe(0);
+});
+
+test('a list of ids says how many lines it took as comments below its title', async () => {
+  const notes = [];
+  await listOf(fileOf('# Orders\n#Order 17\nA-1\n# 18\n'), notes);
+  expect(notes).toEqual([expect.stringContaining('count as comments (2 in all)')]);
+});
+
+test('a list without holds keeps its frozen results', async () => {
+  const frozen = JSON.parse(
+    readFileSync(new URL('../compatibility/fixtures/lists-1/results.json', import.meta.url), 'utf8'),
+  );
+  const texts = Object.keys(frozen);
+  for (const entry of texts) {
+    const list = await listOf({ entries: [entry] });
+    const sure = texts.filter((value) => list.has(value) === true);
+    const doubtful = texts.filter((value) => typeof list.has(value) !== 'boolean');
+    expect({ sure, doubtful }, entry).toEqual({
+      sure: frozen[entry].sure.map((i) => texts[i]),
+      doubtful: frozen[entry].doubtful.map((i) => texts[i]),
+    });
+  }
 });

@@ -135,3 +135,14 @@ test('a reload fills a changed window while payments go on, and is refused if th
   expect(await node.reload(over('3d'))).toMatchObject(refusal);
   expect(await node.pay('T-1')).toBe('YES');
 }, 120_000);
+
+test('a list stays loaded if its file gets a line of another type, or if a file in brackets is gone', async () => {
+  const { write, start } = workspace();
+  const file = write('blocked.txt', 'bad.example\n');
+  const node = await start({ lists: { blocked: { file, holds: 'hosts' } }, rules: { card: [BLOCK, APPROVE] } });
+  write('blocked.txt', 'worse.example\naddress=/bad.example/\n');
+  expect(await node.reload()).toMatchObject({ code: 'MODEL_KEPT', message: expect.stringContaining('Line 2') });
+  expect(await node.reload({ lists: { blocked: ['gone.txt'] } })).toMatchObject({ code: 'MODEL_KEPT' });
+  expect(await node.pay('https://bad.example/pay')).toBe('NO');
+  expect(await node.pay('worse.example')).toBe('YES');
+});

@@ -41,7 +41,7 @@ export function proposalOf(data, key, salt = new Uint8Array(16)) {
   return identifyProposal(kernels, encodeProposal(recordProposal(kernels, record, salt, 1)));
 }
 
-export async function policyOf(file, conditions = []) {
+export async function policyOf(file, conditions = [], lists = new Map()) {
   const set = parseWindowSet({ kind: 'card', ...file }, SetCompiler);
   const rules = conditions.map((when, i) => ({
     kind: 'card',
@@ -52,7 +52,7 @@ export async function policyOf(file, conditions = []) {
   const paths = ['amount', 'tip', ...Object.keys({ ...file.windows, ...file.fields })];
   const fields = paths.map((path) => ({ path, wants: 'number', isOptional: true }));
   const models = [{ name: 'model', kind: 'card', reader: new FieldReader(fields) }];
-  return { models, rulebook: await Rulebook.of(rules, new Map(), [set]), windows: [set], schemas: new Map() };
+  return { models, rulebook: await Rulebook.of(rules, lists, [set]), windows: [set], schemas: new Map() };
 }
 
 export function draws(random) {

@@ -1,5 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { expect, test } from 'vitest';
+import { loadList } from '../../src/validator/policy/lists.ts';
 import { seeded } from '../support/random.ts';
 import { draws, Member, policyOf, proposalOf } from './block-draws.ts';
 
@@ -74,6 +75,28 @@ test('plain records take the kernel with where, only, for, labels and computed f
   const votes = await member.judge(block);
   expect(votes.at(-1).windows).toEqual([899, { decided: 0, assumed: 497_502 }, 0, 0]);
   expect(member.paths).toEqual({ kernel: 1000, twin: 0 });
+});
+
+test('lists, host and address give the same votes and windows on both paths', async () => {
+  const blocked = await loadList('blocked', { entries: ['bad.example'], holds: 'hosts' }, [], []);
+  const file = {
+    fields: { site: 'host(link)', client: 'address(ip)' },
+    windows: { tries: { by: ['site', 'client'], over: '1h', value: 'count' } },
+  };
+  const conditions = ['link in blocked', '!(host(link) in blocked)', 'address(ip) == "192.0.2.5" && tries > 2'];
+  const policy = await policyOf(file, conditions, new Map([['blocked', blocked]]));
+  const block = [
+    ['bad.example', '192.0.2.5'],
+    ['https://BAD.example/pay', '::ffff:192.0.2.5'],
+    ['ann@bad。example', ' 0xC0000205'],
+    ['good.example', '192.0.2.5'],
+    ['no host', 'no address'],
+  ].map(([link, ip]) => proposalOf({ link, ip }, link));
+  const kernel = new Member('wasm').start(policy);
+  const votes = await kernel.judge(block);
+  deepStrictEqual(votes, await new Member('twin').start(policy).judge(block));
+  expect(votes.map(({ rules }) => rules.fired)).toEqual([['r0'], ['r0'], ['r0', 'r2'], ['r1'], []]);
+  expect(kernel.paths.kernel).toBe(4);
 });
 
 test('the memory of the kernel stops growing, although new customers and new policies keep coming', async () => {

@@ -1,6 +1,7 @@
 /** The forms in which a list compares host names, mail addresses and names. They are local to a member, and no pseudonym is made from them. */
 import { domainToASCII } from 'node:url';
 import { looseForm } from '../loose-form.ts';
+import { MAX_HOST_LENGTH } from './limits.ts';
 
 /** A host name. It may have a scheme or a mailbox before it, and a port or a path after it. */
 const HOSTED = /^([a-z]+:\/\/)?([^\s/@]*@)?([^\s/@:?#,]*\.(?:\p{L}[\p{L}\p{M}]+|xn--[a-z\d-]+))\.?([:/?#]\S*)?$/iu;
@@ -17,11 +18,11 @@ export interface Hosted {
   readonly host: string | undefined;
 }
 
-/** Undefined unless the id is a host name, a mail address or a URL. */
+/** Undefined unless the id looks like a host name, a mail address or a URL. Only a list without `holds` goes by the look. */
 export function hostedOf(id: string): Hosted | undefined {
   const [, scheme = '', mailbox = '', host, rest = ''] = (id.includes('.') && HOSTED.exec(id)) || [];
   if (host === undefined) return undefined;
-  const ascii = /\P{ASCII}/u.test(host) ? domainToASCII(host) || host : host;
+  const ascii = host.length <= MAX_HOST_LENGTH && /\P{ASCII}/u.test(host) ? domainToASCII(host) || host : host;
   const whole = (scheme + mailbox + ascii + rest.replace(/[:/?#]$/, '')).toLowerCase();
   // Publishers disagree on whether `*.name` covers the name itself. With this form, it stops that name and does not allow it.
   return { form: whole.replace(/^\*?[.@]/, ''), host: scheme + mailbox + rest === '' ? whole : undefined };
@@ -30,6 +31,11 @@ export function hostedOf(id: string): Hosted | undefined {
 /** The entries that cover a host: `*.b.example` and `*.example` for `a.b.example`. */
 export function wildcardsOver(host: string): string[] {
   return Array.from(host.matchAll(/(?<=.)\./g), ({ index }) => `*${host.slice(index)}`);
+}
+
+/** A name needs no letter, because a ship may be called `7-28`. But a number or an IPv4 address is none. */
+export function isName(id: string): boolean {
+  return /[\p{L}\p{N}]/u.test(id) && !/^[\d./]+$/.test(id);
 }
 
 /** The id, and its spelling with `oe` for `ö` if it has such letters. So `ö` matches `o` and `oe`, but these two do not match each other. */

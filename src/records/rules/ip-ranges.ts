@@ -10,6 +10,8 @@ export interface IpRange {
 const IPV4 = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/;
 /** A server on both IP versions reports an IPv4 address with this beginning. */
 const MAPPED = `6${'0'.repeat(20)}ffff`;
+/** Most other texts fail this one test at once. */
+const BEGINNING = /^[\da-f.:[\]]{2,60}(?:$|[%/ -])/i;
 const CIDR = /^([^/]+)\/(\d{1,3})$/;
 const FROM_TO = /^([\da-f.:]+) ?- ?([\da-f.:]+)$/i;
 const WITH_PORT = /^(?:\[([^\]]+)\]|([\d.]+))(?::\d{1,5})?$/;
@@ -35,6 +37,7 @@ function keyOf(text: string): string | undefined {
 
 /** Reads an address, `198.51.100.0/24` or `198.51.100.7-198.51.100.9`. Undefined for any other text. */
 export function ipRangeOf(text: string): IpRange | undefined {
+  if (!BEGINNING.test(text)) return undefined;
   const [, network, bits] = CIDR.exec(text) ?? [];
   if (network !== undefined) return networkOf(keyOf(network), Number(bits));
   const [, from, to] = FROM_TO.exec(text) ?? [];

@@ -10,7 +10,8 @@ const EQUALITIES = /^(?:_[!=]=_|@in|@listed)$/;
 const ORDERS = /^[_@][<>]=?_$/;
 const FINDS_PLACE = /^(?:indexOf|lastIndexOf)$/;
 const TAKES_PLACE = /^(?:substring|charAt)$/;
-const DERIVES = /^(?:substring|charAt|split|trim|(?:lower|upper)Ascii|string|u?int|double|@join|@index|_[-+]_|_\?_:_)$/;
+const DERIVES =
+  /^(?:substring|charAt|split|trim|host|address|(?:lower|upper)Ascii|string|u?int|double|@join|@index|_[-+]_|_\?_:_)$/;
 
 const calls = (expr: Expr, names: RegExp): boolean => names.test(callOf(expr)?.function ?? '');
 const not = (expr: Expr): Expr => callTo('!_', expr);

@@ -30,38 +30,47 @@ export class TextIndex {
   }
 
   has(text: string): boolean {
-    if (this.size === 0 || /\P{ASCII}/u.test(text)) return this.floorOf(text) === text;
-    for (let low = 0, high = this.size; low < high; ) {
-      const middle = (low + high) >>> 1;
-      const order = this.#compare(middle, text);
-      if (order === 0) return true;
-      if (order > 0) high = middle;
-      else low = middle + 1;
-    }
-    return false;
-  }
-
-  /** Against a text in ASCII, bytes have the same order as code units. So no entry needs to be decoded. */
-  #compare(entry: number, ascii: string): number {
-    const start = this.#starts[entry]!;
-    const length = this.#starts[entry + 1]! - 1 - start;
-    for (let i = 0; i < length && i < ascii.length; i++)
-      if (this.#view[start + i] !== ascii.charCodeAt(i)) return this.#view[start + i]! - ascii.charCodeAt(i);
-    return length - ascii.length;
+    return this.#search(text) >= 0;
   }
 
   /** The greatest text that is not above this one. */
   floorOf(text: string): string | undefined {
-    let floor: string | undefined;
-    for (let low = 0, high = this.size; low < high && floor !== text; ) {
+    const found = this.#search(text);
+    const place = found < 0 ? ~found - 1 : found;
+    return place < 0 ? undefined : this.#textAt(place);
+  }
+
+  /** The place of the text. If it is absent, the complement of the place that it would have. */
+  #search(text: string): number {
+    let low = 0;
+    for (let high = this.size; low < high; ) {
       const middle = (low + high) >>> 1;
-      const entry = this.#view.toString('utf8', this.#starts[middle]!, this.#starts[middle + 1]! - 1);
-      if (entry > text) high = middle;
-      else {
-        floor = entry;
-        low = middle + 1;
-      }
+      const order = this.#compare(middle, text);
+      if (order === 0) return middle;
+      if (order > 0) high = middle;
+      else low = middle + 1;
     }
-    return floor;
+    return ~low;
+  }
+
+  /** In ASCII, bytes have the same order as code units. So an entry is decoded only if both texts go beyond it. */
+  #compare(place: number, text: string): number {
+    const view = this.#view;
+    const start = this.#starts[place]!;
+    const length = this.#starts[place + 1]! - 1 - start;
+    for (let i = 0; i < length && i < text.length; i++) {
+      const byte = view[start + i]!;
+      const unit = text.charCodeAt(i);
+      if (byte > 0x7f && unit > 0x7f) {
+        const entry = this.#textAt(place);
+        return entry < text ? -1 : Number(entry > text);
+      }
+      if (byte !== unit) return byte - unit;
+    }
+    return length - text.length;
+  }
+
+  #textAt(place: number): string {
+    return this.#view.toString('utf8', this.#starts[place]!, this.#starts[place + 1]! - 1);
   }
 }

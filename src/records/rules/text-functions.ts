@@ -1,6 +1,7 @@
 /** The functions of CEL on texts. Places count code points, as `size` does. The library counts UTF-16 units. */
-import { type CelFunc, CelScalar, celMethod, listType } from '@bufbuild/cel';
+import { type CelFunc, CelScalar, celFunc, celMethod, listType } from '@bufbuild/cel';
 import { strings } from '@bufbuild/cel/ext';
+import { standardAddress, standardHost } from './sites.ts';
 
 const { INT, STRING } = CelScalar;
 const TEXTS = listType(STRING);
@@ -8,6 +9,8 @@ const TEXTS = listType(STRING);
 /** `replace`, `join` and `format` are left out, because their result can be much longer than their arguments. */
 export const TEXT_FUNCTIONS: readonly CelFunc[] = [
   ...strings.filter(({ name }) => ['lowerAscii', 'upperAscii', 'trim'].includes(name)),
+  celFunc('host', [STRING], STRING, standardHost),
+  celFunc('address', [STRING], STRING, standardAddress),
   celMethod('charAt', STRING, [INT], STRING, function (place) {
     const [character = ''] = this.slice(unitAt(this, place));
     return character;

@@ -5,7 +5,13 @@ import { resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { PqError } from '../../errors.ts';
 import type { PseudonymKey } from '../../records/mask.ts';
-import { EntryList, type ListMatch, type Lookup, type PackedList } from '../../records/rules/entry-list.ts';
+import {
+  EntryList,
+  type ListMatch,
+  type ListType,
+  type Lookup,
+  type PackedList,
+} from '../../records/rules/entry-list.ts';
 import { ListPacker } from '../../records/rules/list-packer.ts';
 import { orPlain, type PseudonymRequest, pseudonymLookup, pseudonymsOf } from '../../records/rules/pseudonym-list.ts';
 import type { Masking } from '../../records/rules/rulebook.ts';
@@ -21,7 +27,7 @@ const THREAD = new URL(
 const READ_MS = 240_000;
 /** The pseudonyms of so few entries take less time than the start of a thread. */
 const FEW_ENTRIES = 200;
-const AS_ENTRY = 'If that name is meant as an entry, write {entries: [NAME]}.';
+const AS_ENTRY = 'If that name is meant as an entry, write {entries: [NAME], holds: ids}.';
 /** So many entries in brackets are compared with the files of the disk. */
 const MAX_CHECKED_ENTRIES = 100;
 
@@ -29,6 +35,7 @@ export interface ListRequest {
   /** `names`: those that the column with the entries may have. */
   readonly files: readonly (ListSource & { readonly names: readonly string[] })[];
   readonly match: ListMatch | undefined;
+  readonly holds: ListType | undefined;
 }
 
 export interface ListAnswer {
@@ -49,10 +56,10 @@ export async function loadList(
   names: readonly string[],
   notes: string[],
 ): Promise<EntryList> {
-  const { files, entries, match } = sourcesOfList(setting);
+  const { files, entries, match, holds } = sourcesOfList(setting);
   if (files.length === 0) {
-    if (Array.isArray(setting)) requireNoFile(name, entries, notes);
-    const packer = new ListPacker(match);
+    if (Array.isArray(setting)) notes.push(...fileNotes(name, entries));
+    const packer = new ListPacker(match, holds);
     for (const [i, entry] of entries.entries()) packer.add(entry, `Entry ${i + 1} of the list ${name}`);
     notes.push(...packer.takeNotes());
     return new EntryList(packer.pack());
@@ -60,6 +67,7 @@ export async function loadList(
   const answer = await askThread<ListAnswer>({
     files: files.map((each) => ({ ...each, file: resolve(each.file), names })),
     match,
+    holds,
   });
   if ('problem' in answer) {
     const { file } = files[answer.filesRead ?? 0] ?? files[0]!;
@@ -71,14 +79,13 @@ export async function loadList(
   return new EntryList(answer.packed);
 }
 
-/** A veto would never fire on the entries of such a file. Throws `CONFIG_LIST`. */
-function requireNoFile(name: string, entries: readonly string[], notes: string[]): void {
-  const advice = `To read files, write {file: [FILE, FILE]}. ${AS_ENTRY}`;
-  const file = entries.slice(0, MAX_CHECKED_ENTRIES).find((entry) => existsSync(entry) && statSync(entry).isFile());
-  if (file !== undefined)
-    throw new PqError('CONFIG_LIST', `The list ${name} has the file ${file} as an entry. ${advice}`, { name, file });
-  const table = entries.find((entry) => isTableName(entry) || entry.startsWith(IN_HOME));
-  if (table !== undefined) notes.push(`The list ${name} has ${table} as an entry, and reads no such file. ${advice}`);
+/** A veto would never fire on the entries of such a file. */
+function fileNotes(name: string, entries: readonly string[]): string[] {
+  const advice = `To read files, write {file: [FILE, FILE], holds: TYPE}. ${AS_ENTRY}`;
+  const file =
+    entries.find((entry) => isTableName(entry) || entry.startsWith(IN_HOME)) ??
+    entries.slice(0, MAX_CHECKED_ENTRIES).find((entry) => existsSync(entry) && statSync(entry).isFile());
+  return file === undefined ? [] : [`The list ${name} has ${file} as an entry, and reads no such file. ${advice}`];
 }
 
 /** The pseudonyms of a list are made once for each name in a mask. The result throws `CONFIG_LIST`. */

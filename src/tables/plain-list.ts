@@ -1,0 +1,84 @@
+/** Reads a list with `holds` that is no table: plain lines, a JSON array, a hosts file, or an ad blocker's hosts. */
+import { UsageError } from '../errors.ts';
+import { parseJson } from '../json.ts';
+import { holdsSites, type ListType } from '../records/rules/entry-list.ts';
+import { ipRangeOf } from '../records/rules/ip-ranges.ts';
+import type { ListPacker } from '../records/rules/list-packer.ts';
+import { SAMPLE_ROWS } from './grid.ts';
+import { BLOCKED_HOST, commentOf, DELIMITER, hostsIn, LOCAL_LINE, withoutRemark } from './list-lines.ts';
+
+export const JSON_ARRAY = /^\s*\[\s*(?:"|\d+\s*(?:,|\]\s*$))/;
+const JSON_VALUE = /"(?:[^"\\]|\\.)*"|[^\s,[\]]+/g;
+/** The reader of tables takes JSON objects, and refuses web pages. */
+const OBJECTS_OR_MARKUP = /^\s*(?:<|\{\s*"|\[\s*[{\]])/;
+const QUOTED = /^"((?:[^"]|"")*)"$/;
+/** `Doe, Jane` is one cell. */
+const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
+/** Nobody can tell whether these are a part of a name or an id. */
+const UNCLEAR = { names: /\t|\s(?:[#;]|\/\/)\s/, ids: /[,;|\t]|\s(?:#|\/\/)\s/ };
+
+/** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
+export function readPlainList(text: string, packer: ListPacker, isHeader: (cell: string) => boolean): boolean {
+  const holds = packer.holds!;
+  const isJson = JSON_ARRAY.test(text);
+  if (isJson) requireScalars(parseJson(text.trim()) as unknown[]);
+  else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader)) return false;
+  const entriesIn = isJson ? jsonEntriesIn : lineReader(holds);
+  let number = 0;
+  for (const line of linesOf(text)) {
+    const place = `Line ${++number}`;
+    for (const [i, entry] of entriesIn(line, place).entries())
+      packer.add(entry, i === 0 ? place : `${place} (entry ${i + 1})`);
+  }
+  return true;
+}
+
+function linesOf(text: string): IteratorObject<string> {
+  return text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g).map(([, line]) => line!.trim());
+}
+
+function requireScalars(values: readonly unknown[]): void {
+  const wrong = values.findIndex((value) => typeof value !== 'string' && !Number.isInteger(value));
+  if (wrong >= 0) throw new UsageError('CONFIG_LIST', `Value ${wrong + 1} of its array is no text.`);
+}
+
+/** A number keeps all its digits. */
+function jsonEntriesIn(line: string): unknown[] {
+  return Array.from(line.matchAll(JSON_VALUE), ([value]) => (value.startsWith('"') ? parseJson(value) : value));
+}
+
+function isTable(text: string, holds: ListType, isHeader: (cell: string) => boolean): boolean {
+  const filled = linesOf(text).filter((line) => line !== '' && !commentOf(holds).test(line));
+  const rows = filled.take(SAMPLE_ROWS).map(withoutRemark).toArray();
+  const hasHeader = (row: string): boolean =>
+    !hostsIn(row) && row.split(DELIMITER).some((cell) => isHeader(cell.replaceAll('"', '').trim()));
+  if (rows.length === 0 || hasHeader(rows[0]!)) return true;
+  // A row with several cells is refused as a host or an address, but it could pass as a URL or a name.
+  if (holds === 'hosts' || holds === 'addresses') return rows.some((row) => CELLS.test(row) && hasHeader(row));
+  return 2 * rows.filter((row) => CELLS.test(row)).length > rows.length + Number(holds === 'urls');
+}
+
+function lineReader(holds: ListType): (line: string, place: string) => string[] {
+  let isHostsFile = false;
+  return (line, place) => {
+    if (commentOf(holds).test(line)) return [];
+    const cell = holds === 'urls' ? line : line.replace(/[,;]$/, '');
+    const [, quoted] = QUOTED.exec(cell) ?? [];
+    if (quoted !== undefined) return [quoted.replaceAll('""', '"')];
+    if (!holdsSites(holds)) {
+      const entry = withoutRemark(cell);
+      if (!UNCLEAR[holds].test(entry)) return [entry];
+      throw new UsageError(
+        'CONFIG_LIST',
+        `${place} has a remark or a second cell: remove it, or put the whole entry in quotes.`,
+      );
+    }
+    isHostsFile ||= LOCAL_LINE.test(line);
+    const hosts = holds === 'hosts' ? hostsIn(line) : undefined;
+    if (hosts !== undefined && (isHostsFile || hosts.length > 0)) return hosts;
+    const entry = cell.split(holds === 'addresses' ? /#|\s;/ : /\s[#;]/, 1)[0]!.trim();
+    const [, blocked] = BLOCKED_HOST.exec(entry) ?? [];
+    if (blocked === undefined) return [entry];
+    return [ipRangeOf(blocked) ? blocked : `*.${blocked}`];
+  };
+}
