@@ -11,6 +11,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   consensus: { measures: 'the rate, latency and CPU time of whole networks' },
   finality: { measures: 'where the time of a lone proposal goes' },
   history: { measures: 'lookups and restarts with a large archive' },
+  ledger: { measures: 'the rate and latency of an application with certified states' },
   pace: { measures: 'this build against another one' },
   programs: { measures: 'the rates at which programs get decisions' },
   quality: { measures: 'shared models and forests on labelled tables' },

@@ -1,7 +1,7 @@
 /**
  * Checks the types of the source (`npm run types`): the TypeScript of tsconfig.json, and the JSDoc types of the page's files. Tests are not
  * checked. The files that tsconfig.web.json excludes are older than the check and have no types. Add no file to that list.
- * examples/bridge and examples/kafka need packages of their own, so each has its own `npm run types`.
+ * Each example with packages of its own has its own `npm run types`.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

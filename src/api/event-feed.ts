@@ -109,7 +109,7 @@ export async function* eventFeed(
         const { promise, resolve } = Promise.withResolvers<void>();
         wake = resolve;
         const isBehind = visibility !== undefined && cursor !== undefined && service.finder.isBehind(cursor);
-        const waitMs = Math.min(dueMs, progressDueMs) - performance.now();
+        const waitMs = Math.max(0, Math.min(dueMs, progressDueMs) - performance.now());
         const timer = setTimeout(resolve, isBehind ? Math.min(waitMs, PROGRESS_MS) : waitMs);
         await promise;
         isArchiveUnread ||= isBehind;

@@ -51,6 +51,7 @@ export class Agent extends BaseAgent {
   #memory: ProvenMemory | null = null;
   #adoptions: Adoptions | undefined;
   #isClaimed = false;
+  #keepMs = 0;
   /** The newest records that {@link validateProposal} approved, by kind. */
   readonly #approved = new BoundedMap<string, readonly JsonRecord[]>(MAX_REMEMBERED_KINDS);
   #references = new References(new BoundedMap<string, Reference>(MAX_REFERENCES), (kind) =>
@@ -66,12 +67,18 @@ export class Agent extends BaseAgent {
   }
 
   /** For `startNode`: the node that this agent belongs to. @internal */
-  attach(node: AgentNode, references: References, adoptions: Adoptions): void {
+  attach(node: AgentNode, references: References, adoptions: Adoptions, keepMs: number): void {
+    this.#keepMs = keepMs;
     this.#adoptions = adoptions;
     this.#node = node;
     this.#references = references;
     for (const data of this.#waiting) node.addTrainingData(data);
     this.#waiting = [];
+  }
+
+  /** Null until a node is started with this agent. `keepMs`: the time for which that node keeps records. @internal */
+  get started(): { readonly node: AgentNode | null; readonly keepMs: number } | null {
+    return this.#isClaimed ? { node: this.#node, keepMs: this.#keepMs } : null;
   }
 
   /** @internal */

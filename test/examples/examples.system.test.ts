@@ -58,6 +58,11 @@ test.each([
   ['typescript/own-node.ts', /^APPROVED YES\nfinal in commit \d+$/],
   ['typescript/publish.ts', 'fx.eur 1.08 from the exchange'],
   ['payment/screen.ts', /^SALARY.* APPROVED 100 %\nINV.* REJECTED 8\d %\nDONATION.* REJECTED 9\d %$/],
+  ['choice/main.ts', 'Of air, sea and rail: rail\nAsked again: rail\nOf air and sea: no agreement'],
+  [
+    'ledger/main.ts',
+    /^80 to shop.*YES.*OK\n80 to cafe.*YES.*NO_FUNDS\n.*NO,.*nothing\n.*"shop":80,"treasury":20}\nVerified.* [0-9a-f]{64}, and 4 members/,
+  ],
   [
     'cards/banks.ts',
     /^Approved: 120 of 120.*\nAlice reports.*\n.*terminal-0: REJECTED\n.*terminal-5: APPROVED\nAlice corrects.*\n.*terminal-0: APPROVED\n.*Payment 9 is rejected\.$/,

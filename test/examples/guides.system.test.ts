@@ -13,13 +13,13 @@ const programsOf = (name: string): string[] => {
     .filter((code) => /console\.log\(.*\); \/\/ /.test(code));
 };
 
-test('every program of docs/library.md runs and prints what it says', async () => {
+test.each(['library.md', 'applications.md'])('every program of docs/%s runs and prints what it says', async (page) => {
   const network = await startTestNetwork({ validators: 2, api: true });
   onTestFinished(() => network.stop());
   const folder = temporaryDirectory();
   mkdirSync(join(folder, '.pq/testnet'), { recursive: true });
   writeFileSync(join(folder, '.pq/testnet/genesis.json'), JSON.stringify(network.genesis));
-  const programs = programsOf('library.md');
+  const programs = programsOf(page);
   expect(programs.length).toBeGreaterThan(0);
   for (const [i, code] of programs.entries()) {
     const [first = '', second = ''] = network.urls;
