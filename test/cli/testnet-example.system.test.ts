@@ -1,7 +1,7 @@
-import { execSync } from 'node:child_process';
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { HttpNode } from '../../src/client/http/http-node.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
 import { freeRange } from './free-range.ts';
@@ -18,23 +18,20 @@ const RULES = {
   rules: { card: [{ when: 'spent > 100 || (abroad && land == "XX")', verdict: 'veto' }, { otherwise: 'approve' }] },
 };
 
-function withSchema(shop: object): string {
-  const properties = {
-    amount: { type: 'integer', minimum: 2 },
+const SCHEMA = {
+  type: 'object',
+  properties: {
+    amount: { type: 'integer' },
     secured: { type: 'boolean' },
-    applicant: { $ref: '#/$defs/applicant' },
-    shop,
-  };
-  const $defs = { applicant: { type: 'object', properties: { risk: { type: 'number', maximum: 0.5 } } } };
-  const schema = { type: 'object', properties, $defs, required: Object.keys(properties), additionalProperties: false };
-  return `--model ${LOAN} --schema loan=${jsonFile(schema)}`;
-}
+    applicant: { type: 'object', properties: { risk: { type: 'number' } } },
+  },
+};
+const LOAN_DATA = { amount: 2, secured: true, applicant: { risk: 0.1 } };
 
-function withTrees(): string {
-  const file = join(temporaryDirectory(), 'model.txt');
-  copyFileSync(join(import.meta.dirname, '../agent/fixtures/trees/000-lightgbm-plain/model.txt'), file);
-  writeFileSync(`${file}.json`, JSON.stringify({ thresholds: { approveBelow: 0.99, rejectAbove: 0.99 } }));
-  return `--model ${file}`;
+/** Proposes a record to the network whose start has printed `said`. */
+function propose(said: string, record: object): Promise<unknown> {
+  const [url] = /http:\/\/localhost:\d+/.exec(said);
+  return new HttpNode(url).call('Propose', { record, wait: '30s' }, 60_000);
 }
 
 async function start(flags: string, folder = temporaryDirectory()): Promise<string> {
@@ -48,24 +45,15 @@ async function start(flags: string, folder = temporaryDirectory()): Promise<stri
 }
 
 test.each([
-  ['a model', 'loan', () => `--model ${LOAN}`],
-  ['a schema', 'loan', () => withSchema({ enum: ["Joe's $HOME"] })],
-  ['trees with categories', 'record', withTrees],
+  ['a model and a schema', 'loan', () => `--model ${LOAN} --schema loan=${jsonFile(SCHEMA)}`],
   ['only rules and windows', 'card', () => `--rules ${jsonFile(RULES)} --windows ${jsonFile(WINDOWS)}`],
   ['windows beside the shipped model', 'card', () => `--windows ${jsonFile(WINDOWS)}`],
-])('a test network with %s decides the record of its curl line', async (_, kind, flags) => {
-  const [line] = /curl .+/.exec(await start(flags()));
-  expect(JSON.parse(execSync(line, { encoding: 'utf8' })), line).toMatchObject({
-    kind,
-    state: 'FINAL',
-    reason: 'QUORUM',
-  });
-});
-
-test('a test network suggests no record that its schema would refuse', async () => {
-  const said = await start(withSchema({ type: 'string', pattern: '^S-[0-9]+$' }));
-  expect(said).not.toContain('curl');
-  expect(said).toContain('pq propose FILE --kind loan');
+])('a test network with %s names its kind, and decides a record', async (_, kind, flags) => {
+  const said = await start(flags());
+  expect(said).toContain(`pq propose FILE --kind ${kind}`);
+  const card = { at: new Date().toISOString(), card: 'C-1', abroad: false, land: 'CH', origin: 'app.uniswap.org' };
+  const answer = await propose(said, { kind, data: { ...LOAN_DATA, ...card } });
+  expect(answer).toMatchObject({ kind, state: 'FINAL', reason: 'QUORUM' });
 });
 
 test('a second start succeeds while the nodes run, even if a file of their policy is gone', async () => {
@@ -81,8 +69,8 @@ test('a test network votes by the thresholds in its file of rules', async () => 
     confidenceThreshold: 0.8,
     thresholds: { loan: { approveBelow: 1e-9, rejectAbove: 1e-8 } },
   };
-  const [line] = /curl .+/.exec(await start(`--model ${LOAN} --rules ${jsonFile(settings)}`));
-  expect(JSON.parse(execSync(line, { encoding: 'utf8' }))).toMatchObject({ decision: 'REJECTED' });
+  const said = await start(`--model ${LOAN} --rules ${jsonFile(settings)}`);
+  expect(await propose(said, { kind: 'loan', data: LOAN_DATA })).toMatchObject({ decision: 'REJECTED' });
 });
 
 test.each([

@@ -167,15 +167,15 @@ test('the validators of startTestNetwork have one shared secret, and an own one 
   expect(await maskedAt(network.urls[0])).toEqual(first);
 });
 
-test('pq testnet masks with secrets of its own, and suggests a plain record', async () => {
+test('pq testnet masks with secrets of its own', async () => {
   const folder = folderWith({});
   onTestFinished(() => runPq(folder, 'testnet stop'));
   const { stdout, stderr } = await runPq(folder, 'testnet start --validators 1 --rules rules.yaml');
   expect(stderr).toBe('');
-  const [, port, body] = /curl -s localhost:(\d+).* -d '(.*)'/.exec(stdout);
+  const [, port] = /http:\/\/localhost:(\d+)/.exec(stdout);
   const node = new HttpNode(`http://127.0.0.1:${port}`);
   const decide = async (record) => (await node.call('Propose', { record, wait: '30s' }, 30_000)).decision;
-  expect(await decide(JSON.parse(body).record)).toBe('APPROVED');
+  expect(await decide(payment('j'))).toBe('APPROVED');
   expect(await decide(payment('k', { terminal: 'T-4242' }))).toBe('REJECTED');
 });
 

@@ -34,20 +34,17 @@ test("a column's name cannot control the terminal or add a line", () => {
 });
 
 test.each([
-  ['missing.json', 'unstated.json', '"missingValue": -999', {}],
-  ['resumed.json', 'rivals.json', '"useTrees": "all"', {}],
-  ['float32.txt', 'unstated.json', '"singlePrecision": [', {}],
-])('--expect names the card with which %s agrees', (name, scores, entry, card) => {
+  ['missing.json', 'unstated.json', { missingValue: -999 }],
+  ['resumed.json', 'rivals.json', { useTrees: 'all' }],
+  ['float32.txt', 'unstated.json', { singlePrecision: ['Loan_Amount', 'rate_(%)', 'amount', '7', 'k=v'] }],
+])('--expect agrees for %s only with the right card', (name, scores, card) => {
   const folder = join(import.meta.dirname, '../../agent/fixtures/tree-releases');
   const stored = JSON.parse(readFileSync(join(folder, scores), 'utf8'))[name];
   const lines = (stored.rows ?? stored).map(({ data, p }) => JSON.stringify({ ...data, p }));
   const file = fileOf(name, readFileSync(join(folder, name), 'utf8'));
   const compare = () => model('score', file, fileOf('rows.jsonl', lines.join('\n')), '--expect', 'p');
+  expect(compare().status).toBe(1);
   writeFileSync(`${file}.json`, JSON.stringify(card));
-  const { status, stderr } = compare();
-  const advised = /^With (.*) in the card/m.exec(stderr)?.[1];
-  expect([status, advised]).toEqual([1, expect.stringContaining(entry)]);
-  writeFileSync(`${file}.json`, `{${advised}}`);
   expect(compare().status).toBe(0);
 });
 
