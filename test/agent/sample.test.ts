@@ -111,7 +111,7 @@ test("the copy of a home has its model's sample", async () => {
 test.each([
   ['filled.txt', 'loans.csv', undefined, /never compared/],
   ['filled.txt', 'prepared.csv', 'p_filled', /gaps were not compared: amount, debt/],
-  ['coded.txt', 'loans.csv', undefined, /job is text.*"categories"/],
+  ['coded.txt', 'loans.csv', undefined, /0 APPROVE.*job.*save_model/s],
   ['plain.json', 'loans.csv', 'p_plain', /All scores agree/],
   ['stopped.json', 'loans.csv', 'p_stopped', /All scores agree/],
 ])('pq model score %s %s with the expected scores %s says %s, and does not warn', async (name, table, column, text) => {

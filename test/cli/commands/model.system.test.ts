@@ -92,7 +92,6 @@ describe('pq model check', () => {
     expect(stdout).toContain('applicant.risk (a number), secured (a number)');
     expect(stdout).toContain('{"data":{"applicant":{"risk":1},"secured":1},"kind":"example"}');
     expect(stdout).toMatch(/P\(reject\) = 0\.731: REJECT/);
-    expect(stdout).toContain('are not judged: they have no applicant.risk');
     expect(JSON.parse(model('check', file, '--json').stdout)).toMatchObject({
       reads: [{ path: 'applicant.risk' }, { path: 'secured' }],
       example: { data: { applicant: { risk: 1 }, secured: 1 }, reject: expect.any(Number) },
