@@ -61,6 +61,18 @@ def test_the_sample_has_enough_telling_rows_if_most_scores_are_zero(tmp_path):
     assert (pd.read_csv(tmp_path / "a.json.sample.csv").python_p == 0.3).sum() == 25
 
 
+def test_the_file_has_the_body_and_the_integer_types_of_the_newest_frame(tmp_path):
+    path = tmp_path / "loans.json"
+    call = {"url": URL, "kind": "loan", "scores": [0.5] * 30}
+    types = {"cents": "int32", "children": "UInt8", "rate": "float64"}
+    records = pd.DataFrame({name: range(30) for name in types}).astype(types)
+    save_served_model(path, **call, records=records, body={"loans": "$records"})
+    assert json.loads(path.read_text())["integers"] == {"cents": "int32", "children": "uint8"}
+    save_served_model(path, **call, records=records.astype(float))
+    assert "integers" not in json.loads(path.read_text())
+    assert json.loads(path.read_text())["body"] == {"loans": "$records"}
+
+
 def test_a_second_call_keeps_the_entries_of_the_user(tmp_path):
     path = tmp_path / "loans.json"
     call = {"url": URL, "kind": "loan", "scores": np.full((30, 2), 0.5)}
@@ -72,6 +84,7 @@ def test_a_second_call_keeps_the_entries_of_the_user(tmp_path):
         "url": URL,
         "kind": "loan",
         "input": ["loan.amount"],
+        "integers": {"loan.amount": "int64"},
         "output": {"tensor": "p"},
         "thresholds": {"approveBelow": 0.1, "rejectAbove": 0.6},
         "batch": 8,

@@ -4,7 +4,7 @@ import type { Row } from '../../records/fields.ts';
 import { type Calibration, calibrate } from '../calibration.ts';
 import { ModelServer } from '../model-server.ts';
 import { scoresAgree } from '../score-agreement.ts';
-import { PROTOCOLS, type Protocol, probabilityIn, type Send } from './protocols.ts';
+import { type Protocol, probabilityIn, protocolFor, type Send, takesOneRecord } from './protocols.ts';
 import { isTelling, type Known, type ServedField, type ServedSample } from './served-sample.ts';
 import { type Caller, ServerCalls } from './server-calls.ts';
 import type { ServedSettings } from './settings.ts';
@@ -55,7 +55,7 @@ export class CheckedServer {
   async compare(known: readonly Known[], caller: Caller): Promise<void> {
     const send = this.#calls.senderFor(caller);
     const rows = known.map(({ row }) => row);
-    const isSingle = this.#settings.protocol === 'json';
+    const isSingle = takesOneRecord(this.#settings.body);
     // A server that is down then gets one call, and not one for each row.
     if (isSingle) await this.#askWith([], [this.#controlFor([])], send);
     const p = await (isSingle ? this.#askEach(rows, send) : this.#askWith(rows, [this.#controlFor(rows)], send));
@@ -65,7 +65,7 @@ export class CheckedServer {
   /** Scores at most `room` rows. Throws like {@link compare}, unless single rows are to blame. */
   async score(rows: readonly Row[], caller: Caller): Promise<Result[]> {
     const send = this.#calls.senderFor(caller);
-    if (this.#settings.protocol !== 'json') return this.#scoreOrHalve(rows, send, false);
+    if (!takesOneRecord(this.#settings.body)) return this.#scoreOrHalve(rows, send, false);
     const results = await this.#askEach(rows, send);
     await Promise.all(this.#controlsFor([]).map((control) => this.#askWith([], [control], send)));
     return results;
@@ -114,7 +114,9 @@ export class CheckedServer {
     const isPlain = fields.every(({ isBoolean, isAbsentEmpty }) => !isBoolean && !isAbsentEmpty);
     const results = await this.#protocol(isPlain ? rows : rows.map(typed), send);
     if (results.length !== rows.length)
-      throw this.server.error(`gave ${results.length} results for ${rows.length} rows: check "protocol" and "output"`);
+      throw this.server.error(
+        `gave ${results.length} results for ${rows.length} rows: check "protocol", "body" and "output"`,
+      );
     return results.map((result) => probabilityIn(result, this.#settings.rejectClasses));
   }
 
@@ -133,7 +135,8 @@ export class CheckedServer {
   }
 
   #newProtocol(): Protocol {
-    return PROTOCOLS[this.#settings.protocol]({ fields: this.#sample.fields, tensor: this.#settings.tensor });
+    const { tensor, body } = this.#settings;
+    return protocolFor({ fields: this.#sample.fields, tensor, body });
   }
 }
 

@@ -11,6 +11,8 @@ interface Route {
   readonly fields: readonly Field[];
   /** The output, column or field with the score. */
   readonly tensor: string | undefined;
+  /** The template of a request; undefined for the Open Inference Protocol. */
+  readonly body: unknown;
 }
 
 /** Returns the server's result for each row. It should be a number, or a list with one number for each class. */
@@ -20,18 +22,59 @@ const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? v
 const objectsIn = (answer: unknown, name: string): Record<string, unknown>[] =>
   listOf(valueAt(answer, [name])).filter(isJsonObject);
 
-/** The named or the first value of an object. Any other result stays as it is. */
-function outputIn(result: unknown, tensor: string | undefined): unknown {
-  if (!isJsonObject(result)) return result;
-  return tensor === undefined ? Object.values(result)[0] : valueAt(result, tensor.split('.'));
+/** The template of each protocol that has one. `dataframe_split` keeps the order of the columns. */
+export const BODIES = {
+  mlflow: { dataframe_split: { columns: '$columns', data: '$rows' } },
+  'open-inference': undefined,
+  instances: { instances: '$rows' },
+  json: '$record',
+} as const;
+export type ProtocolName = keyof typeof BODIES;
+
+const recordOf = (row: Row, names: readonly string[]): object =>
+  Object.fromEntries(names.map((name, i) => [name, row[i] ?? null]));
+
+/** The values that take the place of these texts in a template. JSON writes a gap in a list as null. */
+const PLACEHOLDERS = new Map<unknown, (rows: readonly Row[], names: readonly string[]) => unknown>([
+  ['$rows', (rows) => rows],
+  ['$records', (rows, names) => rows.map((row) => recordOf(row, names))],
+  ['$record', ([row], names) => recordOf(row!, names)],
+  ['$columns', (_, names) => names],
+]);
+
+/** The placeholders of a template that stand for records. */
+export function placesOfRecords(body: unknown): unknown[] {
+  if (typeof body === 'object' && body !== null) return Object.values(body).flatMap(placesOfRecords);
+  return PLACEHOLDERS.has(body) && body !== '$columns' ? [body] : [];
 }
 
-/** `dataframe_split` keeps the order of the columns. JSON writes a gap in a list as null. */
-function mlflow({ fields, tensor }: Route): Protocol {
-  const columns = fields.map(({ path }) => path);
-  return async (data, send) => {
-    const predictions = valueAt(await send({ dataframe_split: { columns, data } }), ['predictions']);
-    return listOf(outputIn(predictions, tensor)).map((result) => outputIn(result, tensor));
+export const takesOneRecord = (body: unknown): boolean => placesOfRecords(body).includes('$record');
+
+function filled(body: unknown, rows: readonly Row[], names: readonly string[]): unknown {
+  if (Array.isArray(body)) return body.map((part) => filled(part, rows, names));
+  if (!isJsonObject(body)) return PLACEHOLDERS.get(body)?.(rows, names) ?? body;
+  return Object.fromEntries(Object.entries(body).map(([name, part]) => [name, filled(part, rows, names)]));
+}
+
+/** The results are the answer or its `predictions`. If that is an object, they are its named or its first list. */
+function resultsIn(answer: unknown, named: readonly string[] | undefined): readonly unknown[] {
+  const holder = valueAt(answer, ['predictions']) ?? answer;
+  if (!isJsonObject(holder)) return listOf(holder);
+  return listOf([named && valueAt(holder, named), ...Object.values(holder)].find(Array.isArray));
+}
+
+function templated({ fields, tensor, body }: Route): Protocol {
+  const names = fields.map(({ path }) => path);
+  const named = tensor?.split('.');
+  const isSingle = takesOneRecord(body);
+  let place: readonly string[] | undefined;
+  return async (rows, send) => {
+    const answer = await send(filled(body, rows, names));
+    const results = isSingle ? [answer] : resultsIn(answer, named);
+    // The first call ends with a row of the sample. Only the place of its score counts, so that {"success": 0} is no score.
+    const last = results.at(-1);
+    place ??= isJsonObject(last) ? (named ?? Object.keys(last).slice(0, 1)) : [];
+    return results.map((result) => (place?.length ? valueAt(result, place) : result));
   };
 }
 
@@ -63,12 +106,20 @@ function openInference({ fields, tensor }: Route): Protocol {
 const numberType = (column: readonly unknown[]): string =>
   column.some((value) => typeof value === 'boolean') ? 'BOOL' : 'FP64';
 
+/** The types of whole numbers, as NumPy and the Open Inference Protocol name them. */
+export const INTEGER_TYPE = /^(u?)int(8|16|32|64)$/i;
+
+/** True if the type is one of whole numbers, and a cast to it would cut or wrap the value. */
+export function isChangedBy(type: string, value: unknown): boolean {
+  const [, unsigned, bits] = INTEGER_TYPE.exec(type) ?? [];
+  if (bits === undefined || typeof value !== 'number') return false;
+  const limit = 2 ** (Number(bits) - (unsigned ? 0 : 1));
+  return !Number.isInteger(value) || value >= limit || value < (unsigned ? 0 : -limit);
+}
+
 /** One input with `width` values in each row. Throws `MODEL_INPUT` for a number that the server would silently change. */
 function tensorOf({ name, datatype, shape }: Record<string, unknown>, data: readonly unknown[], width: number): object {
-  const [, unsigned, bits] = /^(U?)INT(\d+)$/.exec(String(datatype)) ?? [];
-  const limit = 2 ** (Number(bits) - (unsigned ? 0 : 1));
-  const fits = (value: number): boolean => Number.isInteger(value) && value < limit && value >= (unsigned ? 0 : -limit);
-  if (bits !== undefined && data.some((value) => typeof value === 'number' && !fits(value)))
+  if (data.some((value) => isChangedBy(String(datatype), value)))
     throw new PqError('MODEL_INPUT', `A record has a number that the server's ${datatype} input cannot hold.`);
   const rows = data.length / width;
   return {
@@ -80,20 +131,13 @@ function tensorOf({ name, datatype, shape }: Record<string, unknown>, data: read
   };
 }
 
-/** Takes one row, as a route that somebody has written by hand does. */
-function json({ fields, tensor }: Route): Protocol {
-  return async ([row], send) => {
-    const record = Object.fromEntries(fields.map(({ path }, i) => [path, row![i] ?? null]));
-    return [outputIn(await send(record), tensor)];
-  };
-}
-
-export const PROTOCOLS = { mlflow, 'open-inference': openInference, json } as const;
-export type ProtocolName = keyof typeof PROTOCOLS;
+export const protocolFor = (route: Route): Protocol =>
+  route.body === undefined ? openInference(route) : templated(route);
 
 export function protocolAt(url: string): ProtocolName {
   const { pathname } = new URL(url);
   if (/\/invocations\/*$/.test(pathname)) return 'mlflow';
+  if (/:predict\/*$/.test(pathname)) return 'instances';
   return /\/infer\/*$/.test(pathname) ? 'open-inference' : 'json';
 }
 

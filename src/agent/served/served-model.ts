@@ -18,6 +18,7 @@ import { type ReasonCard, reasonCardOf, requireWorded } from '../reasons/reason-
 import type { Sample } from '../sample.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
 import { CheckedServer, type Result } from './checked-server.ts';
+import { isChangedBy } from './protocols.ts';
 import { type Known, readServedSample, type ServedField, type ServedSample } from './served-sample.ts';
 import { Overload, within } from './server-calls.ts';
 import { type ServedSettings, settingsOf } from './settings.ts';
@@ -43,6 +44,7 @@ export class ServedModel implements Model {
   readonly reportsWork = true;
   readonly address: string;
   readonly #fields: readonly ServedField[];
+  readonly #integers: ServedSettings['integers'];
   readonly #known: readonly Known[];
   readonly #calibration: Calibration;
   readonly #server: CheckedServer;
@@ -71,6 +73,7 @@ export class ServedModel implements Model {
     this.sample = { rows: known.length, required };
     this.reader = new FieldReader(fields, (row) => this.#unread(row), required);
     this.#fields = fields;
+    this.#integers = settings.integers;
     this.#known = known;
     this.#calibration = card.calibration ?? { method: 'none' };
     this.#server = new CheckedServer(settings, sample, this.#calibration);
@@ -99,16 +102,17 @@ export class ServedModel implements Model {
   }
 
   /** Compares the whole sample if that is due. A long silence may be load or a failure, and the comparison shows which. Never rejects. */
-  async wakeServer(signal: AbortSignal): Promise<void> {
+  async wakeServer(signal: AbortSignal, quotesServer = false): Promise<void> {
     const nowMs = performance.now();
     if (nowMs - (this.#silentSinceMs ?? nowMs) > SILENCE_IS_DOWN_MS) this.#isTrusted = false;
-    if (!this.#isTrusted && nowMs - this.#comparedMs >= RECHECK_MS) this.#comparing ??= this.#compareSample(signal);
+    if (!this.#isTrusted && nowMs - this.#comparedMs >= RECHECK_MS)
+      this.#comparing ??= this.#compareSample(signal, quotesServer);
     await this.#comparing;
   }
 
-  /** Throws `MODEL_ENDPOINT` or `MODEL_SAMPLE` unless the server gives the scores of the sample. */
+  /** Throws `MODEL_ENDPOINT` or `MODEL_SAMPLE` unless the server gives the scores of the sample. The error quotes the server's reason. */
   async requireServer(): Promise<void> {
-    await this.wakeServer(NEVER);
+    await this.wakeServer(NEVER, true);
     if (this.isDown) throw this.#failure;
   }
 
@@ -197,12 +201,12 @@ export class ServedModel implements Model {
     return this.#server.server.error(`did not score the sample within ${SILENCE_IS_DOWN_MS / 1000} s. ${advice}`);
   }
 
-  async #compareSample(signal: AbortSignal): Promise<void> {
+  async #compareSample(signal: AbortSignal, quotesServer: boolean): Promise<void> {
     this.#server.forgetDescription();
     try {
       for (const some of chunksOf(this.#known, Math.min(this.#server.room, SAMPLE_CALL_ROWS))) {
         const compare = (own: AbortSignal): Promise<void> =>
-          this.#server.compare(some, { owner: OPERATOR, signal: own, needsReadyServer: true });
+          this.#server.compare(some, { owner: OPERATOR, signal: own, needsReadyServer: true, quotesServer });
         if ((await within(SILENCE_IS_DOWN_MS, signal, compare)) === null) throw new Overload();
       }
       this.#isTrusted = true;
@@ -217,8 +221,14 @@ export class ServedModel implements Model {
 
   #unread(row: Row): Unread | null {
     if (row.every((value) => value === undefined)) return this.#fields[0]!;
-    const field = this.#fields.find(({ isBoolean }, i) => isBoolean && ![0, 1, undefined].includes(row[i] as number));
-    return field === undefined ? null : { ...field, problem: 'must be true or false' };
+    for (const [i, field] of this.#fields.entries()) {
+      if (field.isBoolean && ![0, 1, undefined].includes(row[i] as number))
+        return { ...field, problem: 'must be true or false' };
+      const type = this.#integers.get(field.path);
+      if (type !== undefined && isChangedBy(type, row[i]))
+        return { ...field, problem: `must be a whole number that fits ${type}, as the model's "integers" say` };
+    }
+    return null;
   }
 }
 

@@ -1,6 +1,5 @@
 /** The calls to the server of a served model. Few run at once, owners take turns, and all wait while the server says that it is busy. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PqError } from '../../errors.ts';
 import { FairQueue } from '../../fair-queue.ts';
 import { parseJson } from '../../json.ts';
 import type { Budget } from '../../records/budget.ts';
@@ -13,6 +12,8 @@ import type { Send } from './protocols.ts';
 export interface Caller extends Pick<Budget, 'owner' | 'signal' | 'isWanted' | 'onWork'> {
   /** True if the status 503 is a failure, and not load. */
   readonly needsReadyServer?: boolean;
+  /** True if errors repeat the server's own text, which may quote the rows that it got. */
+  readonly quotesServer?: boolean;
 }
 
 /** Load has ended a call. No record is to blame. The cause is the server's last answer, if it gave one. */
@@ -58,8 +59,10 @@ export class ServerCalls {
     };
   }
 
-  async #call(body: unknown, path: (given: string) => string, { signal, needsReadyServer }: Caller): Promise<string> {
-    const request = { body, path, signal, maxBytes: MAX_SERVED_ANSWER_BYTES, explain: this.#explain };
+  async #call(body: unknown, path: (given: string) => string, caller: Caller): Promise<string> {
+    const { signal, needsReadyServer, quotesServer } = caller;
+    const explain = (status: number, text: string): string => this.#explain(status, quotesServer ? text : undefined);
+    const request = { body, path, signal, maxBytes: MAX_SERVED_ANSWER_BYTES, explain };
     for (let attempt = 0; ; attempt += 1) {
       const pauseMs = this.#pausedUntilMs - performance.now();
       if (pauseMs > 0) await sleep(pauseMs, undefined, { signal });
@@ -68,8 +71,8 @@ export class ServerCalls {
       } catch (error) {
         if (!(error instanceof Retry)) throw error;
         const { reason, cause, afterMs } = error;
-        // A server may close an idle connection just as it is used again. Only an answer has a status.
-        if (reason === 'fault' && attempt === 0 && !('status' in (cause as PqError).data)) continue;
+        // A server may close an idle connection just as it is used again, and a proxy may fail once.
+        if (reason === 'fault' && attempt === 0) continue;
         if (reason === 'fault' || (reason === 'unavailable' && needsReadyServer)) throw cause;
         this.#pausedUntilMs = Math.max(this.#pausedUntilMs, performance.now() + afterMs);
         if (attempt + 1 >= MAX_BUSY_ATTEMPTS) throw new Overload('The server is busy.', { cause });
@@ -77,11 +80,13 @@ export class ServerCalls {
     }
   }
 
-  /** The server's own text may quote a record, so no error repeats it. */
-  readonly #explain = (status: number): string => {
-    if (status === 401 || status === 403) return `. ${this.#server.keyAdvice()}`;
-    return status < 400 || status === 404 || status === 405 ? '. Check "url"' : '. Its log may say why';
-  };
+  #explain(status: number, text: string | undefined): string {
+    const reason = text?.trim() ? ` (${this.#server.quoted(text)})` : '';
+    if (status === 401 || status === 403) return `${reason}. ${this.#server.keyAdvice()}`;
+    if (status < 400 || status === 404 || status === 405) return `${reason}. Check "url"`;
+    if (text === undefined) return '. Its log may say why';
+    return `${reason}. If it wants another form of JSON, write that as "body". If it takes fewer rows, lower "batch"`;
+  }
 
   #parsed(text: string): unknown {
     try {

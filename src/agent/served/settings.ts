@@ -1,20 +1,24 @@
 /** The settings of a served model, as its file holds them. */
 import { PqError } from '../../errors.ts';
+import { isJsonObject } from '../../json.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
 import { MAX_SERVED_BATCH, MAX_SERVED_FIELDS } from '../limits.ts';
 import { type Access, isHttpUrl } from '../model-server.ts';
 import type { Card } from '../onnx/card.ts';
 import { SCORE_COLUMN } from '../sample-table.ts';
 import { unreadEntryWarnings } from '../unread-entries.ts';
-import { PROTOCOLS, type ProtocolName, protocolAt } from './protocols.ts';
+import { BODIES, INTEGER_TYPE, type ProtocolName, placesOfRecords, protocolAt } from './protocols.ts';
 
 export interface ServedSettings extends Access {
-  readonly protocol: ProtocolName;
+  /** The template of a request; undefined for the Open Inference Protocol. */
+  readonly body: unknown;
   readonly input: readonly string[];
   /** Fields whose digits are text. */
   readonly text: readonly string[];
   /** Fields whose gaps are sent as "". */
   readonly absentAsEmpty: readonly string[];
+  /** The fields that the server casts to whole numbers, each with its type. */
+  readonly integers: ReadonlyMap<string, string>;
   /** The most rows in one call, the sample's rows included. */
   readonly batch: number;
   /** The output, column or field with the score. */
@@ -23,7 +27,7 @@ export interface ServedSettings extends Access {
 }
 
 const DEFAULT_BATCH = 256;
-const ENTRIES = ['url', 'protocol', 'text', 'absentAsEmpty', 'batch', 'keyVariable'];
+const ENTRIES = ['url', 'protocol', 'body', 'text', 'integers', 'absentAsEmpty', 'batch', 'keyVariable'];
 /** Whoever wrote a model's file chose the server, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_MODEL_KEY\w*$/;
 
@@ -36,9 +40,6 @@ export function settingsOf(card: Card): ServedSettings {
   const { url, text = [], absentAsEmpty = [], batch = DEFAULT_BATCH, keyVariable } = card.facts;
   const { input, output: { tensor, task = 'classifier', scale = 'probability', rejectClasses = [1] } = {} } = card;
   if (!isHttpUrl(url)) refuse('url', 'that of its server, such as http://127.0.0.1:5000/invocations');
-  const { protocol = protocolAt(url) } = card.facts;
-  if (typeof protocol !== 'string' || !Object.hasOwn(PROTOCOLS, protocol))
-    refuse('protocol', `one of ${Object.keys(PROTOCOLS).join(', ')}`);
   if (!areFields(input)) refuse('input', `a list of 1 to ${MAX_SERVED_FIELDS} different fields, by name`);
   const areInputs = (names: unknown): names is string[] =>
     Array.isArray(names) && names.every((name) => input.includes(name));
@@ -59,7 +60,8 @@ export function settingsOf(card: Card): ServedSettings {
   return {
     url,
     keyVariable,
-    protocol: protocol as ProtocolName,
+    body: bodyOf(card, url),
+    integers: integersOf(card, input),
     input,
     text,
     absentAsEmpty,
@@ -67,6 +69,25 @@ export function settingsOf(card: Card): ServedSettings {
     tensor,
     rejectClasses: columns,
   };
+}
+
+function bodyOf({ facts }: Card, url: string): unknown {
+  const { protocol = protocolAt(url), body } = facts;
+  if (typeof protocol !== 'string' || !Object.hasOwn(BODIES, protocol))
+    refuse('protocol', `one of ${Object.keys(BODIES).join(', ')}`);
+  if (body !== undefined && placesOfRecords(body).length !== 1)
+    refuse('body', 'JSON with exactly one of "$rows", "$records" and "$record", such as {"parcels": "$records"}');
+  return body ?? BODIES[protocol as ProtocolName];
+}
+
+function integersOf({ facts: { integers = {} } }: Card, input: readonly string[]): Map<string, string> {
+  const types = Object.entries(integers ?? {});
+  if (
+    !isJsonObject(integers) ||
+    !types.every(([name, type]) => input.includes(name) && INTEGER_TYPE.test(String(type)))
+  )
+    refuse('integers', 'an object with fields of "input" and their types, such as {"cents": "int32"}');
+  return new Map(types.map(([name, type]) => [name, String(type)]));
 }
 
 function areFields(input: Card['input']): input is readonly string[] {

@@ -1,6 +1,6 @@
 import { PqError } from '../../errors.ts';
+import { http1Fetch } from '../../http1-fetch.ts';
 import { parseJson } from '../../json.ts';
-import { http1Fetch } from './http1-fetch.ts';
 import { pause } from './overload.ts';
 import { isRepeatedAtProxy, proxyError } from './proxy-answers.ts';
 

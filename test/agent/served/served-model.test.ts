@@ -7,7 +7,7 @@ import { recordData } from '../../../src/node/drive/described.ts';
 import { budgetOf } from '../budget.ts';
 import { loans, SAMPLE, sampleText, scoreOf, startServer, writeModel } from './server.ts';
 
-const PATHS = ['/invocations', '/v2/models/loans/infer', '/score'];
+const PATHS = ['/invocations', '/v2/models/loans/infer', '/v1/models/loans:predict', '/score'];
 const NOWHERE = 'http://127.0.0.1:9/invocations';
 const { signal } = new AbortController();
 const itemsOf = (rows) => rows.map((data) => recordData({ kind: 'loan', data }));
@@ -95,6 +95,19 @@ describe.each(PATHS)('a model that is served at %s', (path) => {
     expect([...p]).toEqual(closeTo(rows.map((row) => (isBad(row) ? Number.NaN : scoreOf(row)))));
     expect([...gaps]).toEqual(rows.map((row) => (isBad(row) ? GAP.FAILED : GAP.NONE)));
     expect(model.isDown).toBe(false);
+  });
+
+  test('sends no number that a cast to its type of integers would change', async () => {
+    const { model } = await trusted(path, { integers: { amount: 'int32' } });
+    const rows = [0.99, 2 ** 31, -(2 ** 31) - 1, 2 ** 31 - 1].map((amount) => ({ amount, purpose: 'car' }));
+    const { gaps } = await assess(model, itemsOf(rows), budgetOf());
+    expect([...gaps]).toEqual([GAP.UNREADABLE, GAP.UNREADABLE, GAP.UNREADABLE, GAP.NONE]);
+  });
+
+  test.each([408, 502, 504])('scores a lone record after one answer with the status %d', async (code) => {
+    const { server, model } = await trusted(path);
+    server.intercept = (call, response) => server.calls.length === 1 && status(code)(call, response);
+    expect(await scores(model, loans(1))).toEqual(closeTo(loans(1).map(scoreOf)));
   });
 
   test('casts no vote while its server hangs, does not ask again, and votes afterwards', async () => {
@@ -186,7 +199,28 @@ describe('the calls of a served model', () => {
     const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
     onTestFinished(() => clock.mockRestore());
     for (let i = 0; i < 10; i++) await assess(model, itemsOf(loans(1)), budgetOf());
-    expect(server.calls.length).toBe(1);
+    // A call that fails is repeated once.
+    expect(server.calls.length).toBe(2);
+  });
+
+  test.each([
+    [{ loans: '$records' }, (body) => body.loans.map(scoreOf)],
+    ['$records', (body) => ({ version: 1, results: body.map((row) => ({ p: scoreOf(row) })) })],
+    [{ loan: '$record', mode: 'p' }, (body) => ({ [body.mode]: scoreOf(body.loan) })],
+    [{ args: ['$rows'] }, (body) => body.args[0].map(([amount, purpose]) => [scoreOf({ amount, purpose })])],
+  ])('have the body %j', async (template, answerTo) => {
+    const { server, model } = await served('/score', { body: template });
+    server.intercept = ({ body }, response) => response.end(JSON.stringify(answerTo(body)));
+    expect(await scores(model, loans(3))).toEqual(closeTo(loans(3).map(scoreOf)));
+  });
+
+  test("quote the server's reason in a check, but not in a validator", async () => {
+    const { server, model } = await served('/invocations');
+    server.intercept = (_, response) => response.writeHead(400).end('more than\neight rows');
+    await model.wakeServer(signal);
+    expect(model.problem()).toMatch(/^(?!.*eight).*answered 400/);
+    later(1000);
+    await expect(model.requireServer()).rejects.toThrow(/more than eight rows.*"batch"/);
   });
 
   test('report their work', async () => {
@@ -250,6 +284,19 @@ describe('the answer of a served model', () => {
     expect(await scores(model, loans(3))).toEqual(closeTo(loans(3).map(scoreOf)));
   });
 
+  test.each([
+    ['$record', (p) => ({ probability: p }), { success: 0 }],
+    ['$record', (p) => p, { success: 0 }],
+    ['$record', (p) => ({ probability: p }), 0],
+    ['$records', (p) => ({ probability: p }), { success: 0 }],
+  ])('for %s counts only where the sample had its scores (%#)', async (template, resultOf, error) => {
+    const { server, model } = await served('/score', { body: template });
+    const answerTo = (row) => (row.purpose === 'yacht' ? error : resultOf(scoreOf(row)));
+    server.intercept = ({ body }, response) => response.end(JSON.stringify(body.map?.(answerTo) ?? answerTo(body)));
+    const [good] = loans(1);
+    expect(await scores(model, [{ ...good, purpose: 'yacht' }, good])).toEqual(closeTo([Number.NaN, scoreOf(good)]));
+  });
+
   test('is calibrated, and its sample needs no change for that', async () => {
     const { model } = await served('/invocations', { calibration: { method: 'platt', a: -1, b: 0 } });
     expect(await scores(model, loans(3))).toEqual(closeTo(loans(3).map((row) => 1 - scoreOf(row))));
@@ -260,6 +307,12 @@ describe('the file of a served model', () => {
   test.each([
     { url: 'file:///model' },
     { protocol: 'toString' },
+    { body: { loans: '$row' } },
+    { body: ['$rows', '$record'] },
+    { body: null },
+    { integers: ['amount'] },
+    { integers: { amount: 'long' } },
+    { integers: { zip: 'int32' } },
     { input: [] },
     { input: 'tokens/1' },
     { input: ['amount', 'amount'] },

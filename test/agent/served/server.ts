@@ -1,4 +1,4 @@
-/** A server for a served model of loans. It speaks all three protocols, and a test can change it while it runs. */
+/** A server for a served model of loans. It speaks all protocols, and a test can change it while it runs. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -30,13 +30,14 @@ function rowsIn(body) {
   const named = (names, values) => Object.fromEntries(names.map((name, i) => [name, values[i]]));
   const { dataframe_split: frame, inputs } = body;
   if (frame) return frame.data.map((values) => named(frame.columns, values));
+  if (body.instances) return body.instances.map((values) => named(['amount', 'purpose'], values));
   if (!inputs) return [body];
   return inputs[0].data.map((_, row) => Object.fromEntries(inputs.map(({ name, data }) => [name, data[row]])));
 }
 
 function answerTo(body, p) {
   const classes = p.map((each) => [1 - each, each]);
-  if (body.dataframe_split) return { predictions: classes };
+  if (body.dataframe_split || body.instances) return { predictions: classes };
   return body.inputs ? { outputs: [{ name: 'p', shape: [p.length, 2], data: classes.flat() }] } : { p: p[0] };
 }
 

@@ -31,6 +31,7 @@ def save_served_model(
     kind: str,
     records: Any,
     scores: Any,
+    body: Any = None,
     output: Mapping[str, Any] | None = None,
     thresholds: Mapping[str, float] | tuple[float, float] | None = None,
 ) -> None:
@@ -43,8 +44,10 @@ def save_served_model(
         url: Where validators reach the server, such as http://127.0.0.1:5000/invocations.
         kind: The kind of the records that the model judges.
         records: A data frame or a list of dicts, with rows as clients send them. Validators send these columns to the
-            server, in this order, and no others.
+            server, in this order, and no others. Servers cut fractions in a column of integers, so validators abstain
+            on them.
         scores: The model's probabilities of a rejection for these rows. Of two columns, the second counts.
+        body: The form of a request, such as {"parcels": "$records"}. Default: by the end of the url.
         output: Where the answer has them, such as {"tensor": "predict_proba"} or {"rejectClasses": [0]}.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier file's.
 
@@ -72,6 +75,10 @@ def save_served_model(
     # A sample has one spelling for both, so only a column without other gaps shows what an empty cell means.
     if emptied := [name for name, cells in table.items() if cells.notna().all() and (cells.astype(str) == "").any()]:
         card["absentAsEmpty"] = emptied
+    if integers := {name: found for name, cells in table.items() if (found := _integer_type(cells))}:
+        card["integers"] = integers
+    if body is not None:
+        card["body"] = body
     if output is not None:
         card["output"] = dict(output)
     # A validator abstains on a record without any field, as trees do.
@@ -99,6 +106,12 @@ def _require_names(table: pd.DataFrame) -> None:
 
 def _is_boolean(cells: "pd.Series[Any]") -> bool:
     return pd.api.types.infer_dtype(cells.dropna().astype(object)) == "boolean"
+
+
+def _integer_type(cells: "pd.Series[Any]") -> str | None:
+    """Also finds it in the nullable, sparse and Arrow types of pandas."""
+    found = re.search(r"u?int\d+", cells.dtype.name.lower())
+    return found[0] if found and cells.dtype.kind in "iu" else None
 
 
 def _fields(table: pd.DataFrame) -> list[Field]:
@@ -138,4 +151,5 @@ def _earlier_entries(path: Path) -> dict[str, Any]:
         raise PqError("MODEL_CARD", f"{path} is no JSON object: correct it or remove it. {error}") from error
     if earlier.get("type") != "served":
         raise PqError("MODEL_ARGUMENT", f"{path} holds another type of model, or a card: choose another name.")
-    return {name: entry for name, entry in earlier.items() if name not in ("text", "absentAsEmpty", "sha256")}
+    derived = ("text", "absentAsEmpty", "integers", "sha256")
+    return {name: entry for name, entry in earlier.items() if name not in derived}
