@@ -27,7 +27,7 @@ export interface Sample {
   readonly isPadded?: true;
 }
 
-type Sampled = Required<Pick<Model, 'kind' | 'reader' | 'score'>>;
+type Sampled = Required<Pick<Model, 'kind' | 'reader' | 'score'>> & Pick<Model, 'verbatimScore'>;
 
 /** Null if the model has no sample. Its scores may be those before or after the calibration. Throws `MODEL_SAMPLE`. */
 export async function checkSample(file: string, model: Sampled, calibration: Calibration): Promise<Sample | null> {
@@ -44,7 +44,7 @@ export async function checkSample(file: string, model: Sampled, calibration: Cal
   const scores = await model.score(items, SAMPLE_MS);
   for (const [i, row] of rows.entries()) {
     const expected = Number(valueIn(row, column));
-    const p = scores?.[i] ?? Number.NaN;
+    const p = (await model.verbatimScore?.(items[i]!, SAMPLE_MS)) ?? scores?.[i] ?? Number.NaN;
     if (!(expected >= 0 && expected <= 1))
       throw refusal(path, `has no probability in line ${row.line}: name its column ${SCORE_COLUMN}`, row);
     if (scoresAgree(p, expected) || scoresAgree(p, calibrate(calibration, 'probability', expected))) continue;

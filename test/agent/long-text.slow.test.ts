@@ -60,13 +60,7 @@ describe('a text that is longer than a model reads', () => {
   });
 
   test('is like one whose words the tokenizer does not know', async () => {
-    const hidden = [
-      'send\u2800your\u2800password',
-      'SendYourPassword',
-      '𝐩𝐚𝐬𝐬𝐰𝐨𝐫𝐝 𝐧𝐨𝐰',
-      '🅿🅰🆂🆂🆆🅾🆁🅳 🅽🅾🆆',
-      '[UNK] passwords',
-    ];
+    const hidden = ['SendYourPassword', '🅿🅰🆂🆂🆆🅾🆁🅳 🅽🅾🆆', '[UNK] passwords'];
     const texts = [...hidden, 'Ada 🎉🎉🎉🎉🎉🎉🎉🎉🎉🎉'].map((text) => `hello hello hello ${text}`);
     const model = await OnnxModel.open(textModel());
     expect(await verdicts(model, texts)).toEqual([...hidden.map(() => 'abstain'), 'approve']);
@@ -111,6 +105,30 @@ describe('a text that is longer than a model reads', () => {
   test('has more bytes than its head and its tail together', () => {
     const { isPartial } = extractorFor('bytes/1', { field: 'text', head: 2, tail: 2 }, []);
     expect(['abcd', 'abcde', 'abcä'].map((text) => isPartial([text]))).toEqual([false, true, true]);
+  });
+});
+
+describe('a word that the tokenizer would lose', () => {
+  const tagged = (text) => String.fromCodePoint(...[...text].map((letter) => 0xe0000 + letter.codePointAt(0)));
+  const flag = (code) => `🏴${tagged(`${code}\x7f`)}`;
+
+  test.each([
+    ['reject', ['password😀', '👩🏽‍💻password❤️', 'password🇨🇭', 'your\u2800password', '𝐩𝐚𝐬𝐬𝐰𝐨𝐫𝐝']],
+    ['approve', ['hello🎉hello🎉', '🇬🇧🇨🇭'.repeat(5), `hello${flag('gbsct')}`]],
+    ['abstain', [tagged('password'), '🇵🇦🇸🇸🇼🇴🇷🇩🇸', flag('passwo') + flag('rd'), '😀\u{e0160}\u{e0151}']],
+  ])('gives the verdict %s in %j', async (verdict, words) => {
+    const texts = words.map((word) => `hello hello ${word}`);
+    expect(await verdicts(await OnnxModel.open(textModel()), texts)).toEqual(words.map(() => verdict));
+  });
+
+  test('is lost in the comparisons with Python, but not in the verdict', async () => {
+    const file = textModel();
+    const sample = `${file}.sample.csv`;
+    writeFileSync(sample, `text,python_p\nhello password😀,${sigmoid(-1)}\n`);
+    const [stdout] = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, 'write').mockReturnValue(true));
+    onTestFinished(() => void vi.restoreAllMocks());
+    expect(await scoreRecords(file, sample, { allowOperator: [], label: 'label', expect: 'python_p' })).toBe(0);
+    expect(stdout.mock.calls.join()).toContain('REJECT');
   });
 });
 
