@@ -1,6 +1,49 @@
-/** The places of a model's card, in the order in which they count, and the place of its sample. */
-import { existsSync } from 'node:fs';
-import { basename, dirname, extname, join } from 'node:path';
+/** The places of a model's files: its graph in a folder, its cards in the order in which they count, its tokenizer and its sample. */
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, dirname, extname, join, resolve } from 'node:path';
+
+/** The files that Hugging Face keeps with a text model. */
+export const HUB_FILES = {
+  tokenizer: 'tokenizer.json',
+  tokenizerConfig: 'tokenizer_config.json',
+  config: 'config.json',
+};
+
+export const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
+
+/** The ONNX files of a folder and of its `onnx/`. None if the path is no folder that can be listed. */
+export function onnxFilesIn(path: string): string[] {
+  try {
+    const folders = [path, join(path, 'onnx')].filter(isFolder);
+    return folders.flatMap((folder) =>
+      readdirSync(folder)
+        .filter((name) => /^[^.].*\.onnx$/.test(name))
+        .map((name) => join(folder, name)),
+    );
+  } catch {
+    return [];
+  }
+}
+
+/** A folder stands for its `model.onnx`, or else for its only ONNX file. Any other path stays as it is. */
+export function modelFileOf(path: string): string {
+  const files = onnxFilesIn(path);
+  return files.find((file) => basename(file) === 'model.onnx' || files.length === 1) ?? path;
+}
+
+/** The folder with a file of a text model, relative to that of its graph. Hubs keep graphs in `onnx/`, and the other files above it. */
+export function hubPlaceOf(file: string, name: string): '.' | '..' {
+  const folder = dirname(resolve(file));
+  return basename(folder) === 'onnx' && !existsSync(join(folder, name)) ? '..' : '.';
+}
+
+/** The files that a model usually reads besides its own, whether they exist or not. */
+export function likelyCompanionsOf(file: string): string[] {
+  const pathOf = (name: string): string => join(dirname(file), hubPlaceOf(file, name), name);
+  const isText = extname(file) === '.onnx' && existsSync(pathOf(HUB_FILES.tokenizer));
+  const ofText = isText ? Object.values(HUB_FILES).map(pathOf) : [];
+  return [...likelyCardPathsOf(file), samplePathOf(file), `${file}.data`, `${file}_data`, ...ofText];
+}
 
 /** `<file>.json`, and `<file without extension>.json`. */
 export function cardPathsOf(file: string): string[] {

@@ -6,6 +6,7 @@ import { MAX_CARD_BYTES } from './limits.ts';
 import { LLMModel } from './llm/llm-model.ts';
 import { NeuralModel } from './neural-model.ts';
 import { parseModelJson } from './onnx/card.ts';
+import { requireClasses } from './onnx/hub-config.ts';
 import { OnnxModel, type OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
 import { ServedModel } from './served/served-model.ts';
@@ -26,11 +27,12 @@ export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
 
 /**
  * Opens a model's file. Files of LightGBM and XGBoost, and forests, are known by their content. The "type" in another `.json` file is `simple`
- * (default), `neural`, `llm` or `served`. Any other file is ONNX. Throws `MODEL_TYPE`, and the errors of the model.
+ * (default), `neural`, `llm` or `served`. Any other file, and a folder, is ONNX. Throws `MODEL_TYPE`, and the errors of the model.
  */
 export async function openModel(path: string, { pool, ...options }: OpenModelOptions = {}): Promise<FileModel> {
   const file = exampleOr(path);
   const isTrees = (await treeFormOf(file)) !== undefined;
+  if (isTrees || file.endsWith('.json')) await requireClasses(file, options);
   if (isTrees && typeof pool === 'function') return TreeModel.openWith(file, options, pool);
   if (isTrees || !file.endsWith('.json')) {
     const own = typeof pool === 'function' ? await pool() : pool;

@@ -7,10 +7,12 @@ import type { Card } from './onnx/card.ts';
 export interface ModelSource {
   /** The path of the model's file, or a function that gives its content as JSON. */
   readonly file: string | (() => Uint8Array);
-  /** The names of other files in the same folder that the model has read. */
+  /** The other files that the model has read, relative to the folder of its file. */
   readonly besides?: readonly string[];
   /** The card, unless it is part of the file. */
   readonly card?: Card | undefined;
+  /** True if nobody wrote this card. */
+  readonly isCardInferred?: boolean;
   /** The operators of an ONNX graph. The operator has allowed them. */
   readonly operators?: readonly string[];
 }

@@ -24,7 +24,7 @@ export function tryModels(added: readonly Model[], old: readonly Model[], recent
   if (lost !== undefined && old.some(({ kind }) => kind === ANY_KIND)) throw kindLost(lost.kind);
   return added.flatMap((model) => {
     const { name, reader } = model;
-    if (model.source?.card === undefined && old.some((each) => each.name === name && each.source?.card !== undefined))
+    if (!hasCard(model) && old.some((each) => each.name === name && hasCard(each)))
       throw new PqError('MODEL_CARD_GONE', `The model ${name} had a card, and has none now: put it back.`, { name });
     const items = recent.filter((item) => !item.kind.startsWith('pq.') && isFor(model, added, item));
     if (reader === undefined || items.length === 0) return [];
@@ -48,6 +48,8 @@ export function tryModels(added: readonly Model[], old: readonly Model[], recent
       : [`The model ${name} reads ${paths}, and finds no value in ${records}: check the spelling.`];
   });
 }
+
+const hasCard = ({ source }: Model): boolean => source?.card !== undefined && !source.isCardInferred;
 
 /** A model for every kind judges only the kinds that have no model of their own. */
 function isFor({ kind }: Model, all: readonly Model[], item: ProposalData): boolean {

@@ -38,9 +38,9 @@ export function addFormatOptions(command: Command): Command {
     .option('--sheet <name>', 'sheet to read, if a workbook has several tables');
 }
 
-/** `--reject` and `--approve`. */
-export function addLabelOptions(command: Command): Command {
+/** `--reject` and `--approve`. `also` continues the help of `--reject`. */
+export function addLabelOptions(command: Command, also = ''): Command {
   return command
-    .option('--reject <value>', 'label of records to reject; may be given several times', collect(String), [])
+    .option('--reject <value>', `label of records to reject${also}; may be given several times`, collect(String), [])
     .option('--approve <value>', 'label of records to approve; may be given several times', collect(String), []);
 }

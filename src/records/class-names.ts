@@ -28,3 +28,16 @@ export function rejectColumns(labels: readonly string[]): number[] | null {
   if (known.includes(null) || !known.includes(true) || !known.includes(false)) return null;
   return known.flatMap((isReject, column) => (isReject === true ? [column] : []));
 }
+
+/** A downloaded model may call any class `positive`, `true` or `1`, so only these words count for it. */
+const HARMFUL = words(
+  'spam scam fraud phishing malicious malware injection jailbreak toxic hate offensive unsafe nsfw',
+);
+const HARMLESS = words('ham ok benign legit legitimate normal neutral clean safe sfw');
+
+/** Columns of a text classifier whose names mean harm. None if any name leaves a doubt. */
+export function harmfulColumns(labels: readonly string[]): number[] {
+  const names = labels.map((label) => label.toLowerCase());
+  const isKnown = (name: string): boolean => HARMLESS.has(name) || HARMFUL.has(name.replace(/^no[nt]?[ _-]?/, ''));
+  return names.every(isKnown) ? [...names.keys()].filter((column) => HARMFUL.has(names[column]!)) : [];
+}

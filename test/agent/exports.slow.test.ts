@@ -281,15 +281,22 @@ test('a renamed input finds a nested field, and abstains if two fields fit', asy
   expect(model.reader.missing(items[1])).toMatchObject([{ path: 'Loan_Amount', problem: expect.any(String) }]);
 });
 
-test.each(['voting', 'classes-1-2', 'four-logits', 'ridge', 'text'])(
-  'pq model check prints a card with which %s loads',
-  async (name) => {
+test.each([
+  ['voting', ['fraud'], 'MODEL_NO_CARD'],
+  ['classes-1-2', [], 'MODEL_NO_CARD'],
+  ['four-logits', [], 'MODEL_NO_CARD'],
+  ['ridge', ['fraud'], 'MODEL_NO_CARD'],
+  ['text', [], 'MODEL_OUTPUT'],
+])(
+  'pq model check prints a card for %s with the classes %j, which loads once it names one',
+  async (name, classes, code) => {
     const { file } = copyOf(name, null);
     const check = () => printed(() => checkModelFile(file, { allowOperator: [] }));
     const { result, stdout } = await check();
-    expect(result).toMatchObject({ code: 'MODEL_NO_CARD' });
+    expect(result).toMatchObject({ code });
+    expect(JSON.parse(stdout).output.rejectClasses).toEqual(classes);
     expect(Object.keys(JSON.parse(stdout))).toEqual(expect.arrayContaining(['kind', 'input', 'output']));
-    writeFileSync(`${file}.json`, stdout);
+    writeFileSync(`${file}.json`, stdout.replace('[]', '[0]'));
     expect(await check()).toMatchObject({
       result: undefined,
       stderr: '',

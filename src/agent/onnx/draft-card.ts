@@ -6,13 +6,11 @@ import { draftOutput, resolveHead } from './head.ts';
 import { hasColumnInputs } from './inputs.ts';
 import type { OnnxFile } from './load.ts';
 import { widthOf } from './tensor-facts.ts';
-import { TOKENS, takesTokens } from './tokens.ts';
 
 /** A card cannot list more features. */
 const MAX_PLACEHOLDERS = 4096;
 
 function draftInput({ inputs, unusedInputs }: GraphFacts): Record<string, unknown> {
-  if (takesTokens(inputs)) return { input: TOKENS, parameters: { field: 'text', tokenizer: 'tokenizer.json' } };
   if (hasColumnInputs(inputs))
     return { input: inputs.map(({ name }) => name).filter((name) => !unusedInputs.includes(name)) };
   const length = inputs.reduce((sum, input) => sum + (widthOf(input) ?? 1), 0);

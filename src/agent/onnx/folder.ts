@@ -19,14 +19,14 @@ export function hashOfFiles(hashes: readonly string[]): string {
 
 /** Reads files from the folder of a model. Their names come from the model or its card, so they are not trusted. */
 export class ModelFolder {
-  readonly #model: string;
+  readonly model: string;
   readonly #hashes: string[];
-  /** The other files that were read. */
+  /** The other files that were read, relative to the model's folder. */
   readonly names: string[] = [];
 
   /** `bytes`: the content of the model's file. */
   constructor(model: string, bytes: Uint8Array) {
-    this.#model = model;
+    this.model = model;
     this.#hashes = [sha256(bytes)];
   }
 
@@ -35,35 +35,36 @@ export class ModelFolder {
   }
 
   /** Null if the folder has no such file. Throws `MODEL_EXTERNAL_DATA` if the name leads out of the folder, `MODEL_TOO_BIG`. */
-  async read(given: string, limit: number): Promise<Uint8Array<ArrayBuffer> | null> {
+  async read(given: string, limit: number, place: '.' | '..' = '.'): Promise<Uint8Array<ArrayBuffer> | null> {
     const name = given.replace(/^\.\//, '');
     if (/^\.{0,2}$|[/\\:\p{Cc}]/u.test(name)) throw this.#outside(given);
-    const path = await realpath(join(dirname(this.#model), name)).catch((error: NodeJS.ErrnoException) => {
+    const folder = join(dirname(this.model), place);
+    const path = await realpath(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT' || error.code === 'ELOOP' || error.code === 'ENAMETOOLONG') return null;
       throw error;
     });
     if (path === null) return null;
     // In the cache of Hugging Face and in volumes of Kubernetes, the model and its files are links into one other folder.
-    const folders = [await realpath(dirname(this.#model)), dirname(await realpath(this.#model))];
+    const folders = [await realpath(folder), dirname(await realpath(this.model))];
     if (!folders.includes(dirname(path))) throw this.#outside(given);
     const bytes = await readBounded(path, limit);
     this.#hashes.push(sha256(bytes));
-    this.names.push(name);
+    this.names.push(join(place, name));
     return bytes;
   }
 
   /** Like {@link read}, and throws `MODEL_FILE_MISSING`. */
-  async require(name: string, limit: number): Promise<Uint8Array<ArrayBuffer>> {
-    const bytes = await this.read(name, limit);
+  async require(name: string, limit: number, place?: '.' | '..'): Promise<Uint8Array<ArrayBuffer>> {
+    const bytes = await this.read(name, limit, place);
     if (bytes !== null) return bytes;
-    const message = `${this.#model} needs the file ${JSON.stringify(name)}: copy it into the folder of the model.`;
+    const message = `${this.model} needs the file ${JSON.stringify(name)}: copy it into the folder of the model.`;
     throw new PqError('MODEL_FILE_MISSING', message, { file: name });
   }
 
   #outside(name: string): PqError {
     return new PqError(
       'MODEL_EXTERNAL_DATA',
-      `${this.#model} needs ${JSON.stringify(name)}, which is outside of its folder. Only files directly beside the model are read, and no links to other folders.`,
+      `${this.model} needs ${JSON.stringify(name)}, which is outside of its folder. Only files directly beside the model are read, and no links to other folders.`,
       { file: name },
     );
   }

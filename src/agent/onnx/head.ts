@@ -2,6 +2,7 @@
  * Chooses the output of a graph to read, and how to read it. The card decides. Where it says nothing, the choice is inferred if
  * only one makes sense.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { PqError } from '../../errors.ts';
 import { rejectColumns } from '../../records/class-names.ts';
 import type { Calibration, OutputScale } from '../calibration.ts';
@@ -13,8 +14,8 @@ import { type TensorFacts, tensorText } from './tensor-facts.ts';
 export interface Head {
   readonly tensor: string;
   readonly task: Task;
-  /** Makes probabilities of the columns, before they are added up. */
-  readonly transform: 'none' | 'softmax' | 'exp';
+  /** Makes probabilities of the columns, before they are added up. `max` takes the largest column in place of the sum. */
+  readonly transform: 'none' | 'softmax' | 'exp' | 'max';
   /** Scale of the sum. */
   readonly scale: OutputScale;
   /** Columns that are added up. If empty, the result is the mean squared error against the input (autoencoder). */
@@ -142,10 +143,6 @@ function inferColumns(width: number | null, { classLabels }: GraphFacts): number
   return width === null || width === classLabels.length ? rejectColumns(classLabels) : null;
 }
 
-/** The last class, as an example for a card. */
-const lastClass = (width: number | null, { classLabels }: GraphFacts): number | string =>
-  classLabels.at(-1) ?? (width ?? 2) - 1;
-
 function pickColumns(tensor: TensorFacts, facts: GraphFacts, { rejectClasses }: Output, notes: Notes): number[] {
   const width = columnsOf(tensor);
   if (rejectClasses !== undefined) return statedColumns(rejectClasses, width, facts, notes);
@@ -154,7 +151,7 @@ function pickColumns(tensor: TensorFacts, facts: GraphFacts, { rejectClasses }: 
   if (columns === null) {
     const classes = labels.length > 0 ? `"${labels.join('", "')}"` : `${width ?? 'several'} without names`;
     refuse(
-      `It is not clear which class means "reject" (classes: ${classes}): name it in the card, such as "output": {"rejectClasses": [${JSON.stringify(lastClass(width, facts))}]}.`,
+      `It is not clear which class means "reject" (classes: ${classes}): name it in the card, as "output": {"rejectClasses": […]}.`,
       facts,
     );
   }
@@ -168,17 +165,18 @@ function pickColumns(tensor: TensorFacts, facts: GraphFacts, { rejectClasses }: 
   return columns;
 }
 
-/** Scale of a classifier's output, from the operator that makes it, or else from its name. Null if neither shows it. */
+/** Scale of a classifier's output, from the operator that makes it, its name or `config.json`. Null if none shows it. */
 function inferScale({ name }: TensorFacts, facts: GraphFacts): StatedScale | null {
   const kind = facts.scores[name] ?? 'unknown';
   if (kind === 'margins' || kind === 'second-margin') return null;
-  if (kind === 'unknown') return /prob/i.test(name) ? 'probability' : null;
+  if (kind === 'unknown') return /prob/i.test(name) ? 'probability' : (facts.config?.scale ?? null);
   return kind === 'margin' ? 'score' : kind === 'log-probability' ? 'logits' : 'probability';
 }
 
 /** Refuses raw margins that are not a log-odds. */
 function pickScale(tensor: TensorFacts, facts: GraphFacts, { inferred }: Notes): StatedScale {
   const scale = inferScale(tensor, facts);
+  if (scale !== null && facts.scores[tensor.name] === 'unknown') return scale;
   const maker = facts.madeBy[tensor.name] || 'the input';
   if (scale === 'score')
     inferred.push(`${tensor.name} holds raw margins of ${maker}: the sigmoid makes probabilities of them`);
@@ -219,6 +217,7 @@ function readingOf(
 ): Pick<Head, 'transform' | 'scale' | 'columns' | 'isNegated'> {
   const [kind, maker = '', width] = [facts.scores[tensor.name], facts.madeBy[tensor.name], columnsOf(tensor)];
   const isFitted = wasFitted(calibration);
+  const isMultiLabel = facts.config?.scale === 'score';
   const plain = { transform: 'none', scale: 'probability', columns, isNegated: false } as const;
   if (scale === 'probability') {
     if (kind === 'mirrored-softmax' && calibration.method === 'none') {
@@ -226,7 +225,7 @@ function readingOf(
         'If this is a LinearDiscriminantAnalysis, its export doubles the log-odds: write "calibration": {"method": "temperature", "t": 2} into the card. For any other model, write "t": 1.',
       );
     }
-    return plain;
+    return isMultiLabel ? { ...plain, transform: 'max' } : plain;
   }
   if ((kind === 'probability' || kind === 'mirrored-softmax') && (scale === 'logits' || !isFitted)) {
     const message = `"${tensor.name}" comes from ${maker} and holds probabilities already: remove "scale" from the card.`;
@@ -246,12 +245,14 @@ function readingOf(
   if (width === 2 && facts.classLabels.length === 2)
     return isFitted ? score : { ...score, columns: [1], isNegated: columns[0] === 0 };
   if (scale === 'logits') return { ...plain, transform: 'softmax' };
-  if (!isFitted) {
+  if (!isFitted && !isMultiLabel) {
     warnings.push(
       `"scale": "score" applies a sigmoid to some columns of "${tensor.name}", and ignores the others. If Python applies a softmax, write "scale": "logits". If it applies a sigmoid, add "calibration": {"method": "platt", "a": 1, "b": 0}.`,
     );
   }
-  return score;
+  // In a sum, the absent labels would outvote the present one. Only a calibration that was fitted on the sum keeps it.
+  const isSigmoid = !isFitted || isDeepStrictEqual(calibration, { method: 'platt', a: 1, b: 0 });
+  return columns.length > 1 && (isMultiLabel || isSigmoid) ? { ...score, transform: 'max' } : score;
 }
 
 /** Reads or infers the head. Throws `MODEL_OUTPUT`, `MODEL_NEEDS_CALIBRATION`. */
@@ -281,7 +282,7 @@ export function resolveHead(facts: GraphFacts, card: Card): ResolvedHead {
   return resolved({ transform: 'none', scale, columns, isNegated: false });
 }
 
-/** An `output` with every field, for a card to start from. Fields that neither `stated` nor the graph shows get a likely value. */
+/** An `output` with every field, for a card to start from. Fields that neither `stated` nor the graph shows get a likely value, except for the classes. */
 export function draftOutput(facts: GraphFacts, stated: Output): Output | null {
   const floats = floatOutputs(facts);
   const tensor = floats.find(({ name }) => name === stated.tensor) ?? inferTensor(facts) ?? floats[0];
@@ -290,7 +291,7 @@ export function draftOutput(facts: GraphFacts, stated: Output): Output | null {
   if (task !== 'classifier') return { tensor: tensor.name, task };
   const width = columnsOf(tensor);
   const named = inferColumns(width, facts)?.map((column) => facts.classLabels[column] ?? column);
-  const rejectClasses = stated.rejectClasses ?? (width === 1 ? undefined : (named ?? [lastClass(width, facts)]));
+  const rejectClasses = stated.rejectClasses ?? (width === 1 ? undefined : (named ?? []));
   const likelyScale = facts.scores[tensor.name] === 'unknown' ? 'logits' : 'score';
   return {
     tensor: tensor.name,

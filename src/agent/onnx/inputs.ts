@@ -6,7 +6,7 @@ import { isTextDefault, numberFeature, TRANSFORMATION_CALL, textFeature } from '
 import { findMistakes } from './card-mistakes.ts';
 import type { OnnxFile } from './load.ts';
 import { type TensorFacts, widthOf } from './tensor-facts.ts';
-import { TOKENS, takesTokens } from './tokens.ts';
+import { takesTokens } from './tokens.ts';
 
 export interface MatchedInputs {
   /** The name of a feature extractor, or the features in the order of `inputs`. */
@@ -77,13 +77,10 @@ function inOrderOf(
 
 function refuseWithoutCard({ card, facts: { inputs }, file }: OnnxFile): never {
   const widths = inputs.map((input) => `"${input.name}" takes ${widthOf(input) ?? 'several'}`).join(', ');
-  const advice = takesTokens(inputs)
-    ? `write "input": "${TOKENS}" and the field with the text into`
-    : 'list them as "input", in the order of training, in';
   const mistakes = card === null ? [] : findMistakes(card).mistakes;
   throw new PqError(
     'MODEL_NO_CARD',
-    `The file does not name the fields that the model reads (${widths}): ${advice} ${file}.json. "pq model check" prints a card to start from.${mistakes.map((mistake) => ` ${mistake}`).join('')}`,
+    `The file does not name the fields that the model reads (${widths}): list them as "input", in the order of training, in ${file}.json. "pq model check" prints a card to start from.${mistakes.map((mistake) => ` ${mistake}`).join('')}`,
     { file, inputs },
   );
 }

@@ -5,6 +5,7 @@ import { TOLERANCE } from '../../agent/score-agreement.ts';
 import { UsageError } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
 import { type CheckOptions, checkModelFile } from '../model/check.ts';
+import { CLASSES_OPTION, OR_CLASSES } from '../model/classes.ts';
 import { allowMissingOption } from '../model/columns.ts';
 import { type FeaturesOptions, printFeatures } from '../model/features.ts';
 import { DEFAULT_LABEL } from '../model/records.ts';
@@ -13,7 +14,10 @@ import { collect } from '../options.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { addWindowOptions } from '../windows/options.ts';
 
-const FILE = ['<file>', 'a file of LightGBM or XGBoost, an ONNX model with its card, or a .json model'] as const;
+const FILE = [
+  '<file>',
+  'a file of LightGBM or XGBoost, an ONNX model with its card, a folder from Hugging Face, or a .json model',
+] as const;
 const RECORDS = ['<records>', TABLE_HELP] as const;
 const LABEL = [
   '--label <name>',
@@ -27,14 +31,15 @@ export function addModelCommand(program: Command): void {
     model
       .command(name)
       .option('--allow-operator <name>', 'let the model use this operator, such as Loop', collect(String), []);
-  const addReading = (name: string): Command =>
-    addWindowOptions(addTableOptions(addLabelOptions(add(name).option(...LABEL))));
+  const addReading = (name: string, also?: string): Command =>
+    addWindowOptions(addTableOptions(addLabelOptions(add(name).option(...LABEL), also)));
   add('check')
     .description('show what a model reads and returns, and a record that it can judge')
     .argument(...FILE)
+    .option(...CLASSES_OPTION)
     .option('--json', 'print JSON')
     .action((file: string, options: CheckOptions) => checkModelFile(file, options));
-  addReading('score')
+  addReading('score', OR_CLASSES)
     .description('print the verdict of a model on each record as CSV, and with labels how often it is right')
     .argument(...FILE)
     .argument(...RECORDS)
@@ -51,7 +56,7 @@ export function addModelCommand(program: Command): void {
     .action(async (file: string, records: string, options: ScoreOptions) => {
       process.exitCode = await scoreRecords(file, records, options);
     });
-  addReading('calibrate')
+  addReading('calibrate', OR_CLASSES)
     .description('fit the "calibration" of a card on labelled records that the model was not trained on')
     .argument(...FILE)
     .argument(...RECORDS)

@@ -134,7 +134,7 @@ async function checkLabels(table: Table, options: RecordOptions): Promise<boolea
 }
 
 async function featuresOfModel(file: string, path: string, options: FeaturesOptions): Promise<Features> {
-  const model = await openModelFile(file, { allowOperators: options.allowOperator });
+  const model = await openModelFile(file, { allowOperators: options.allowOperator, isForFields: true });
   if (model instanceof LLMModel)
     throw new UsageError('MODEL_FEATURE', `${file} is a language model: it reads records as text and has no features.`);
   if (model instanceof ServedModel)

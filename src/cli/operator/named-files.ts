@@ -2,7 +2,13 @@
 import { existsSync, statSync, utimesSync } from 'node:fs';
 import { dirname, extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { parseDocument } from 'yaml';
-import { cardPathsOf, likelyCardPathsOf, samplePathOf } from '../../agent/card-paths.ts';
+import {
+  cardPathsOf,
+  likelyCardPathsOf,
+  likelyCompanionsOf,
+  modelFileOf,
+  samplePathOf,
+} from '../../agent/card-paths.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -46,7 +52,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
       leftOut.add(path);
       continue;
     }
-    const file = join(home, inside);
+    const file = MODELS.includes(setting) ? modelFileOf(join(home, inside)) : join(home, inside);
     const files = statSync(file).isDirectory() ? filesIn(file).map((name) => join(file, name)) : [file];
     if (MODELS.includes(setting)) {
       files.push(samplePathOf(file), ...(await companionsOf(file, operators)));
@@ -54,7 +60,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     }
     for (const each of files.map((one) => withSlashes(relative(home, one)))) {
       // The manifest alone decides about its files.
-      if (partOfFile(each) !== undefined || !existsSync(join(home, each))) continue;
+      if (partOfFile(each) !== undefined || each.startsWith('../') || !existsSync(join(home, each))) continue;
       copyFile(join(home, each), join(to, each));
       copied.add(each);
     }
@@ -103,18 +109,17 @@ function doubtAbout(home: string, path: string): string | undefined {
 
 /** A model's card, external data and tokenizer. */
 async function companionsOf(file: string, allowOperators: readonly string[]): Promise<string[]> {
-  const cards = cardPathsOf(file);
-  if (extname(file) === '.json') return cards;
+  if (extname(file) === '.json') return cardPathsOf(file);
   const { loadOnnx } = await import('../../agent/onnx/load.ts');
   try {
-    const { besides, cardSource } = await loadOnnx(file, { allowOperators });
+    const { besides, cardSource } = await loadOnnx(file, { allowOperators, isForFields: true });
     return [
       ...(cardSource?.endsWith('.json') ? [cardSource] : []),
       ...besides.map((name) => join(dirname(file), name)),
     ];
   } catch (error) {
     // The file has trees in a format of their own, or a start will refuse it.
-    if (isPqError(error)) return cards;
+    if (isPqError(error)) return likelyCompanionsOf(file);
     throw error;
   }
 }
