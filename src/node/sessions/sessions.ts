@@ -3,7 +3,7 @@ import type { Input } from '../../consensus/io.ts';
 import { PqError } from '../../errors.ts';
 import { REF_BYTES } from '../../protocol/blocks/header.ts';
 import { CHANNEL_KIND } from '../../protocol/channel-messages.ts';
-import { MESSAGE_KIND } from '../../protocol/messages.ts';
+import { firstByteOf } from '../../protocol/messages.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { TransportStats } from '../../qzmq/counters.ts';
 import { Crowd } from '../../qzmq/crowd.ts';
@@ -125,7 +125,7 @@ export class Sessions implements TransportHandlers {
   /** Sends a message to a peer. Without a session it is dropped: the consensus asks again for missing data. */
   send(to: PeerNumber | 'all', bytes: Uint8Array): void {
     // Pushed blocks are the only messages that need the same committee on both sides.
-    const kind = bytes[0] === MESSAGE_KIND.block ? 'consensus' : 'sync';
+    const kind = bytes[0] === firstByteOf('block') ? 'consensus' : 'sync';
     if (to === 'all') this.#transport?.broadcast(bytes, kind);
     else this.#transport?.send(to, bytes, kind);
   }
@@ -142,9 +142,9 @@ export class Sessions implements TransportHandlers {
     this.#budgets.set(peer, budget);
     if (!budget.hasToken(this.#parts.clock.now())) return;
     // A request for blocks counts once for each block that it names, because to look for one costs 4 µs.
-    budget.take(bytes[0] === MESSAGE_KIND.fetchBlocks ? Math.ceil(bytes.length / REF_BYTES) : 1);
+    budget.take(bytes[0] === firstByteOf('fetchBlocks') ? Math.ceil(bytes.length / REF_BYTES) : 1);
     if (bytes[0] === CHANNEL_KIND) return this.channel.receive(peer as PeerNumber, bytes);
-    const isBlock = bytes[0] === MESSAGE_KIND.block || bytes[0] === MESSAGE_KIND.blockReply;
+    const isBlock = bytes[0] === firstByteOf('block') || bytes[0] === firstByteOf('blockReply');
     if (isBlock && !this.#parts.followsRules(peer as PeerNumber)) return this.channel.remind(peer as PeerNumber);
     this.#parts.post({ type: 'message', peer: peer as PeerNumber, bytes });
   }
