@@ -87,10 +87,11 @@ test.each([
   expect(await scoreOf(await openModel(folder), 'w1')).toBeCloseTo(sigmoid(logit), 6);
 });
 
-test('a softmax over several labels is refused, unless the sample was made with it', async () => {
+test('a softmax over several labels is refused, except in a kept copy or with a sample that agrees', async () => {
   const folder = hubFolder(LABELS, SEVERAL);
   writeCard(folder, { output: { rejectClasses: [2], scale: 'logits' } });
   await expect(openModel(folder)).rejects.toMatchObject({ code: 'MODEL_CARD' });
+  expect(await scoreOf(await openModel(folder, { isKept: true }), 'hello')).toBeCloseTo(1 / 3, 5);
   writeFileSync(join(folder, 'onnx/model.onnx.sample.csv'), 'text,python_p\nhello,0.333333');
   expect((await openModel(folder)).sample.rows).toBe(1);
 });

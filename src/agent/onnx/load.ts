@@ -52,6 +52,8 @@ export interface LoadOptions {
   readonly rejectAmong?: readonly string[];
   /** True if the model will not judge, so that its classes do not matter. @internal */
   readonly isForFields?: boolean;
+  /** True for a copy that only explains earlier votes, so it opens with the scale that it had then. @internal */
+  readonly isKept?: boolean;
 }
 
 /**

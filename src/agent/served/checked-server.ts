@@ -4,7 +4,7 @@ import type { Row } from '../../records/fields.ts';
 import { type Calibration, calibrate } from '../calibration.ts';
 import { ModelServer } from '../model-server.ts';
 import { scoresAgree } from '../score-agreement.ts';
-import { type Protocol, probabilityIn, protocolFor, type Send, takesOneRecord } from './protocols.ts';
+import { BODIES, type Protocol, probabilityIn, protocolFor, type Send, takesOneRecord } from './protocols.ts';
 import { isTelling, type Known, type ServedField, type ServedSample } from './served-sample.ts';
 import { type Caller, ServerCalls } from './server-calls.ts';
 import type { ServedSettings } from './settings.ts';
@@ -30,6 +30,7 @@ export class CheckedServer {
   readonly #controlRows: number;
   #turn = 0;
   #middlingTurn = 0;
+  #body: unknown;
   #protocol: Protocol;
 
   constructor(settings: ServedSettings, sample: ServedSample, calibration: Calibration) {
@@ -54,8 +55,19 @@ export class CheckedServer {
   /** Compares at most `room` rows of the sample. Throws `MODEL_SAMPLE`, `MODEL_ENDPOINT`, `MODEL_INPUT`, `Overload`. */
   async compare(known: readonly Known[], caller: Caller): Promise<void> {
     const send = this.#calls.senderFor(caller);
+    try {
+      await this.#compare(known, send);
+    } catch (error) {
+      if (!isPqError(error) || !this.#settings.mayTakeRecord || takesOneRecord(this.#body)) throw error;
+      this.#protocol = this.#newProtocol(BODIES.json);
+      // If neither form works, the first error is the one that helps.
+      await this.#compare(known, send).catch(() => Promise.reject(error));
+    }
+  }
+
+  async #compare(known: readonly Known[], send: Send): Promise<void> {
     const rows = known.map(({ row }) => row);
-    const isSingle = takesOneRecord(this.#settings.body);
+    const isSingle = takesOneRecord(this.#body);
     // A server that is down then gets one call, and not one for each row.
     if (isSingle) await this.#askWith([], [this.#controlFor([])], send);
     const p = await (isSingle ? this.#askEach(rows, send) : this.#askWith(rows, [this.#controlFor(rows)], send));
@@ -65,7 +77,7 @@ export class CheckedServer {
   /** Scores at most `room` rows. Throws like {@link compare}, unless single rows are to blame. */
   async score(rows: readonly Row[], caller: Caller): Promise<Result[]> {
     const send = this.#calls.senderFor(caller);
-    if (!takesOneRecord(this.#settings.body)) return this.#scoreOrHalve(rows, send, false);
+    if (!takesOneRecord(this.#body)) return this.#scoreOrHalve(rows, send, false);
     const results = await this.#askEach(rows, send);
     await Promise.all(this.#controlsFor([]).map((control) => this.#askWith([], [control], send)));
     return results;
@@ -134,8 +146,9 @@ export class CheckedServer {
     throw new PqError('MODEL_SAMPLE', cause.message, { ...cause.data, line }, cause);
   }
 
-  #newProtocol(): Protocol {
-    const { tensor, body } = this.#settings;
+  #newProtocol(body = this.#settings.body): Protocol {
+    const { tensor } = this.#settings;
+    this.#body = body;
     return protocolFor({ fields: this.#sample.fields, tensor, body });
   }
 }

@@ -12,6 +12,8 @@ import { BODIES, INTEGER_TYPE, type ProtocolName, placesOfRecords, protocolAt } 
 export interface ServedSettings extends Access {
   /** The template of a request; undefined for the Open Inference Protocol. */
   readonly body: unknown;
+  /** True if the route may want single records instead, which release 0.5.0 sent to a path that ends in `:predict`. */
+  readonly mayTakeRecord: boolean;
   readonly input: readonly string[];
   /** Fields whose digits are text. */
   readonly text: readonly string[];
@@ -61,6 +63,7 @@ export function settingsOf(card: Card): ServedSettings {
     url,
     keyVariable,
     body: bodyOf(card, url),
+    mayTakeRecord: protocolAt(url) === 'instances' && (card.facts.protocol ?? card.facts.body) === undefined,
     integers: integersOf(card, input),
     input,
     text,

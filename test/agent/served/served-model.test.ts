@@ -418,3 +418,11 @@ describe('an agent with a served model', () => {
     await expect.poll(() => server.running, { timeout: 30_000 }).toBe(0);
   });
 });
+
+test('a route that ends in :predict and takes only single records still gives its scores', async () => {
+  const { server, model } = await served('/v1/models/loans:predict');
+  server.intercept = (call, response) => call.body.instances && status(422)(call, response);
+  const rows = loans(5);
+  expect(await scores(model, rows)).toEqual(closeTo(rows.map(scoreOf)));
+  expect(server.calls.filter(({ body }) => body.instances)).toHaveLength(1);
+});
