@@ -126,7 +126,7 @@ async function examineHome(oldest: string): Promise<void> {
 
 /** Some libraries are loaded only when a file needs them, so no other step shows that they are installed and work. */
 function loadOnDemand(oldest: string): void {
-  const [tables, models] = [join(ROOT, 'test/cli/table/fixtures'), join(ROOT, 'test/agent/fixtures/exports')];
+  const [tables, models] = [join(ROOT, 'test/tables/fixtures'), join(ROOT, 'test/agent/fixtures/exports')];
   const commands = [
     ['features', join(tables, 'loans.xlsx')],
     ['features', join(tables, 'zstd.parquet')],

@@ -212,7 +212,7 @@ def masked_cases(vector):
 
 
 def test_a_masked_record_proves_only_its_own_plain_record(wrong_results):
-    vectors = json.loads((ROOT / "test/masks/mask-vectors.json").read_bytes())["records"]
+    vectors = json.loads((ROOT / "test/member/masks/mask-vectors.json").read_bytes())["records"]
     cases = [each for vector in vectors for each in masked_cases(vector)]
     outer = {"kind": "masked.card", "data": {"amount": 1, "items": [{"a": 1}], "card": "own-" + "A" * 22}}
     cases.append(case("same open values", disclosed(outer, outer), "YES"))

@@ -14,7 +14,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     file: 'home/manifest.ts',
     from: "{ never: 'a copy could sign twice' }",
     to: '[plainFiles(AT.record)]',
-    tests: ['node/home/transfer'],
+    tests: ['home/transfer'],
   },
   {
     name: 'restart: a proposal that a commit did not open is emitted again without end',
@@ -266,7 +266,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     file: 'home/home.ts',
     from: 'if (!existsSync(paths.neverSigned)) return;',
     to: '',
-    tests: ['node/home.system'],
+    tests: ['home/home.system'],
   },
   {
     name: 'a decision is found by the beginning of its id',

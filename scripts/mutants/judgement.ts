@@ -178,14 +178,14 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
     file: 'member/learning/learner.ts',
     from: 'if (candidate === null || !equalBytes(candidate.hash, body.state)) return REJECT;',
     to: 'if (candidate === null || !equalBytes(candidate.hash, body.state)) return UNDECIDED;',
-    tests: ['node/learning/learner'],
+    tests: ['member/learning/learner'],
   },
   {
     name: 'gradients come before their round can end',
     file: 'member/learning/learner.ts',
     from: 'if (nowMs < dueMs) return dueMs;',
     to: 'if (nowMs < 0) return dueMs;',
-    tests: ['node/learning/learner'],
+    tests: ['member/learning/learner'],
   },
   {
     name: 'labels of old proposals cost as much as their authors like',

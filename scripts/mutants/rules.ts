@@ -1,7 +1,7 @@
 /** Breakages of the conditions of rules, and of their rehearsal. */
 import type { Mutant } from '../mutants.ts';
 
-const RULES = ['agent/rules/readings'];
+const RULES = ['records/rules/readings'];
 const REHEARSAL = ['cli/rehearse-windows'];
 
 export const RULE_MUTANTS: readonly Mutant[] = [

@@ -33,7 +33,7 @@ export const SIMULATED_SERVICE_MUTANTS: readonly SimulatedMutant[] = [
   },
 ];
 
-const FRESHNESS = { file: 'node/freshness.ts', tests: ['node/service/freshness'] };
+const FRESHNESS = { file: 'node/freshness.ts', tests: ['service/freshness'] };
 
 export const SERVICE_MUTANTS: readonly Mutant[] = [
   {
@@ -41,7 +41,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     file: 'service/records.ts',
     from: "repeat.becomes === 'decided'",
     to: 'false',
-    tests: ['node/service/records'],
+    tests: ['service/records'],
   },
   {
     ...FRESHNESS,

@@ -65,7 +65,7 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
     file: 'node/chain-mark.ts',
     from: 'store.getMeta(VERSION)?.[0] ?? 1',
     to: 'store.getMeta(VERSION)?.[0] ?? PROTOCOL_VERSION',
-    tests: ['node/home.system'],
+    tests: ['home/home.system'],
   },
   {
     name: 'sessions between versions',
@@ -179,6 +179,6 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
     file: 'home/new-genesis.ts',
     from: 'Math.min(validators.length, MAX_LEADERS_PER_ROUND)',
     to: 'validators.length',
-    tests: ['node/home.system'],
+    tests: ['home/home.system'],
   },
 ];

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { addClient } from '../../src/node/access/clients-file.ts';
 import { startTestNetwork } from '../../src/testing.ts';
-import { FAMILIES, loans, USUAL } from '../forests/loans.ts';
+import { FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { findChromium } from '../verify/chromium.ts';
 

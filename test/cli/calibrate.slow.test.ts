@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { calibrateModel } from '../../src/cli/model/calibrate.ts';
 import { autoencoder, write } from '../agent/fixtures.ts';
-import { fileOf } from './table/files.ts';
+import { fileOf } from '../tables/files.ts';
 
 /** One record in 50 is bad. The error of the autoencoder grows with `amountOf`. */
 async function calibrated(amountOf) {

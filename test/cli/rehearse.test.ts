@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { afterEach, expect, test, vi } from 'vitest';
 import { addModelCommand } from '../../src/cli/commands/model.ts';
 import { addRehearseCommand } from '../../src/cli/commands/rehearse.ts';
-import { fileOf } from './table/files.ts';
+import { fileOf } from '../tables/files.ts';
 
 const MODEL = { kind: 'loan', input: ['default(risk, 0)'], weights: [1], bias: 0 };
 

@@ -10,7 +10,7 @@ import { previousFindingsIn } from '../../src/member/review/finding-log.ts';
 import { remoteSigner } from '../../src/signer/remote-signer.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { PATIENCE, Running } from '../cli/running.ts';
-import { start as handOver, withStore } from '../node/home/own-data.ts';
+import { start as handOver, withStore } from '../home/own-data.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { headerOf } from '../signer/headers.ts';
 import { ANSWERS, files, provedBy } from './4606d6c0.ts';

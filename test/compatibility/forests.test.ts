@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openModel } from '../../src/agent/model-file.ts';
 import { utf8 } from '../../src/bytes.ts';
 import { ArchiveDirectory } from '../../src/store/archive-disk.ts';
-import { FAMILIES, loans, USUAL } from '../forests/loans.ts';
-import { Members } from '../forests/members.ts';
+import { FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
+import { Members } from '../member/forests/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { filesOf } from './release.ts';
 

@@ -10,8 +10,8 @@ import { openWindows } from '../../src/member/windows/database.ts';
 import { ImportLog } from '../../src/member/windows/import-log.ts';
 import { ImportsNote } from '../../src/member/windows/imports-note.ts';
 import { WindowBook } from '../../src/member/windows/window-book.ts';
+import { numbersOf } from '../member/windows/pages.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { numbersOf } from '../windows/pages.ts';
 import { filesOf } from './release.ts';
 
 test('windows of format 1 keep their imported history, and know its records again', async () => {

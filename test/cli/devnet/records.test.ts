@@ -3,7 +3,7 @@ import { readPayments, SAMPLES } from '../../../src/cli/devnet/records.ts';
 import { exitCodeOf } from '../../../src/cli/exit.ts';
 import { isPqError } from '../../../src/errors.ts';
 import { KEPT } from '../../../src/tables/limits.ts';
-import { fileOf } from '../table/files.ts';
+import { fileOf } from '../../tables/files.ts';
 
 const paymentsOf = (text, ...rest) => readPayments(fileOf(text), ...rest);
 

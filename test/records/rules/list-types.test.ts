@@ -1,0 +1,169 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { EntryList, NOT_OF, RESPELT } from '../../../src/records/rules/entry-list.ts';
+import { ListPacker } from '../../../src/records/rules/list-packer.ts';
+import { readListFile } from '../../../src/tables/list-file.ts';
+import { loadList } from '../../../src/validator/policy/lists.ts';
+import { openRules } from '../../../src/validator/policy/rules.ts';
+import { temporaryDirectory } from '../../node/temporary.ts';
+
+const MATCHES = {
+  hosts: {
+    entries: ['Bad.example', 'bücher.example', '*.evil.example', 'metam-ask.example', '198.51.100.7'],
+    sure: ['BAD.example.', 'bad。example', 'xn--bcher-kva.example', 'a.b.evil.example', '::ffff:198.51.100.7'],
+    doubtful: [
+      'evil.example',
+      'bad.example:8',
+      'https://a.evil.example/a b',
+      'ann@bad.example',
+      'mailto:ann@bad.example',
+      'ssh://BAD.example',
+      'https:\\\\b%61d.example',
+      'https://good.example@bad.example',
+      'https://good.example／@bad.example',
+      'ht\ttp://bad.exam\nple',
+      'http://3325256711/',
+    ],
+    absent: [
+      'metamask.example',
+      'a.bad.example',
+      'https://bad.example@good.example/bad.example',
+      '198.51.100.8',
+      'localhost',
+    ],
+    unknown: [
+      'see bad.example',
+      'Forbidden',
+      12,
+      'good.example/a@bad.example',
+      'a@bad.example,b@good.example',
+      'bad.example,good.example',
+      `${'字'.repeat(2600)}.example`,
+      `https://good.example/${'a'.repeat(9000)}`,
+    ],
+  },
+  urls: {
+    entries: ['https://BAD.example/login', `http://198.51.100.7/${'a'.repeat(500)}`],
+    sure: ['https://bad.example:443/./login', 'https://@bad.example/login', `http://0xC6336407/${'a'.repeat(500)}`],
+    doubtful: ['https://bad.example/login/#', 'https://ann@bad.example.//L%6Fgin#top'],
+    absent: [
+      'https://bad.example/',
+      'http://bad.example/login',
+      'https://bad.example/login?a',
+      'https://b-ad.example/login',
+    ],
+    unknown: ['bad.example/login', 'https://', 'no link'],
+  },
+  addresses: {
+    entries: ['198.51.100.0/24', '2001:db8::1', '10.0.0.5:8443', '010.0.0.1'],
+    sure: ['198.51.100.7', '[2001:DB8:0::1]', '10.0.0.5:8443'],
+    doubtful: [
+      '198.51.100.7.',
+      '0xC6.0x33.0x64.0x7',
+      3325256711,
+      '198.051.100.007',
+      'http://198.51.100.7/',
+      '10.0.0.5',
+      '10.0.0.1',
+      '8.0.0.1',
+    ],
+    absent: ['198.51.101.7', '198.51.101.7:443', 'fe80::1%eth0'],
+    unknown: ['shop.example', '198.51.100.256', '198.0.0.0/8', '192.0.2.1, 198.51.100.7'],
+  },
+  names: {
+    entries: ['m.garcía', 'LÖWE, Jörg', '7-28'],
+    sure: ['7-28'],
+    doubtful: ['M.Garcia', 'Joerg Loewe'],
+    absent: ['Jörg'],
+    unknown: [4711, '???'],
+  },
+  ids: {
+    entries: ['AB CD', '007', '10.0.0.0/8'],
+    sure: ['007'],
+    doubtful: ['ab-cd', 7],
+    absent: ['CD AB', '10.0.0.1'],
+  },
+};
+
+test.each(Object.entries(MATCHES))('a list of %s matches by its type', async (holds, { entries, ...groups }) => {
+  const list = await loadList('blocked', { entries, holds }, [], []);
+  const answers = { sure: true, doubtful: RESPELT, absent: false, unknown: NOT_OF[holds] };
+  for (const [group, values] of Object.entries(groups))
+    for (const value of values) expect(list.has(value), String(value)).toBe(answers[group]);
+});
+
+async function read(holds, content, column) {
+  const file = join(temporaryDirectory(), 'list.txt');
+  writeFileSync(file, content);
+  const packer = new ListPacker(undefined, holds);
+  const notes = await readListFile({ file, column, names: ['link'] }, packer);
+  const { lines } = new EntryList(packer.pack());
+  return { entries: Buffer.from(lines).toString().split('\n').slice(0, -1), notes };
+}
+
+const HOSTS = ['a.example', 'b.example'];
+
+test.each([
+  ['hosts', '\ufeff#Title, date\r\n\r\n"a.example",\r\nb.example\t# why\r\n', HOSTS],
+  ['hosts', '["a.example",\n "b\\u002eexample"]', HOSTS],
+  ['hosts', '[{"site": "a.example"}, {"site": "b.example"}]', HOSTS],
+  ['hosts', 'Hostname\na.example\n#c.example\nb.example', HOSTS],
+  ['hosts', 'a.example\nintranet', ['a.example', 'intranet']],
+  ['hosts', 'sep=;\nsince;link\n2020;a.example\n2021;b.example', HOSTS],
+  ['hosts', '127.0.1.1\tdev-host\nfe80::1%lo0 localhost\n0.0.0.0 0.0.0.0\n0.0.0.0 \t a.example\tb.example#why', HOSTS],
+  ['hosts', '[Adblock Plus 2.0]\n!Title\n||a.example^\n||192.0.2.5^', ['*.a.example', '192.0.2.5']],
+  ['urls', 'http://a.example/1,2;3\nhttp://b.example/#a # why', ['http://a.example/1,2;3', 'http://b.example/#a']],
+  ['urls', '# id,link\n1,http://a.example/\n2,http://b.example/', ['http://a.example/', 'http://b.example/']],
+  ['addresses', '; Title\n192.0.2.0/24 ; R1\n::1#why', ['192.0.2.0/24', '::1']],
+  ['addresses', '192.0.2.5\t12\n192.0.2.6\t3', ['192.0.2.5', '192.0.2.6'], 1],
+  ['names', 'BRINDLE, Tessa\nVALE, Orrin\n"Store # 5"', ['BRINDLE, Tessa', 'Store # 5', 'VALE, Orrin']],
+  ['names', '"A,B"\n"C;D"', ['A,B', 'C;D']],
+  ['ids', '# Orders\n#Order 17\nCH9300762011623852957 # why', ['#Order 17', 'CH9300762011623852957']],
+  ['ids', '[12345678901234567890, "007"]', ['007', '12345678901234567890']],
+])('a list of %s loads %j without a note', async (holds, content, entries, column = undefined) => {
+  expect(await read(holds, content, column)).toEqual({ entries, notes: [] });
+});
+
+test.each([
+  ['hosts', '# Domains\nserver:\nlocal-zone: "a.example." always_null', 2],
+  ['hosts', 'a.example\r\n\r\nhttps://b.example/', 3],
+  ['hosts', '||a.example^\n@@||b.example^', 2],
+  ['hosts', 'a.example##.banner', 1],
+  ['hosts', '192.0.2.5 spam', 1],
+  ['hosts', '[\n"a.example",\n"b example"]', 3],
+  ['hosts', 'domain\nForbidden', 2],
+  ['urls', 'http://a.example/\nhttp://b.example/ 12', 2],
+  ['addresses', '198.51.100.7 12', 1],
+  ['addresses', '198.51.100.7\n198.51.10', 2],
+  ['addresses', '198.51.100.0/33', 1],
+  ['addresses', '# Blocks\n198.51.100.0\t198.51.100.255\t24', 2, 1],
+  ['names', '36,Ann\n37,Bob', 1, 1],
+  ['ids', 'A-1\nA-2 # why', 2],
+])('a list of %s refuses %j at line %i', async (holds, content, line, column = undefined) => {
+  const error = { code: 'CONFIG_LIST', message: expect.stringContaining(`Line ${line} `) };
+  await expect(read(holds, content, column)).rejects.toMatchObject(error);
+});
+
+test.each([
+  ['urls', 'http://a.example/,phishing\nhttp://b.example/,spam', 'column: NAME'],
+  ['hosts', '["a.example", "b.exa', 'JSON'],
+  ['ids', '["a", null]', 'Value 2'],
+  ['ids', '<html>\n<p>', 'web page'],
+  ['hosts', '', 'no entries'],
+  [undefined, '["a.example", "b.example"]', 'holds'],
+])('a list of %s refuses the whole file %j', async (holds, content, advice) => {
+  await expect(read(holds, content)).rejects.toThrow(advice);
+});
+
+test.each([
+  ['link in sites', 'https://a.example/', undefined],
+  ['host(link) in sites', 'https://a.example/', 'approve'],
+  ['!(link in sites)', 'https://b.example/', 'approve'],
+  ['!(link in sites)', 'no host', undefined],
+])('the approving rule %s gives %s the verdict %s', async (when, link, verdict) => {
+  const lists = { sites: { entries: ['a.example'], holds: 'hosts' } };
+  const { rulebook } = await openRules({ lists, rules: { visit: [{ when, verdict: 'approve' }] } });
+  expect(rulebook.judge({ kind: 'visit', data: { link } }).verdict).toBe(verdict);
+  expect(rulebook.lists[0].holds).toBe('hosts');
+});
