@@ -11,6 +11,8 @@ const COMMENT =
   /^\s*(?:#(?:$|[^\p{L}\p{N},;|]|\p{L}[^\s,;|]*[\s.]|[\d.:]+\.\d)|(?:;|!|\/\/)(?:$|\s)|\[Adblock.*\]\s*$)/u;
 /** A name or an id may begin with such a sign, so a blank must follow it. */
 const CLEAR_COMMENT = /^\s*(?:#+|;|!|\/\/)(?:$|\s)/;
+/** `# 18` may be an id. */
+const NUMBERED = /^\s*#\s+\d+\s*$/;
 const SITE_COMMENT = /^\s*(?:[#;!]|\/\/(?:$|\s)|\[Adblock.*\]\s*$)/;
 /** Such a line shows a hosts file: it sends a name to this machine, or to an address that leads nowhere. */
 export const LOCAL_LINE = /^\s*(?:0\.0\.0\.0|127\.0\.[01]\.1|255\.255\.255\.255|::1?)\s+[^\s#,;|]*[a-z]/i;
@@ -93,7 +95,7 @@ export class ListLines {
     if (commentOf(holds).test(line)) {
       if (!this.#isRow(line, reading)) {
         this.hasComments = true;
-        if (shape !== undefined || !CLEAR_COMMENT.test(line)) reading.unclearComments += 1;
+        if (!CLEAR_COMMENT.test(line) || NUMBERED.test(line)) reading.unclearComments += 1;
         return '';
       }
       this.#hasCommentedRow ||= shape === 'table';

@@ -11,11 +11,13 @@ export const JSON_ARRAY = /^\s*\[\s*(?:"|\d+\s*(?:,|\]\s*$))/;
 const JSON_VALUE = /"(?:[^"\\]|\\.)*"|[^\s,[\]]+/g;
 /** The reader of tables takes JSON objects, and refuses web pages. */
 const OBJECTS_OR_MARKUP = /^\s*(?:<|\{\s*"|\[\s*[{\]])/;
+/** Cells in which an export has lost the entry. */
+export const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
 const QUOTED = /^"((?:[^"]|"")*)"$/;
 /** `Doe, Jane` is one cell. */
 const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
 /** Nobody can tell whether these are a part of a name or an id. */
-const UNCLEAR = { names: /\t|\s(?:[#;]|\/\/)\s/, ids: /[,;|\t]|\s(?:#|\/\/)\s/ };
+const UNCLEAR = { names: /\t|, \d+[./-]\d|\s(?:[#;]|\/\/)\s/, ids: /[,;|\t]|\s(?:#|\/\/)\s/ };
 
 /** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
 export function readPlainList(text: string, packer: ListPacker, isHeader: (cell: string) => boolean): boolean {
@@ -23,7 +25,7 @@ export function readPlainList(text: string, packer: ListPacker, isHeader: (cell:
   const isJson = JSON_ARRAY.test(text);
   if (isJson) requireScalars(parseJson(text.trim()) as unknown[]);
   else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader)) return false;
-  const entriesIn = isJson ? jsonEntriesIn : lineReader(holds);
+  const entriesIn = isJson ? jsonEntriesIn : lineReader(holds, isHeader);
   let number = 0;
   for (const line of linesOf(text)) {
     const place = `Line ${++number}`;
@@ -52,33 +54,37 @@ function isTable(text: string, holds: ListType, isHeader: (cell: string) => bool
   const rows = filled.take(SAMPLE_ROWS).map(withoutRemark).toArray();
   const hasHeader = (row: string): boolean =>
     !hostsIn(row) && row.split(DELIMITER).some((cell) => isHeader(cell.replaceAll('"', '').trim()));
-  if (rows.length === 0 || hasHeader(rows[0]!)) return true;
+  if (rows.length === 0 || (hasHeader(rows[0]!) && (rows.length === 1 || DELIMITER.test(rows[0]!)))) return true;
   // A row with several cells is refused as a host or an address, but it could pass as a URL or a name.
   if (holds === 'hosts' || holds === 'addresses') return rows.some((row) => CELLS.test(row) && hasHeader(row));
   return 2 * rows.filter((row) => CELLS.test(row)).length > rows.length + Number(holds === 'urls');
 }
 
-function lineReader(holds: ListType): (line: string, place: string) => string[] {
+function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line: string, place: string) => string[] {
   let isHostsFile = false;
+  let rows = 0;
   return (line, place) => {
-    if (commentOf(holds).test(line)) return [];
-    const cell = holds === 'urls' ? line : line.replace(/[,;]$/, '');
+    if (line === '' || commentOf(holds).test(line)) return [];
+    const cell = line.replace(/[,;]+$/, '');
     const [, quoted] = QUOTED.exec(cell) ?? [];
+    rows += 1;
+    if (rows === 1 && isHeader(quoted ?? cell)) return [];
     if (quoted !== undefined) return [quoted.replaceAll('""', '"')];
-    if (!holdsSites(holds)) {
-      const entry = withoutRemark(cell);
-      if (!UNCLEAR[holds].test(entry)) return [entry];
-      throw new UsageError(
-        'CONFIG_LIST',
-        `${place} has a remark or a second cell: remove it, or put the whole entry in quotes.`,
-      );
-    }
+    if (!holdsSites(holds)) return [wholeEntry(withoutRemark(cell), UNCLEAR[holds], place)];
     isHostsFile ||= LOCAL_LINE.test(line);
     const hosts = holds === 'hosts' ? hostsIn(line) : undefined;
     if (hosts !== undefined && (isHostsFile || hosts.length > 0)) return hosts;
     const entry = cell.split(holds === 'addresses' ? /#|\s;/ : /\s[#;]/, 1)[0]!.trim();
+    // A final comma may belong to the URL or to the file.
+    if (holds === 'urls' && entry === cell && cell !== line && cell !== '') return [cell, line];
     const [, blocked] = BLOCKED_HOST.exec(entry) ?? [];
     if (blocked === undefined) return [entry];
     return [ipRangeOf(blocked) ? blocked : `*.${blocked}`];
   };
+}
+
+function wholeEntry(entry: string, unclear: RegExp, place: string): string {
+  if (entry === '' || !(unclear.test(entry) || LOST.test(entry))) return entry;
+  const message = `${place} has a remark, a second cell or a spreadsheet's error: correct it, or put the whole entry in quotes.`;
+  throw new UsageError('CONFIG_LIST', message);
 }

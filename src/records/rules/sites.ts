@@ -24,7 +24,11 @@ const LABELS = /^[\w-]+(?:\.[\w-]+)*$/;
 const ADDRESS = /^\[|^[\d.]+$/;
 const MAPPED = /^\[::ffff:(\w+):(\w+)\]$/;
 /** Without a scheme, `/a.example` is a path, and `a.example/b@c.example` is both a link and a mail address. */
-const TWO_READINGS = /^(?:\/[^/]|[^/\\?#:@,;]*[/\\?#:@,;].*@)/;
+const TWO_READINGS = /^(?:\/[^/]|[^/\\?#:@,;]*[/\\?#:@,;].*@[^/@]*[.。[])/;
+/** Other programs end a link at a line break or before a second link. A script goes to no host, and a mail may have further recipients. */
+const MORE_THAN_A_LINK = /[\t\n\r]|^\S+ .*:\/\/|^(?:(?:java|vb)script:|data:|mailto:.*\?)/i;
+/** Browsers read 010.0.0.1 as octal, and other programs as decimal. */
+const OCTAL = /(?:^|[/@.])0+(?:[89]|[1-9]\d)/;
 
 /** Undefined for a text that has no host, or is too long. */
 export function siteOf(text: string): Site | undefined {
@@ -32,6 +36,17 @@ export function siteOf(text: string): Site | undefined {
   if (text.length <= MAX_HOST_LENGTH && PLAIN_HOST.test(text))
     return { host: text, isAddress: false, hasScheme: false, isClear: true, url: undefined };
   if (text.length > MAX_HOST_LENGTH + 1 && ALONE.test(text.slice(0, MAX_HOST_LENGTH + 2))) return undefined;
+  const site = browsed(text);
+  return site && MORE_THAN_A_LINK.test(text) ? { ...site, isClear: false } : site;
+}
+
+/** True for a URL whose host is not read, although a browser may find a short one in it. */
+export function hasPaddedHost(text: string): boolean {
+  const [scheme] = SCHEME.exec(text) ?? [];
+  return scheme !== undefined && AUTHORITY.exec(text.slice(scheme.length))![0].length > MAX_HOST_LENGTH;
+}
+
+function browsed(text: string): Site | undefined {
   const joined = text.replaceAll('\t', '').replaceAll('\n', '').replaceAll('\r', '');
   const [scheme, special] = SCHEME.exec(joined) ?? [];
   if (scheme === undefined) return /\s/.test(text) ? undefined : withoutScheme(text);
@@ -68,7 +83,9 @@ function parsed(scheme: string, rest: string): Site | undefined {
   const { hostname } = high === undefined ? url : new URL(`http://0x${high}${low.padStart(4, '0')}`);
   const host = hostname.endsWith('.') ? hostname.replace(/(?<!\.)\.+$/, '') : hostname;
   const isAddress = ADDRESS.test(host);
-  return { host, isAddress, hasScheme: true, isClear: isAddress || LABELS.test(host), url };
+  // Only browsers end a host at a backslash.
+  const isClear = rest[authority.length] !== '\\' && (isAddress ? !OCTAL.test(authority) : LABELS.test(host));
+  return { host, isAddress, hasScheme: true, isClear, url };
 }
 
 /** A form that joins the spellings for which many servers give one page. It has no fragment, and only a mail address keeps its user. */
@@ -83,8 +100,7 @@ export function pageOf({ host, hasScheme, url }: Site): string {
 /** The function `host` of conditions. Throws if the text has no clear host. */
 export function standardHost(text: string): string {
   const site = siteOf(text.trim());
-  if (!site?.isClear) throw new Error('it has no host');
-  // Browsers read 010.0.0.1 as octal, and other programs as decimal.
+  if (!site?.isClear) throw new Error('it has no clear host');
   const decimal = site.isAddress ? ipRangeOf(text.trim()) : undefined;
   if (decimal && decimal.last !== ipRangeOf(site.host)?.first) throw new Error('it stands for several addresses');
   return site.host;

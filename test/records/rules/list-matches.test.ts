@@ -268,7 +268,7 @@ test('an entry with # is no comment, and a line keeps its number below comments'
   expect((await listOf(fileOf('# Nothing is listed today.\n'))).size).toBe(0);
 });
 
-test('a list of ids says how many lines it took as comments below its title', async () => {
+test('a list of ids says how many lines it took as comments although they may be entries', async () => {
   const notes = [];
   await listOf(fileOf('# Orders\n#Order 17\nA-1\n# 18\n'), notes);
   expect(notes).toEqual([expect.stringContaining('count as comments (2 in all)')]);

@@ -31,10 +31,17 @@ const MATCHES = {
       'https://bad.example@good.example/bad.example',
       '198.51.100.8',
       'localhost',
+      'good.example/@bob',
+      'https://good.example/a b.pdf',
     ],
     unknown: [
       'see bad.example',
       'Forbidden',
+      'https://good.example/ https://bad.example/',
+      'https://bad.example\nhi',
+      'https://good.example\\@bad.example/',
+      'javascript://good.example/%0aalert(1)',
+      'mailto:a@good.example?cc=b%40bad.example',
       12,
       'good.example/a@bad.example',
       'a@bad.example,b@good.example',
@@ -44,9 +51,18 @@ const MATCHES = {
     ],
   },
   urls: {
-    entries: ['https://BAD.example/login', `http://198.51.100.7/${'a'.repeat(500)}`],
-    sure: ['https://bad.example:443/./login', 'https://@bad.example/login', `http://0xC6336407/${'a'.repeat(500)}`],
-    doubtful: ['https://bad.example/login/#', 'https://ann@bad.example.//L%6Fgin#top'],
+    entries: ['https://BAD.example/login', 'https://bad.example/（1）', `http://198.51.100.7/${'a'.repeat(500)}`],
+    sure: [
+      'https://bad.example/%EF%BC%881%EF%BC%89',
+      'https://bad.example:443/./login',
+      'https://@bad.example/login',
+      `http://0xC6336407/${'a'.repeat(500)}`,
+    ],
+    doubtful: [
+      'https://bad.example／@other.example/../login',
+      'https://bad.example/login/#',
+      'https://ann@bad.example.//L%6Fgin#top',
+    ],
     absent: [
       'https://bad.example/',
       'http://bad.example/login',
@@ -69,7 +85,7 @@ const MATCHES = {
       '8.0.0.1',
     ],
     absent: ['198.51.101.7', '198.51.101.7:443', 'fe80::1%eth0'],
-    unknown: ['shop.example', '198.51.100.256', '198.0.0.0/8', '192.0.2.1, 198.51.100.7'],
+    unknown: ['198.051.100.007.', 'shop.example', '198.51.100.256', '198.0.0.0/8', '192.0.2.1, 198.51.100.7'],
   },
   names: {
     entries: ['m.garcía', 'LÖWE, Jörg', '7-28'],
@@ -118,6 +134,9 @@ test.each([
   ['addresses', '; Title\n192.0.2.0/24 ; R1\n::1#why', ['192.0.2.0/24', '::1']],
   ['addresses', '192.0.2.5\t12\n192.0.2.6\t3', ['192.0.2.5', '192.0.2.6'], 1],
   ['names', 'BRINDLE, Tessa\nVALE, Orrin\n"Store # 5"', ['BRINDLE, Tessa', 'Store # 5', 'VALE, Orrin']],
+  ['urls', 'http://a.example/,', ['http://a.example/', 'http://a.example/,']],
+  ['names', 'name\nDoe, Jane\nRoe, Rick', ['Doe, Jane', 'Roe, Rick']],
+  [undefined, '# Title\nT-11\n# More\nT-27', ['T-11', 'T-27']],
   ['names', '"A,B"\n"C;D"', ['A,B', 'C;D']],
   ['ids', '# Orders\n#Order 17\nCH9300762011623852957 # why', ['#Order 17', 'CH9300762011623852957']],
   ['ids', '[12345678901234567890, "007"]', ['007', '12345678901234567890']],
@@ -140,6 +159,12 @@ test.each([
   ['addresses', '# Blocks\n198.51.100.0\t198.51.100.255\t24', 2, 1],
   ['names', '36,Ann\n37,Bob', 1, 1],
   ['ids', 'A-1\nA-2 # why', 2],
+  ['ids', 'id\nA-1 # why', 2],
+  ['ids', 'id\nA-1\n#N/A', 3],
+  ['names', 'Jane Doe, 1970-01-01', 1],
+  ['urls', 'https://a.example/*', 1],
+  ['urls', 'hxxps://a.example/', 1],
+  ['addresses', 'start,end\n198.51.100.0,198.51.100.255', 2, 'start'],
 ])('a list of %s refuses %j at line %i', async (holds, content, line, column = undefined) => {
   const error = { code: 'CONFIG_LIST', message: expect.stringContaining(`Line ${line} `) };
   await expect(read(holds, content, column)).rejects.toMatchObject(error);
@@ -167,3 +192,11 @@ test.each([
   expect(rulebook.judge({ kind: 'visit', data: { link } }).verdict).toBe(verdict);
   expect(rulebook.lists[0].holds).toBe('hosts');
 });
+
+test.each([`https://a.example:${'0'.repeat(300)}443/`, `https://a${'%C2%AD'.repeat(99)}.example/`])(
+  'padding %# does not get a URL past a list without holds',
+  async (url) => {
+    const list = await loadList('blocked', ['a.example'], [], []);
+    expect(list.has(url)).toBe(NOT_OF.hosts);
+  },
+);
