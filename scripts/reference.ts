@@ -274,7 +274,7 @@ function settingsPage(): string {
 
 \`pq start\` and \`pq node\` read the setting \`apiTokenFile\` from the flag \`--api-token-file\`, else from the variable \`PQ_API_TOKEN_FILE\`, else from
 \`config.yaml\` in \`--home\`. For a list, repeat the flag, or put commas into the variable. A flag or variable takes a nested value as YAML on one line.
-\`startNode\` takes each setting as an option, except the table of \`learn\`: a program calls \`addTrainingData\` instead.
+\`startNode\` takes each setting as an option, except the table of \`learn\`: a program calls \`addTrainingData\` instead. Its option \`api\` is a port, or \`{ host, port }\`.
 
 | setting | example | purpose |
 |---|---|---|

@@ -8,7 +8,7 @@ import { PqError } from '../../errors.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import type { Agent } from '../agent.ts';
 import type { OwnNode } from '../own-node.ts';
-import type { Application, ApplicationState } from './application.ts';
+import type { Application, ApplicationBlock, ApplicationState } from './application.ts';
 import * as blocks from './block-reader.ts';
 import { MAX_HASH_LENGTH, sharedAttemptOf, stateKindOf, stateRecordOf } from './state-record.ts';
 
@@ -27,7 +27,7 @@ export interface ReplicaOptions {
   readonly application: Application;
   /** Milliseconds until a block is made without records. At most half of the time for which records are kept. Default: an hour. */
   readonly idleMs?: number;
-  /** It is called once for a hash that no quorum has confirmed for 15 seconds. Default: `console.warn`. */
+  /** It is called once if a block's execution, or the confirmation of its hash, takes 15 seconds. Default: `console.warn`. */
   readonly onWarning?: (message: string) => void;
 }
 
@@ -115,8 +115,18 @@ export class Replica {
       for (const check of this.#waiting) check();
       const { rows, through } = await blocks.blockBetween(source, own.through, end);
       const records = rows.map((row) => ({ id: row.id, ...(row.key && { key: row.key }), data: blocks.dataOf(row) }));
-      const hash = await application.execute({ height: own.height + 1, timeMs: end.decidedMs, records });
+      const hash = await this.#execute({ height: own.height + 1, timeMs: end.decidedMs, records });
       proposing = this.#enter(source, { height: own.height + 1, hash, through }, rows.length > 0 ? 0 : idleMs);
+    }
+  }
+
+  async #execute(block: ApplicationBlock): Promise<string> {
+    const { application, onWarning } = this.#options;
+    const timer = setTimeout(onWarning, WARN_AFTER_MS, `The application is still executing block ${block.height}.`);
+    try {
+      return await application.execute(block);
+    } finally {
+      clearTimeout(timer);
     }
   }
 

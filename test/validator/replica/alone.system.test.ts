@@ -171,3 +171,10 @@ test.each([
   member.run();
   expect(await member.ended).toMatchObject({ code: 'APP_HISTORY', cause: { code } });
 });
+
+test('a replica warns of an execution that does not end', async () => {
+  const { promise, resolve } = Promise.withResolvers();
+  const { warnings } = await alone({ application: { ...journal(), execute: () => promise } });
+  onTestFinished(() => resolve('hash'));
+  await expect.poll(() => warnings, WAIT).toContainEqual(expect.stringContaining('still executing block 1'));
+});
