@@ -58,9 +58,17 @@ export function likelyCardPathsOf(file: string): string[] {
 /** An ONNX model also takes `model.json`, unless that is the card of a `model.onnx` beside it. */
 export function onnxCardPathsOf(file: string): string[] {
   const folder = dirname(file);
-  return [...cardPathsOf(file), ...(existsSync(join(folder, 'model.onnx')) ? [] : [join(folder, 'model.json')])];
+  const general = existsSync(join(folder, 'model.onnx')) ? [] : [join(folder, 'model.json')];
+  return [...cardPathsOf(file), ...general, ...pathsAbove(file, '.json')];
 }
 
 export function samplePathOf(file: string): string {
-  return `${file}.sample.csv`;
+  const beside = `${file}.sample.csv`;
+  return [beside, ...pathsAbove(file, '.sample.csv')].find(existsSync) ?? beside;
+}
+
+/** A graph in `onnx/` also finds its card and its sample one folder up, unless these belong to a graph there. */
+function pathsAbove(file: string, ending: string): string[] {
+  const above = join(dirname(file), '..', basename(file));
+  return basename(dirname(resolve(file))) === 'onnx' && !existsSync(above) ? [above + ending] : [];
 }

@@ -25,8 +25,9 @@ export const AUDIT_REMARK = '_audit';
 export function uncomparedNotes(models: readonly Pick<Model, 'name' | 'sample' | 'source'>[]): string[] {
   return models
     .filter(({ sample, source }) => sample === null && source?.card?.facts[AUDIT_REMARK] === undefined)
-    .map(
-      ({ name }) =>
-        `${name} was never compared with Python's scores, because it has no sample: photon_quasar.save_model writes one.`,
-    );
+    .map(({ name, source }) => {
+      const advice =
+        source?.card?.input === 'tokens/1' ? 'docs/models.md shows one' : 'photon_quasar.save_model writes one';
+      return `${name} was never compared with Python's scores, because it has no sample: ${advice}.`;
+    });
 }

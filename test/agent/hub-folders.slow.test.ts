@@ -6,6 +6,7 @@ import { openModel } from '../../src/agent/model-file.ts';
 import { modelKeyOf } from '../../src/agent/model-source.ts';
 import { node, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { tryModels } from '../../src/agent/trial.ts';
+import { members, writeLayout } from '../../src/cli/devnet/testnet-layout.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
 import { carryNamedFiles } from '../../src/cli/operator/named-files.ts';
 import { readingOf } from '../../src/cli/propose/readings.ts';
@@ -190,4 +191,36 @@ test.each([
     reject: ['NEGATIVE', ...labels],
   });
   expect(stderr.mock.calls.join()).toContain(summary);
+});
+
+test('the names for another model take no harmful class away', async () => {
+  const models = [hubFolder(['spam', 'phishing', 'ok']), hubFolder(LABELS, SEVERAL)];
+  const model = await openModel(models[0], loadingOf({ models, reject: ['spam', 'threat'] }));
+  expect(model.rejected).toEqual([0, 1]);
+});
+
+test('a graph in onnx/ finds its card and its sample at the top of the folder', async () => {
+  const folder = hubFolder(['spam', 'ham']);
+  writeFileSync(join(folder, 'model.onnx.json'), JSON.stringify({ parameters: { field: 'body' } }));
+  expect(await scoreOf(await openModel(folder), 'w0', 'body')).toBeCloseTo(sigmoid(9), 6);
+  writeFileSync(join(folder, 'model.onnx.sample.csv'), 'body,python_p\nw0,0.1');
+  await expect(openModel(folder)).rejects.toMatchObject({ code: 'MODEL_SAMPLE' });
+});
+
+test('only a model with a whole card loads beside a config.json that cannot be read', async () => {
+  const folder = hubFolder(['spam', 'ham']);
+  writeFileSync(join(folder, 'config.json'), '{"limit": Infinity}');
+  await expect(openModel(folder)).rejects.toThrow('config.json');
+  writeCard(folder, { parameters: { maxTokens: 8 }, output: { rejectClasses: [0], scale: 'logits' } });
+  expect(await scoreOf(await openModel(folder), 'w0')).toBeCloseTo(sigmoid(9), 6);
+});
+
+test('a test network with a folder runs without the shipped models', () => {
+  const folder = hubFolder(['spam', 'ham']);
+  const before = process.cwd();
+  process.chdir(folder);
+  onTestFinished(() => process.chdir(before));
+  mkdirSync('.pq/testnet', { recursive: true });
+  writeLayout({ ports: [5001], models: [folder] });
+  expect(members()[0].launch.models).toEqual(['none', folder]);
 });

@@ -113,7 +113,10 @@ describe('a word that the tokenizer would lose', () => {
   const flag = (code) => `🏴${tagged(`${code}\x7f`)}`;
 
   test.each([
-    ['reject', ['password😀', '👩🏽‍💻password❤️', 'password🇨🇭', 'your\u2800password', '𝐩𝐚𝐬𝐬𝐰𝐨𝐫𝐝']],
+    [
+      'reject',
+      ['password😀', 'password⑳', 'Ꮚpassword٣', '👩🏽‍💻password❤️', 'password🇨🇭', 'your\u2800password', '𝐩𝐚𝐬𝐬𝐰𝐨𝐫𝐝'],
+    ],
     ['approve', ['hello🎉hello🎉', '🇬🇧🇨🇭'.repeat(5), `hello${flag('gbsct')}`]],
     ['abstain', [tagged('password'), '🇵🇦🇸🇸🇼🇴🇷🇩🇸', flag('passwo') + flag('rd'), '😀\u{e0160}\u{e0151}']],
   ])('gives the verdict %s in %j', async (verdict, words) => {

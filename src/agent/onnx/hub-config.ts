@@ -98,7 +98,9 @@ function chosenColumns(file: string, config: HubConfig, { outputs }: GraphFacts,
     throw new PqError('MODEL_OUTPUT', message, { outputs });
   }
   const named = namedColumns({ config }, options);
-  const columns = named.length > 0 ? named : harmfulColumns(names);
+  // Names that were written for another model must not make this one approve a harmful class.
+  const isOwn = named.length > 0 && namesIn(options.reject, names).every((name) => names.includes(name));
+  const columns = isOwn ? named : [...new Set([...harmfulColumns(names), ...named])];
   if (columns.length > 0) return columns;
   if (options.isForFields) return [0];
   const message = `Name the classes of ${file} that mean "reject", with --reject or the setting reject. Its classes are: ${listed(names)}.`;

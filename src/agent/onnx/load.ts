@@ -80,7 +80,7 @@ export async function loadOnnx(path: string, options: LoadOptions = {}): Promise
   const isText = written?.input === undefined ? takesTokens(graph.inputs) : written.input === TOKENS;
   const files = isText ? await readTokenizer(written?.parameters, folder) : null;
   // A card may state a hash that covers only the files so far, as earlier releases computed it.
-  const config = isText && written?.sha256 !== folder.sha256 ? await readConfig(folder) : null;
+  const config = isText && written?.sha256 !== folder.sha256 ? await configFor(written, folder) : null;
   const tokenizer = files && { ...files, maxTokens: files.maxTokens ?? config?.maxTokens ?? null };
   const facts = { ...graph, config };
   const card = isText ? completedCard(file, written, facts, options) : written;
@@ -103,6 +103,12 @@ export async function loadOnnx(path: string, options: LoadOptions = {}): Promise
     tokenizer,
     warnings,
   };
+}
+
+/** A card that states its columns and its scale does not depend on a `config.json` that cannot be read. */
+function configFor(card: Card | null, folder: ModelFolder): ReturnType<typeof readConfig> {
+  const isWhole = card?.output?.scale !== undefined && card.output.rejectClasses?.every(Number.isInteger);
+  return readConfig(folder).catch((error: unknown) => (isWhole ? null : Promise.reject(error)));
 }
 
 function noSingleModel(folder: string): PqError {
