@@ -59,16 +59,16 @@ export function likelyCardPathsOf(file: string): string[] {
 export function onnxCardPathsOf(file: string): string[] {
   const folder = dirname(file);
   const general = existsSync(join(folder, 'model.onnx')) ? [] : [join(folder, 'model.json')];
-  return [...cardPathsOf(file), ...general, ...pathsAbove(file, '.json')];
+  return [...cardPathsOf(file), ...general, ...placesAbove(file).flatMap(cardPathsOf)];
 }
 
 export function samplePathOf(file: string): string {
   const beside = `${file}.sample.csv`;
-  return [beside, ...pathsAbove(file, '.sample.csv')].find(existsSync) ?? beside;
+  return [beside, ...placesAbove(file).map((above) => `${above}.sample.csv`)].find(existsSync) ?? beside;
 }
 
 /** A graph in `onnx/` also finds its card and its sample one folder up, unless these belong to a graph there. */
-function pathsAbove(file: string, ending: string): string[] {
+function placesAbove(file: string): string[] {
   const above = join(dirname(file), '..', basename(file));
-  return basename(dirname(resolve(file))) === 'onnx' && !existsSync(above) ? [above + ending] : [];
+  return basename(dirname(resolve(file))) === 'onnx' && !existsSync(above) ? [above] : [];
 }

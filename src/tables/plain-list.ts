@@ -17,11 +17,18 @@ const QUOTED = /^"((?:[^"]|"")*)"$/;
 /** `Doe, Jane` is one cell. */
 const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
 /** Nobody can tell whether these are a part of a name or an id. */
-const UNCLEAR = { names: /\t|, \d+[./-]\d|\s(?:[#;]|\/\/)\s/, ids: /[,;|\t]|\s(?:#|\/\/)\s/ };
+const UNCLEAR = { names: /\t|, \d.*\d{2}$|\s(?:[#;]|\/\/)\s/, ids: /[,;\t]|\s#[\sa-z]|\s\/\/\s/ };
 
 /** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
-export function readPlainList(text: string, packer: ListPacker, isHeader: (cell: string) => boolean): boolean {
+export function readPlainList(
+  text: string,
+  packer: ListPacker,
+  isUsual: (cell: string) => boolean,
+  column?: string,
+): boolean {
   const holds = packer.holds!;
+  const isHeader = column === undefined ? isUsual : (cell: string): boolean => cell === column;
+  if (column !== undefined && rowsOf(text, holds).next().value !== column) return false;
   const isJson = JSON_ARRAY.test(text);
   if (isJson) requireScalars(parseJson(text.trim()) as unknown[]);
   else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader)) return false;
@@ -39,6 +46,10 @@ function linesOf(text: string): IteratorObject<string> {
   return text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g).map(([, line]) => line!.trim());
 }
 
+function rowsOf(text: string, holds: ListType): IteratorObject<string> {
+  return linesOf(text).filter((line) => line !== '' && !commentOf(holds).test(line));
+}
+
 function requireScalars(values: readonly unknown[]): void {
   const wrong = values.findIndex((value) => typeof value !== 'string' && !Number.isInteger(value));
   if (wrong >= 0) throw new UsageError('CONFIG_LIST', `Value ${wrong + 1} of its array is no text.`);
@@ -50,8 +61,7 @@ function jsonEntriesIn(line: string): unknown[] {
 }
 
 function isTable(text: string, holds: ListType, isHeader: (cell: string) => boolean): boolean {
-  const filled = linesOf(text).filter((line) => line !== '' && !commentOf(holds).test(line));
-  const rows = filled.take(SAMPLE_ROWS).map(withoutRemark).toArray();
+  const rows = rowsOf(text, holds).take(SAMPLE_ROWS).map(withoutRemark).toArray();
   const hasHeader = (row: string): boolean =>
     !hostsIn(row) && row.split(DELIMITER).some((cell) => isHeader(cell.replaceAll('"', '').trim()));
   if (rows.length === 0 || (hasHeader(rows[0]!) && (rows.length === 1 || DELIMITER.test(rows[0]!)))) return true;
@@ -62,14 +72,17 @@ function isTable(text: string, holds: ListType, isHeader: (cell: string) => bool
 
 function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line: string, place: string) => string[] {
   let isHostsFile = false;
-  let rows = 0;
+  let hasHeader: boolean | undefined;
   return (line, place) => {
     if (line === '' || commentOf(holds).test(line)) return [];
     const cell = line.replace(/[,;]+$/, '');
     const [, quoted] = QUOTED.exec(cell) ?? [];
-    rows += 1;
-    if (rows === 1 && isHeader(quoted ?? cell)) return [];
+    const isFirst = hasHeader === undefined;
+    hasHeader ??= isHeader(quoted ?? cell);
+    if (isFirst && hasHeader) return [];
     if (quoted !== undefined) return [quoted.replaceAll('""', '"')];
+    // A header shows that the file is CSV, in which a comma begins another cell.
+    if (hasHeader) wholeEntry(cell, /,\S/, place);
     if (!holdsSites(holds)) return [wholeEntry(withoutRemark(cell), UNCLEAR[holds], place)];
     isHostsFile ||= LOCAL_LINE.test(line);
     const hosts = holds === 'hosts' ? hostsIn(line) : undefined;

@@ -25,8 +25,9 @@ const ADDRESS = /^\[|^[\d.]+$/;
 const MAPPED = /^\[::ffff:(\w+):(\w+)\]$/;
 /** Without a scheme, `/a.example` is a path, and `a.example/b@c.example` is both a link and a mail address. */
 const TWO_READINGS = /^(?:\/[^/]|[^/\\?#:@,;]*[/\\?#:@,;].*@[^/@]*[.。[])/;
-/** Other programs end a link at a line break or before a second link. A script goes to no host, and a mail may have further recipients. */
-const MORE_THAN_A_LINK = /[\t\n\r]|^\S+ .*:\/\/|^(?:(?:java|vb)script:|data:|mailto:.*\?)/i;
+/** A script goes to no host, and a mail may have further recipients. */
+const NO_SINGLE_HOST = /^(?:(?:java|vb)script:|data:|mailto:.*\?)/i;
+const SECOND_LINK = /[\s,;]\S{1,12}:\/\//;
 /** Browsers read 010.0.0.1 as octal, and other programs as decimal. */
 const OCTAL = /(?:^|[/@.])0+(?:[89]|[1-9]\d)/;
 
@@ -36,18 +37,23 @@ export function siteOf(text: string): Site | undefined {
   if (text.length <= MAX_HOST_LENGTH && PLAIN_HOST.test(text))
     return { host: text, isAddress: false, hasScheme: false, isClear: true, url: undefined };
   if (text.length > MAX_HOST_LENGTH + 1 && ALONE.test(text.slice(0, MAX_HOST_LENGTH + 2))) return undefined;
-  const site = browsed(text);
-  return site && MORE_THAN_A_LINK.test(text) ? { ...site, isClear: false } : site;
+  const joined = text.replaceAll('\t', '').replaceAll('\n', '').replaceAll('\r', '');
+  const site = browsed(text, joined);
+  if (!site?.isClear) return site;
+  // Other programs end a link at a line break, or before a second link.
+  const hasSecond = text.includes('://', site.hasScheme ? text.indexOf(':') + 1 : 0) && SECOND_LINK.test(text);
+  return joined !== text || hasSecond || NO_SINGLE_HOST.test(text) ? { ...site, isClear: false } : site;
 }
 
 /** True for a URL whose host is not read, although a browser may find a short one in it. */
 export function hasPaddedHost(text: string): boolean {
-  const [scheme] = SCHEME.exec(text) ?? [];
-  return scheme !== undefined && AUTHORITY.exec(text.slice(scheme.length))![0].length > MAX_HOST_LENGTH;
+  const [start] = /^(?:https?|wss?|ftp):|^\/\//i.exec(text) ?? [];
+  if (start === undefined) return false;
+  return AUTHORITY.exec(text.slice(start.length, 2 * MAX_HOST_LENGTH))![0].length > MAX_HOST_LENGTH;
 }
 
-function browsed(text: string): Site | undefined {
-  const joined = text.replaceAll('\t', '').replaceAll('\n', '').replaceAll('\r', '');
+/** `joined`: the text without tabs and line breaks, which browsers leave out. */
+function browsed(text: string, joined: string): Site | undefined {
   const [scheme, special] = SCHEME.exec(joined) ?? [];
   if (scheme === undefined) return /\s/.test(text) ? undefined : withoutScheme(text);
   const site = parsed(scheme, joined.slice(scheme.length));

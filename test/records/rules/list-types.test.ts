@@ -37,6 +37,7 @@ const MATCHES = {
     unknown: [
       'see bad.example',
       'Forbidden',
+      'https://good.example/,https://bad.example/',
       'https://good.example/ https://bad.example/',
       'https://bad.example\nhi',
       'https://good.example\\@bad.example/',
@@ -136,6 +137,8 @@ test.each([
   ['names', 'BRINDLE, Tessa\nVALE, Orrin\n"Store # 5"', ['BRINDLE, Tessa', 'Store # 5', 'VALE, Orrin']],
   ['urls', 'http://a.example/,', ['http://a.example/', 'http://a.example/,']],
   ['names', 'name\nDoe, Jane\nRoe, Rick', ['Doe, Jane', 'Roe, Rick']],
+  ['names', 'name\nDoe, Jane', ['Doe, Jane'], 'name'],
+  ['ids', 'id\nA-1\nauth|1\nA-2', ['A-1', 'A-2', 'auth|1']],
   [undefined, '# Title\nT-11\n# More\nT-27', ['T-11', 'T-27']],
   ['names', '"A,B"\n"C;D"', ['A,B', 'C;D']],
   ['ids', '# Orders\n#Order 17\nCH9300762011623852957 # why', ['#Order 17', 'CH9300762011623852957']],
@@ -162,6 +165,11 @@ test.each([
   ['ids', 'id\nA-1 # why', 2],
   ['ids', 'id\nA-1\n#N/A', 3],
   ['names', 'Jane Doe, 1970-01-01', 1],
+  ['names', 'Jane Doe, 1 Jan 1970', 1],
+  ['names', 'name\nRick Roe\nJane Doe,US\nA B', 3],
+  ['urls', 'url\nhttps://a.example/,spam\nhttps://b.example/,spam', 2],
+  ['ids', 'id\nA-1 #why', 2, 'id'],
+  ['addresses', 'from,to\n10.0.1.1,10.0.1.1\n10.0.0.1,10.0.0.9', 3, 'from'],
   ['urls', 'https://a.example/*', 1],
   ['urls', 'hxxps://a.example/', 1],
   ['addresses', 'start,end\n198.51.100.0,198.51.100.255', 2, 'start'],
@@ -200,3 +208,8 @@ test.each([`https://a.example:${'0'.repeat(300)}443/`, `https://a${'%C2%AD'.repe
     expect(list.has(url)).toBe(NOT_OF.hosts);
   },
 );
+
+test('a final dot does not get a padded address past a list without holds', async () => {
+  const list = await loadList('blocked', ['1.10.16.0/20'], [], []);
+  expect(list.has('001.010.016.005.')).toBe(RESPELT);
+});
