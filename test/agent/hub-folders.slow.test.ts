@@ -183,7 +183,8 @@ test.each([
 ])('pq model score tells classes from the labels of %j', async (table, labels, summary) => {
   const folder = hubFolder(['NEGATIVE', 'POSITIVE']);
   writeFileSync(join(folder, 'texts.csv'), table);
-  const [stderr] = [process.stderr, process.stdout].map((stream) => vi.spyOn(stream, 'write').mockReturnValue(true));
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => void vi.restoreAllMocks());
   await scoreRecords(folder, join(folder, 'texts.csv'), {
     allowOperator: [],

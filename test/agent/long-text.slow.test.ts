@@ -128,7 +128,8 @@ describe('a word that the tokenizer would lose', () => {
     const file = textModel();
     const sample = `${file}.sample.csv`;
     writeFileSync(sample, `text,python_p\nhello password😀,${sigmoid(-1)}\n`);
-    const [stdout] = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, 'write').mockReturnValue(true));
+    const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     onTestFinished(() => void vi.restoreAllMocks());
     expect(await scoreRecords(file, sample, { allowOperator: [], label: 'label', expect: 'python_p' })).toBe(0);
     expect(stdout.mock.calls.join()).toContain('REJECT');
