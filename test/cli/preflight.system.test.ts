@@ -51,6 +51,7 @@ const wrongSettings = (port: number, api: number) => [
   { reportAnyMember: 'perhaps' },
   { maxProposalsPerSec: 0 },
   { models: ['home:loan.json', 'home:loan.json'] },
+  { reject: ['threat'] },
   { shadowModels: Array(5).fill('home:loan.json') },
   { schemas: { loan: 'home:other.schema.json' } },
   { masks: { 'masked.loan': { open: ['amount'], secret: 'home:junk' } } },
