@@ -6,6 +6,7 @@ import { DEFAULT_TIMEOUT_MS } from '../../client/http/decisions.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import { PqError } from '../../errors.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
+import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
 import type { Agent } from '../agent.ts';
 import type { OwnNode } from '../own-node.ts';
 import type { Application, ApplicationBlock, ApplicationState } from './application.ts';
@@ -25,6 +26,8 @@ export interface ReplicaOptions {
   /** The kind of the application's records: at most 26 characters, and not masked. */
   readonly kind: string;
   readonly application: Application;
+  /** The application begins after this cursor, and gets no earlier record. All members give the same one at every start. Default: `'0'`, for all records. */
+  readonly after?: string;
   /** Milliseconds until a block is made without records. At most half of the time for which records are kept. Default: an hour. */
   readonly idleMs?: number;
   /** It is called once if a block's execution, or the confirmation of its hash, takes 15 seconds. Default: `console.warn`. */
@@ -41,8 +44,10 @@ export class Replica {
   #own: ApplicationState | undefined;
   #certified: ApplicationState | undefined;
 
-  /** Throws `APP_INVALID`. */
-  constructor({ agent, kind, application, idleMs = DEFAULT_IDLE_MS, onWarning = console.warn }: ReplicaOptions) {
+  /** Throws `APP_INVALID` and `CURSOR_INVALID`. */
+  constructor(options: ReplicaOptions) {
+    const { agent, kind, application, after = BEGINNING, idleMs = DEFAULT_IDLE_MS, onWarning = console.warn } = options;
+    parseCursor(after);
     if (typeof kind !== 'string' || !RECORD_KIND_NAME.test(stateKindOf(kind)) || `${kind}.`.startsWith(MASKED_PREFIX))
       refuse('Give a replica a kind of at most 26 characters that is not masked, such as transfer.');
     if (![application?.info, application?.execute, onWarning].every((each) => typeof each === 'function'))
@@ -50,7 +55,7 @@ export class Replica {
     if (!(Number.isFinite(idleMs) && idleMs > 0)) refuse('Give idleMs as a positive number of milliseconds.');
     if (agent?.started !== null || agent.readers.policy.reserved?.has(stateKindOf(kind)))
       refuse(`Give the replica an agent whose node has not started, and that has no other replica of ${kind}.`);
-    this.#options = { agent, kind, application, idleMs: Math.min(idleMs, MAX_TIMER_MS), onWarning };
+    this.#options = { agent, kind, application, after, idleMs: Math.min(idleMs, MAX_TIMER_MS), onWarning };
     agent.reserveKind(stateKindOf(kind), this.#judge);
   }
 
@@ -69,8 +74,10 @@ export class Replica {
    * 30 000. Throws `APP_BEHIND` after that time, `APP_INVALID`, `NODE_STOPPED`, and the error of {@link run}.
    */
   async executed(outcome: Outcome, { timeout = DEFAULT_TIMEOUT_MS } = {}): Promise<ApplicationState> {
-    if (!outcome?.accepted || outcome.kind !== this.#options.kind || outcome.cursor === undefined)
-      refuse(`Only accepted records of ${this.#options.kind} are executed: test the outcome first.`);
+    if (!outcome?.accepted || outcome.kind !== this.#options.kind || (outcome.cursor ?? '') <= this.#options.after)
+      refuse(
+        `Only accepted records of ${this.#options.kind} since the application began are executed: test the outcome.`,
+      );
     if (!(timeout >= 0)) refuse('Give the timeout in milliseconds, from 0 on.');
     const isCertified = (): boolean => (this.#certified?.through ?? '') >= outcome.cursor!;
     await this.#until(isCertified, timeout);
@@ -103,7 +110,7 @@ export class Replica {
     const source = { node, kind, signal: this.#ended.signal };
     const { height, hash } = (await application.info()) ?? {};
     if (!Number.isSafeInteger(height) || height < 0) refuse('info must return { height, hash }, with 0 at first.');
-    const { after, through } = await blocks.placeAfter(source, height);
+    const { after, through } = await blocks.placeAfter(source, height, this.#options.after);
     let proposing = this.#enter(source, { height, hash, through }, 0);
     for await (const end of blocks.acceptedAfter({ ...source, kind: stateKindOf(kind) }, after)) {
       proposing.abort();

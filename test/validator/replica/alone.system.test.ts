@@ -156,6 +156,29 @@ test('a deleted record is never left out of a new block', async () => {
   member.run();
   expect(await member.ended).toMatchObject({ code: 'APP_HISTORY' });
   expect(member.application.blocks).toEqual([]);
+
+  const { cursor } = await accepted(member.node);
+  const { node, replica, application: later } = await start(0, { after: cursor });
+  const outcome = await accepted(node);
+  await replica.executed(outcome, WAIT);
+  expect(later.ids()).toEqual([outcome.id]);
+});
+
+test('an application gets every record after its first cursor, and no earlier one', async () => {
+  const { members, start } = await startMembers(1, () => ({ isPaused: true }));
+  const earlier = await accepted(members[0].node);
+  const later = await accepted(members[0].node);
+  const options = { after: earlier.cursor };
+  const { replica, application } = await start(0, options);
+  await replica.executed(later, WAIT);
+  await expect(replica.executed(earlier)).rejects.toEqual(INVALID);
+  const again = await start(0, options);
+  const last = await accepted(again.node);
+  await again.replica.executed(last, WAIT);
+  expect(application.ids()).toEqual([later.id, last.id]);
+
+  const forgetful = await start(0, { application: journal() });
+  expect(await forgetful.ended).toMatchObject({ code: 'APP_DIVERGED' });
 });
 
 test.each([

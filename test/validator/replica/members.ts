@@ -40,7 +40,14 @@ export async function startMembers(count: number, optionsOf = (_i) => ({}), gene
   const folder = temporaryDirectory();
   const members = [];
   const start = async (i: number, options = {}) => {
-    const { application = members[i]?.application ?? journal(), idleMs, isLiar, isPaused, ...settings } = options;
+    const {
+      application = members[i]?.application ?? journal(),
+      after,
+      idleMs,
+      isLiar,
+      isPaused,
+      ...settings
+    } = options;
     const home = join(folder, `${i}`);
     const seed = devnetSeed(i);
     await (members[i]?.stop() ?? initHome(home, { genesis, seed, joining: true }));
@@ -49,7 +56,7 @@ export async function startMembers(count: number, optionsOf = (_i) => ({}), gene
     const warnings = [];
     const logs = [];
     const onWarning = (message) => warnings.push(message);
-    const replica = new Replica({ agent, kind: isLiar ? 'other' : 'transfer', application, idleMs, onWarning });
+    const replica = new Replica({ agent, kind: isLiar ? 'other' : 'transfer', application, after, idleMs, onWarning });
     const peers = members.flatMap(({ node }, j) => (i === j ? [] : node.address));
     const log = (line) => logs.push(line);
     const node = await startNode({ agent, home, seed, peers, log, signer: 'wasm', joining: true, ...settings });
