@@ -17,7 +17,7 @@ const QUOTED = /^"((?:[^"]|"")*)"$/;
 /** `Doe, Jane` is one cell. */
 const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
 /** Nobody can tell whether these are a part of a name or an id. */
-const UNCLEAR = { names: /\t|, \d.*\d{2}$|\s(?:[#;]|\/\/)\s/, ids: /[,;\t]|\s#[\sa-z]|\s\/\/\s/ };
+const UNCLEAR = { names: /\t|, \d.*\d{2}$|\s(?:[#;]|\/\/)\s/, ids: /[,;\t]|\s#[\sa-z]|\s\/\/\s|\s\(.*\)$/ };
 
 /** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
 export function readPlainList(

@@ -150,6 +150,21 @@ test.each([
   expect(notes).toEqual([expect.stringMatching(/list blocked .*2 entries.*holds/)]);
 });
 
+test.each(['T-11 # stolen', 'T-11 // case 4', 'CH9300762011623852957 (closed)'])(
+  'the id in %s gets the note that advises holds',
+  async (line) => {
+    const notes = [];
+    await listOf(fileOf(`id\nT-10\n${line}\n`), notes);
+    expect(notes).toEqual([expect.stringMatching(/Line 3 .*holds/)]);
+  },
+);
+
+test('a user name in small letters stops the name, but not a host that looks like it', async () => {
+  const list = await listOf(['m.garcia', 'm-shop.example']);
+  expect(list.has('M.García')).toBe(STOPS);
+  expect(list.has('M.Shop.Example')).toBe(false);
+});
+
 test('ids, names and whole sites give no note', async () => {
   const notes = [];
   await listOf(['4111*', '411100-411199', 'Store # 5', 'TRADING CO.LTD', 'Alfa s.r.o.', 'J.P. Morgan'], notes);

@@ -163,6 +163,7 @@ test.each([
   ['names', '36,Ann\n37,Bob', 1, 1],
   ['ids', 'A-1\nA-2 # why', 2],
   ['ids', 'id\nA-1 # why', 2],
+  ['ids', 'id\nCH9300762011623852957 (closed)', 2],
   ['ids', 'id\nA-1\n#N/A', 3],
   ['names', 'Jane Doe, 1970-01-01', 1],
   ['names', 'Jane Doe, 1 Jan 1970', 1],
