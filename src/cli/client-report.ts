@@ -78,7 +78,7 @@ export function decisionJson(decided: DecidedProposal, commit: number): object {
   };
 }
 
-function outcomeJson({ record, id, certified, error, submittedMs }: Outcome): object {
+function outcomeJson({ record, id, certified, error, submittedMs, recordConfidence }: Outcome): object {
   const place = { line: record.line, origin: record.origin, id };
   if (certified === null) {
     const { isRefusal, ...reason } = error!;
@@ -88,6 +88,7 @@ function outcomeJson({ record, id, certified, error, submittedMs }: Outcome): ob
     ...place,
     state: 'FINAL',
     ...decisionJson(certified.decision, certified.index),
+    recordConfidence,
     decidedMs: certified.decidedMs - submittedMs,
     certifiedMs: certified.certifiedMs - submittedMs,
   };

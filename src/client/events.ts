@@ -29,8 +29,10 @@ export interface DecisionReport {
   readonly id: string;
   readonly decision: 'APPROVED' | 'REJECTED' | 'CONFLICT' | 'EXPIRED';
   readonly reason: 'QUORUM' | 'MALFORMED' | 'CLAIMED' | 'TIMEOUT' | 'SPLIT' | 'EPOCH' | 'POOLED';
-  /** 0 … 10000. */
+  /** The certified confidence, 0 … 10000. */
   readonly confidence: number;
+  /** The confidence in this record alone, 0 … 1, as in `Outcome`. */
+  readonly recordConfidence?: number | undefined;
   /** Receipt code of the execution, 0 is success. */
   readonly receipt: number;
 }

@@ -57,8 +57,13 @@ export interface Outcome {
    * no majority was possible any more, or because the epoch ended.
    */
   readonly reason?: ReasonName;
-  /** 0 … 1. */
+  /** The certified confidence, 0 … 1. When a quorum decides, it is a mean over all records of the block. */
   readonly confidence?: number;
+  /**
+   * The confidence in this record alone, 0 … 1: the median of the votes on the side of the decision. No proof covers it. It is absent if the
+   * record expired, if the client's scope hides scores, or if the node lacks the details of the votes.
+   */
+  readonly recordConfidence?: number;
   /** The commit that holds the decision; 0 if the proposal expired before any commit held it. */
   readonly commit?: number;
   /** Result of executing an approved proposal: `OK`, or the reason why it was not carried out, such as `KEY_EXISTS`. */

@@ -126,7 +126,7 @@ export class Outcomes {
     isClaim: boolean,
     knownKey?: string,
   ): Partial<Outcome> {
-    const { kind, proposer, entry } = archived;
+    const { kind, proposer, entry, recordConfidence } = archived;
     // A row that came from peers has no name. No client has handed in a claim or a ruling, although they have owners.
     const isOfClient = !isClaim && kind !== RULING_KIND;
     const client =
@@ -141,6 +141,7 @@ export class Outcomes {
       ...(kind !== '' && { kind }),
       ...(key !== undefined && { key }),
       ...(plain?.key !== undefined && { plainKey: plain.key }),
+      ...(recordConfidence !== undefined && { recordConfidence }),
       decidedMs: entry.timeMs,
       cursor: cursorText(archived.cursor),
       ...(proposer !== '' && { proposer }),

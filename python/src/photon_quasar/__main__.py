@@ -37,7 +37,9 @@ if answer.plain:
     print(json.dumps(answer.plain))
 for vote in answer.signed_votes or []:
     print(json.dumps(vote.validator), vote.verdict, vote.policy + (" late: not counted" if vote.late else ""))
-unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", *([] if answer.kind else ["kind"])]
+unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", "recordConfidence"]
+if not answer.kind:
+    unproved.append("kind")
 if unchecked := [name for name in unproved if name in raw]:
     print("Not checked, except as far as they give act:", ", ".join(unchecked), file=sys.stderr)
 sys.exit(0 if answer.verified else 1)

@@ -2,6 +2,7 @@
 
 import { fstatSync } from 'node:fs';
 import type { Command } from 'commander';
+import { BoundedMap } from '../../bounded-map.ts';
 import type { Client } from '../../client/client.ts';
 import { isPqError, type PqError } from '../../errors.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
@@ -25,6 +26,8 @@ const MAX_LISTED = 200;
 /** Time to try for a new session after the connection was lost. All open proposals have expired by then. */
 const RECONNECT_MS = 60_000;
 const STATUS_MS = 250;
+/** The newest decisions of the network whose confidence is kept. */
+const MAX_CONFIDENCES = 65_536;
 
 interface ClientCommandOptions extends NodeChoice, TableFlags, LabelFlags {
   readonly file?: string;
@@ -119,6 +122,7 @@ async function submit(
     return await replay([client], records, {
       rate: recordsPerSecond,
       build: (record) => desk.build(record),
+      confidenceOf: await followConfidences(client),
       onOutcome: (outcome) => {
         progress.add(outcome);
         if (records.length > MAX_LISTED && isDone(outcome)) return;
@@ -132,6 +136,21 @@ async function submit(
     clearInterval(timer);
     terminal.clearStatus();
   }
+}
+
+/** A proof has only the confidence of a whole block. The node's events tell that of each record. */
+async function followConfidences(client: Client): Promise<(id: string) => number | undefined> {
+  const known = new BoundedMap<string, number | undefined>(MAX_CONFIDENCES);
+  try {
+    await client.subscribe(['prism'], (event) => {
+      if (event.type === 'prism')
+        for (const { id, recordConfidence } of event.decisions) known.set(id, recordConfidence);
+    });
+  } catch (error) {
+    // A client without the role `read` gets no events, but may still submit.
+    if (!isPqError(error)) throw error;
+  }
+  return (id) => known.get(id);
 }
 
 function requireSingle(records: readonly PaymentRecord[], proofFile: string | undefined): void {

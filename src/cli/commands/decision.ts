@@ -119,6 +119,7 @@ function answerJson(id: Uint8Array, { outcome, mayBeReviewed }: Told): object {
   return {
     ...{ id: toHex(id), state: 'FINAL', accepted, decision, reason },
     ...{ confidence: Math.round(confidence * CONFIDENCE_MAX), execution, commit, act, winner, copyOf },
+    recordConfidence: outcome.recordConfidence,
     review: review && { ...review, evidence: undefined },
     ...{ verified: outcome.verified === true, unchecked: uncheckedOf(outcome) },
     ...(mayBeReviewed && { note: MAY_BE_REVIEWED }),

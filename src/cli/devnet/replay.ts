@@ -23,6 +23,8 @@ export interface Outcome {
   /** Time of the first submission. A retry does not change it. */
   readonly submittedMs: number;
   readonly certified: Certified | null;
+  /** The confidence in this record alone, 0 … 1, if the node has told it. */
+  readonly recordConfidence?: number | undefined;
   /** The reason why this client knows no certified decision. */
   readonly error: OutcomeError | null;
 }
@@ -39,6 +41,7 @@ export interface ReplayOptions {
   readonly rate: number;
   /** The signed proposal of a record, in its canonical encoding. */
   readonly build: (record: PaymentRecord) => Promise<Uint8Array>;
+  readonly confidenceOf?: (id: string) => number | undefined;
   readonly onOutcome: (outcome: Outcome) => void;
   /** Ends the replay early: nothing more is submitted. */
   readonly signal: AbortSignal;
@@ -59,7 +62,8 @@ export async function replay(
     if (options.signal.aborted) break;
     const bytes = await options.build(record);
     underWay += 1;
-    const outcome = follow(clients[i % clients.length]!, record, bytes, options.signal).then((result) => {
+    const outcome = follow(clients[i % clients.length]!, record, bytes, options.signal).then((followed) => {
+      const result = { ...followed, recordConfidence: options.confidenceOf?.(followed.id) };
       underWay -= 1;
       options.onOutcome(result);
       return result;

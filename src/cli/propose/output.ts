@@ -39,11 +39,14 @@ const FIRST_COLUMNS = [
   'salt',
   'expireTime',
 ] as const;
-export const COLUMNS = [...FIRST_COLUMNS, 'act', 'review', 'ruling', 'case', 'unchecked'] as const;
-export const COLUMNS_WITH_REASONS = [...COLUMNS, ...REASON_COLUMNS] as const;
+/** The columns of the releases up to 0.5.0. A new column comes last, because programs may read cells by their place. */
+export const ANSWER_COLUMNS = [...FIRST_COLUMNS, 'act', 'review', 'ruling', 'case', 'unchecked'] as const;
+const EXPLAINED_COLUMNS = [...ANSWER_COLUMNS, ...REASON_COLUMNS] as const;
+const COLUMNS = [...ANSWER_COLUMNS, 'recordConfidence'] as const;
+export const COLUMNS_WITH_REASONS = [...EXPLAINED_COLUMNS, 'recordConfidence'] as const;
 /** The columns of each header that an output may have. */
 const HEADERS: ReadonlyMap<string, readonly string[]> = new Map(
-  [FIRST_COLUMNS, COLUMNS, COLUMNS_WITH_REASONS].map((columns) => [headerOf(columns), columns]),
+  [FIRST_COLUMNS, ANSWER_COLUMNS, EXPLAINED_COLUMNS, COLUMNS, COLUMNS_WITH_REASONS].map((all) => [headerOf(all), all]),
 );
 /** No row of an output is longer. */
 const MAX_ROW_BYTES = 8192;
@@ -169,7 +172,7 @@ export class OutputFile {
     try {
       // An error of the file also ends the parser, which throws it here.
       for await (const cells of pipeline(createReadStream(this.#path), parser, () => {}) as AsyncIterable<string[]>) {
-        const row: Cells = Object.fromEntries(cells.map((cell, i) => [COLUMNS_WITH_REASONS[i], cell]));
+        const row: Cells = Object.fromEntries(cells.map((cell, i) => [columns?.[i], cell]));
         if (columns !== undefined) yield columns === FIRST_COLUMNS ? withAct(row) : row;
         columns ??= HEADERS.get(headerOf(cells));
         if (columns === undefined) throw foreign;

@@ -16,13 +16,14 @@ import { harmless, type Terminal } from './terminal.ts';
 /** Width of the word that a line begins with, and a blank. */
 const WORD_WIDTH = 9;
 
-export function printOutcome(terminal: Terminal, { record, id, certified, error, submittedMs }: Outcome): void {
+export function printOutcome(terminal: Terminal, outcome: Outcome): void {
+  const { record, id, certified, error, submittedMs, recordConfidence } = outcome;
   const origin = harmless(record.origin);
   if (certified !== null) {
     const { decision, index, certifiedMs } = certified;
     const took = duration(certifiedMs - submittedMs).padStart(8);
     return terminal.line(
-      `${verdictText(terminal, decision)}  ${took}  ${origin}  ${notesText(terminal, decision, index)}`,
+      `${verdictText(terminal, decision.decision, recordConfidence)}  ${took}  ${origin}  ${notesText(terminal, decision, index)}`,
     );
   }
   const { code, message, isRefusal } = error!;
@@ -31,13 +32,11 @@ export function printOutcome(terminal: Terminal, { record, id, certified, error,
   else terminal.line(`${terminal.paint('yellow', 'UNKNOWN'.padEnd(WORD_WIDTH))}  ${origin}  id ${id}  ${reason}`);
 }
 
-/** The decision and its confidence, in columns. */
-export function verdictText(
-  terminal: Terminal,
-  { decision, confidence: sure }: Pick<DecidedProposal, 'decision' | 'confidence'>,
-): string {
+/** The decision and a confidence of 0 … 1, in columns. */
+function verdictText(terminal: Terminal, decision: DecidedProposal['decision'], share: number | undefined): string {
   const word = terminal.paint(DECISION_STYLES[decision], harmless(decision).padEnd(WORD_WIDTH));
-  return `${word} ${(decision === 'EXPIRED' ? '–' : confidence(sure)).padStart(7)}`;
+  const sure = decision === 'EXPIRED' || share === undefined ? '–' : confidence(Math.round(share * CONFIDENCE_MAX));
+  return `${word} ${sure.padStart(7)}`;
 }
 
 /** The other facts about a decision: its reason if it is not a quorum, its execution if that failed, and its commit. */
@@ -47,14 +46,8 @@ export function notesText(terminal: Terminal, decided: DecidedProposal, index: n
 
 /** {@link verdictText} and {@link notesText} of a final answer. */
 export function decisionText(terminal: Terminal, answer: Answer): string {
-  const {
-    decision = 'EXPIRED',
-    confidence: share = 0,
-    reason = 'QUORUM',
-    commit = NO_COMMIT,
-    execution = 'OK',
-  } = answer;
-  const verdict = verdictText(terminal, { decision, confidence: Math.round(share * CONFIDENCE_MAX) });
+  const { decision = 'EXPIRED', reason = 'QUORUM', commit = NO_COMMIT, execution = 'OK' } = answer;
+  const verdict = verdictText(terminal, decision, answer.recordConfidence ?? answer.confidence);
   return `${verdict}  ${notesOf(terminal, harmless(reason), commit, harmless(execution))}`;
 }
 

@@ -12,6 +12,7 @@ export interface JsonProposal {
   readonly decision?: NonNullable<Outcome['decision']>;
   readonly reason?: NonNullable<Outcome['reason']>;
   readonly confidence?: number;
+  readonly recordConfidence?: number;
   readonly execution?: string;
   readonly commit?: string;
   readonly winner?: string;
@@ -69,6 +70,7 @@ export function outcomeOf(proposal: JsonProposal): Outcome {
       confidence: proposal.confidence ?? 0,
       commit: Number(proposal.commit ?? 0),
     }),
+    ...(typeof proposal.recordConfidence === 'number' && { recordConfidence: proposal.recordConfidence }),
     ...(proposal.execution && { execution: proposal.execution }),
     ...(proposal.winner && { winner: proposal.winner }),
     ...(proposal.copyOf && { copyOf: proposal.copyOf }),

@@ -103,7 +103,7 @@ export class Visibility {
 
   /** A visible outcome, without the things that it says about hidden records. The id of a winner and the decision's confidence stay, because proofs have them. */
   shown<Shown extends Outcome>(outcome: Shown): Shown {
-    const { client, copyOf, review, evidence, ...rest } = outcome;
+    const { client, copyOf, review, evidence, recordConfidence, ...rest } = outcome;
     const isNamed = client !== undefined && (this.caller.scope !== 'own' || client === this.caller.client);
     const isCopy = copyOf !== undefined && this.seesId(fromHex(copyOf));
     const { winnerSalt, ...proofs } = evidence ?? {};
@@ -111,6 +111,7 @@ export class Visibility {
     return {
       ...(rest as Shown),
       ...(votes && { votes }),
+      ...(recordConfidence !== undefined && !this.hidesScores(rest.kind) && { recordConfidence }),
       ...(isNamed && { client }),
       ...(isCopy && { copyOf }),
       ...(review && { review: this.shownReview(review, outcome.id) }),

@@ -73,8 +73,11 @@ class EventFilter {
       }
       case 'wave':
         return this.#wave(event);
-      case 'prism':
-        return { ...event, decisions: event.decisions.filter(({ id }, i) => this.#seesAt(event.index, i, id)) };
+      case 'prism': {
+        const seen = event.decisions.filter(({ id }, i) => this.#seesAt(event.index, i, id));
+        const decisions = this.#visibility.hidesScores() ? seen.map(({ recordConfidence: _, ...rest }) => rest) : seen;
+        return { ...event, decisions };
+      }
       case 'review':
         return this.#visibility.seesId(fromHex(event.id)) ? this.#visibility.shownReview(event, event.id) : undefined;
       case 'alarm':

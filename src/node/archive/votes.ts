@@ -1,8 +1,10 @@
 /** Votes as programs and people see them. */
 import { confidenceIn, VERDICT } from '../../agent/opinion.ts';
+import type { CommitVotes } from '../../consensus/focus/vote-notes.ts';
+import { BALLOT_CONFIDENCE_BITS } from '../../kernels/kernels.ts';
 import { bitAt } from '../../protocol/blocks/block.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
-import type { IdentifiedProposal, Vote } from '../../protocol/types.ts';
+import type { Decision, IdentifiedProposal, Vote } from '../../protocol/types.ts';
 
 export interface ValidatorVote {
   /** The validator's name in the committee that decided. */
@@ -30,6 +32,28 @@ export function verdictOf({ rejects, abstains }: Vote, position: number): Valida
 export function confidenceOf(vote: Vote, position: number): number {
   const logit = vote.logits[position];
   return logit === undefined ? vote.confidence / CONFIDENCE_MAX : confidenceOfLogit(verdictOf(vote, position), logit);
+}
+
+/**
+ * The lower median of the confidence in one record, 0 … 1, among the votes on the side of its decision. `position` is the decision's place
+ * in `votes`. Undefined if no side has won, or if a vote's details are unknown.
+ */
+export function recordConfidenceOf(
+  { decision, reason, confidence }: Omit<Decision, 'id'>,
+  { validators, ballots, logits }: Pick<CommitVotes, 'validators' | 'ballots'> & { readonly logits: ArrayLike<number> },
+  position = 0,
+): number | undefined {
+  if (decision === 'EXPIRED') return undefined;
+  if (reason === 'POOLED') return confidence / CONFIDENCE_MAX;
+  const side = decision === 'REJECTED' ? 'REJECT' : 'APPROVE';
+  const shares: number[] = [];
+  for (let at = position * validators; at < (position + 1) * validators; at++) {
+    if (ballots[at]! >> BALLOT_CONFIDENCE_BITS !== VERDICT[side]) continue;
+    if (logits[at]! < 0) return undefined;
+    const ofBlock = (ballots[at]! % 2 ** BALLOT_CONFIDENCE_BITS) / CONFIDENCE_MAX;
+    shares.push(logits[at] === 0 ? ofBlock : confidenceOfLogit(side, logits[at]! - 1));
+  }
+  return shares.sort((a, b) => a - b)[(shares.length - 1) >> 1];
 }
 
 /** The confidence in a verdict that a logit byte gives, see {@link Vote}. It is rounded to the precision of that byte. */

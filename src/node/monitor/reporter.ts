@@ -10,6 +10,7 @@ import {
 import { withoutFolders } from '../../client/file-names.ts';
 import type { Topic } from '../../client/messages.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
+import type { CommitVotes } from '../../consensus/focus/vote-notes.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import { OPINION } from '../../kernels/kernels.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
@@ -17,7 +18,7 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import type { AcceptedBlock, Decision, IdentifiedProposal, Ref } from '../../protocol/types.ts';
-import { confidenceOf, verdictOf } from '../archive/votes.ts';
+import { confidenceOf, recordConfidenceOf, verdictOf } from '../archive/votes.ts';
 import type { Clock } from '../clock.ts';
 import type { Judgement } from '../drive/judge.ts';
 import { EventHub, type Listener } from './event-hub.ts';
@@ -116,7 +117,7 @@ export class Reporter {
       case 'committed':
         return this.#commitBlocks.set(event.index, event.blocks.length);
       case 'executed':
-        return this.#prism(event, this.#commitBlocks.get(event.commit.index) ?? 0);
+        return this.#prism(event, this.#commitBlocks.get(event.commit.index) ?? 0, event.decided.votes);
       case 'equivocation':
         this.counters.equivocations++;
         return this.#evidence(event.first.ref, event.second.ref);
@@ -255,6 +256,7 @@ export class Reporter {
   #prism(
     { commit, decisions }: Pick<Extract<ConsensusEvent, { type: 'executed' }>, 'commit' | 'decisions'>,
     blocks: number,
+    votes?: CommitVotes,
   ): void {
     this.#keep(decisions.leaves.length, (again) => again.#prism({ commit, decisions }, blocks));
     for (let i = 0; i < decisions.length; i++) this.counters.decided[decisions.decisionOf(i)]++;
@@ -263,13 +265,14 @@ export class Reporter {
     const reports: DecisionReport[] = [];
     const hex = toHex(decisions.leaves);
     for (let i = 0; i < decisions.length; i++) {
-      reports.push({
+      const report = {
         id: hex.slice(2 * decisions.idAt(i), 2 * (decisions.idAt(i) + DIGEST_BYTES)),
         decision: decisions.decisionOf(i),
         reason: decisions.reasonOf(i),
         confidence: decisions.confidenceOf(i),
         receipt: decisions.receiptOf(i),
-      });
+      };
+      reports.push(Object.assign(report, votes && { recordConfidence: recordConfidenceOf(report, votes, i) }));
     }
     this.#hub.emit({
       type: 'prism',

@@ -27,7 +27,7 @@ function commonPartOf({ client: _, ...outcome }: FinalOutcome, lost: readonly Wa
   const votes = outcome.votes?.map(({ model: _, confidence, ...vote }) =>
     outcome.reason === 'POOLED' ? { ...vote, confidence } : vote,
   );
-  return { ...outcome, votes };
+  return { ...outcome, votes, recordConfidence: undefined };
 }
 
 /**
