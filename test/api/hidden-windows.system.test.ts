@@ -62,6 +62,10 @@ test('reasons, votes and events give a client with a scope no score that a windo
   expect(await partner.get(ids[0], { votes: true })).toMatchObject({ act: 'YES', verified: true });
   expect(events).toContainEqual(expect.objectContaining({ type: 'wave', verdicts: 'A', sure: [] }));
   expect(events.filter(({ type, confidence }) => type === 'opinion' || confidence > 0)).toEqual([]);
+  expect(await ask('Get', { id: ids[0] }, head)).toHaveProperty('recordConfidence');
+  expect(JSON.stringify([await ask('Get', { id: ids[0] }), await ask('List', {}), events])).not.toContain(
+    'recordConfidence',
+  );
   // This model reads no window, so its reasons stay.
   const reasons = await ask('Explain', { id: await send('loan', 7) });
   expect([reasons.p, reasons.windows]).toEqual([expect.any(Number), undefined]);

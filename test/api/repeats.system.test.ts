@@ -123,7 +123,7 @@ test('a decision keeps its record, votes and proof when its blocks are deleted',
   expect(await client.get(id, { votes: true, sealed: true })).toMatchObject({
     verified: true,
     proof: sealed.proof,
-    unchecked: ['votes.model', 'votes.confidence'],
+    unchecked: ['votes.model', 'votes.confidence', 'recordConfidence'],
   });
   const fileOf = (fields: object) =>
     Buffer.from(
@@ -137,7 +137,7 @@ test('a decision keeps its record, votes and proof when its blocks are deleted',
   expect(await verifyWithGenesis(fileOf({}), network.genesis)).toMatchObject({
     verified: true,
     record: { key: 'old' },
-    unchecked: ['votes.model', 'votes.confidence'],
+    unchecked: ['votes.model', 'votes.confidence', 'recordConfidence'],
     archived: { votes: [{ validator: 'validator-0', verdict: 'APPROVE' }] },
   });
   const [vote] = sealed.votes!;

@@ -30,7 +30,8 @@ function proposer() {
   const [file, out] = [join(folder, 'loans.csv'), join(folder, 'out.csv')];
   writeFileSync(file, TABLE);
   const around = { terminal: new Terminal(new PassThrough().resume(), {}), signal: new AbortController().signal };
-  return async (options) => {
+  return async (options, edit?) => {
+    if (edit) writeFileSync(out, edit(readFileSync(out, 'utf8')));
     const code = await runPropose(file, { kind: 'loan', key: 'ref', wait: 60, out, ...options }, around);
     return { code, rows: rowsOf(readFileSync(out)) };
   };
@@ -57,6 +58,16 @@ test('--reasons adds the causes to rows that were not approved, also to the outp
     { reason1: 'Listed.', reason2: '' },
   ]);
   for (const reasons of [true, false]) expect((await propose({ api: [node.api], reasons })).rows).toEqual(rows);
+});
+
+test.for([false, true])('an output without the column recordConfidence is continued; reasons: %s', async (reasons) => {
+  const node = await startNode({ agent: agentOf(), api: 0 });
+  onTestFinished(() => node.stop());
+  const propose = proposer();
+  const { rows } = await propose({ api: [node.api], reasons });
+  expect(Number(rows[0].recordConfidence)).toBeCloseTo(0.993, 2);
+  const continued = await propose({ api: [node.api] }, (text) => text.replace(/,[^,\r\n]*$/gm, ''));
+  expect(continued.rows).toEqual(rows);
 });
 
 test('a validator that approved a rejected row gives no reasons for it, and the next one is asked', async () => {

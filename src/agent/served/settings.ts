@@ -41,7 +41,7 @@ function refuse(field: string, wanted: string): never {
 export function settingsOf(card: Card): ServedSettings {
   const { url, text = [], absentAsEmpty = [], batch = DEFAULT_BATCH, keyVariable } = card.facts;
   const { input, output: { tensor, task = 'classifier', scale = 'probability', rejectClasses = [1] } = {} } = card;
-  if (!isHttpUrl(url)) refuse('url', 'that of its server, such as http://127.0.0.1:5000/invocations');
+  if (!isHttpUrl(url)) refuse('url', 'that of its server, such as http://127.0.0.1:8000/invocations');
   if (!areFields(input)) refuse('input', `a list of 1 to ${MAX_SERVED_FIELDS} different fields, by name`);
   const areInputs = (names: unknown): names is string[] =>
     Array.isArray(names) && names.every((name) => input.includes(name));

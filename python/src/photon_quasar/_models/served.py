@@ -41,7 +41,7 @@ def save_served_model(
 
     Args:
         path: Such as loans.json.
-        url: Where validators reach the server, such as http://127.0.0.1:5000/invocations.
+        url: Where validators reach the server, such as http://127.0.0.1:8000/invocations.
         kind: The kind of the records that the model judges.
         records: A data frame or a list of dicts, with rows as clients send them. Validators send these columns to the
             server, in this order, and no others. Servers cut fractions in a column of integers, so validators abstain
@@ -58,7 +58,7 @@ def save_served_model(
     if path.suffix != ".json":
         raise PqError("MODEL_ARGUMENT", f"A served model is saved as JSON: name its file {path.stem}.json.")
     if not _is_http(url):
-        raise PqError("MODEL_ARGUMENT", "Give the server's url, such as http://127.0.0.1:5000/invocations.")
+        raise PqError("MODEL_ARGUMENT", "Give the server's url, such as http://127.0.0.1:8000/invocations.")
     table = records_table(records)
     p = probabilities(scores, len(table))
     _require_names(table)
