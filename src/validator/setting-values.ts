@@ -1,4 +1,5 @@
 /** Readers of the values of settings. A value is text from a flag or a variable, or whatever YAML or a program gives. */
+import { parseDuration, UNIT_MS } from '../duration.ts';
 import { PqError } from '../errors.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';
 
@@ -56,16 +57,9 @@ export function decimal({ above, below }: { readonly above: number; readonly bel
   return scalar(`a number above ${above} and below ${below}`, parse, 'USAGE_NUMBER');
 }
 
-const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-
 /** Whole milliseconds, from `5000`, `5000ms`, `1.5s`, `10min`, `2h` or `30d`. */
 export function duration(minMs: number, maxMs: number): Reader<number> {
-  const parse = (given: string) => {
-    const [, ms, count, unit = 's'] =
-      /^(?:(\d{1,15}) ?(?:ms)?|(\d{1,9}(?:\.\d{1,3})?) ?(s|min|h|d))$/.exec(given) ?? [];
-    const value = ms ?? Math.round(Number(count) * UNIT_MS[unit[0] as keyof typeof UNIT_MS]);
-    return within(Number(value), minMs, maxMs);
-  };
+  const parse = (given: string) => within(parseDuration(given), minMs, maxMs);
   const example = maxMs >= 5000 ? ', such as 5000 or 5s' : '';
   const inDays = `a time from ${minMs / UNIT_MS.d}d to ${maxMs / UNIT_MS.d}d`;
   return scalar(minMs < UNIT_MS.d ? `${minMs} to ${maxMs} milliseconds${example}` : inDays, parse, 'USAGE_NUMBER');

@@ -39,6 +39,12 @@ describe('configuration', () => {
     expect(made.config).toMatchObject({ confidenceThreshold: 0.9, timeoutPhase: 500 });
   });
 
+  test.each(['1.5s', '1500ms', '1500', 1500])('takes timeoutPhase as %j, as config.yaml does', (timeoutPhase) => {
+    const made = new Agent();
+    made.configure({ timeoutPhase });
+    expect(made.config.timeoutPhase).toBe(1500);
+  });
+
   test('refuses what is agreed elsewhere, unknown, or out of range, and then changes nothing', () => {
     const made = new Agent();
     const configure = made.configure.bind(made) as (changes: Record<string, unknown>) => void;
@@ -53,6 +59,7 @@ describe('configuration', () => {
     expect(refusal({ confidenceTreshold: 0.8 })).toBe('CONFIG_UNKNOWN');
     for (const confidenceThreshold of [0.5, 1, Number.NaN, '0.7'])
       expect(refusal({ confidenceThreshold })).toBe('CONFIG_RANGE');
+    for (const timeoutPhase of ['', 'soon', '0s', '2min']) expect(refusal({ timeoutPhase })).toBe('CONFIG_RANGE');
     expect(refusal({ timeoutPhase: 100, maxProposalsPerSec: 0 })).toBe('CONFIG_RANGE');
     expect(made.config.timeoutPhase).toBe(500);
   });

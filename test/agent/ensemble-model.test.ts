@@ -156,3 +156,17 @@ test('a shared model that would reject everything does not vote, although it is 
     judged(14, 0.6).map(({ reject, p }) => ({ reject, own: p, shared: reject ? 0.9999 : least }));
   expect([0.01, 0.99].map((least) => doesSharedHelp(opinions(least)))).toEqual([true, false]);
 });
+
+test.each([
+  ['no argument', []],
+  ['models without a list', [says('a', 0.1), says('b', 0.2)]],
+  ['its name first', ['both', [says('a', 0.1)]]],
+  ['a model that was not awaited', [[Promise.resolve(says('a', 0.1))]]],
+])('an ensemble that gets %s shows the right form', (_, given) => {
+  const refusal = { code: 'MODEL_INVALID', message: expect.stringContaining('new EnsembleModel([a, b])') };
+  expect(() => new EnsembleModel(...given)).toThrow(expect.objectContaining(refusal));
+});
+
+test('an ensemble takes its models from an iterator too', () => {
+  expect(new EnsembleModel([says('a', 0.1), says('b', 0.2)].values()).models).toHaveLength(2);
+});

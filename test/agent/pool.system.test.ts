@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ModelPool, type PoolOptions } from '../../src/agent/processes/pool.ts';
 import { slowToLoad, torchMlp } from './fixtures.ts';
 
@@ -18,6 +18,7 @@ async function start(children?: number, options?: PoolOptions): Promise<ModelPoo
 }
 
 afterEach(async () => {
+  vi.unstubAllEnvs();
   for (const pool of pools.splice(0)) await pool.close();
 });
 
@@ -40,6 +41,19 @@ async function output(pool: ModelPool): Promise<number> {
 }
 
 describe('a pool', () => {
+  test('names the limit that a slow start has passed, and starts with a higher one', async () => {
+    vi.stubEnv('PQ_MODEL_START_TIMEOUT', '1ms');
+    const message = expect.stringMatching(/limit of 0\.001 s.*PQ_MODEL_START_TIMEOUT/);
+    await expect(start()).rejects.toMatchObject({ code: 'MODEL_CHILD', message });
+    vi.stubEnv('PQ_MODEL_START_TIMEOUT', '2min');
+    expect((await start()).pids()).toHaveLength(1);
+  });
+
+  test.each(['long', '0', '30d'])('refuses "%s" as the limit of its start', async (limit) => {
+    vi.stubEnv('PQ_MODEL_START_TIMEOUT', limit);
+    await expect(start()).rejects.toMatchObject({ code: 'CONFIG_VALUE' });
+  });
+
   test('is refused without a child or with too many', async () => {
     await expect(ModelPool.start(0)).rejects.toMatchObject({ code: 'MODEL_POOL' });
     await expect(ModelPool.start(17)).rejects.toMatchObject({ code: 'MODEL_POOL' });
@@ -77,7 +91,7 @@ describe('a pool', () => {
   test('refuses a model that takes for ever to load, and starts its child again without it', async () => {
     const pool = await start(1, { loadMs: 2000 });
     const [pid = 0] = pool.pids();
-    await expect(pool.load('slow', slowToLoad())).rejects.toMatchObject({ code: 'MODEL_LOAD' });
+    await expect(pool.load('slow', slowToLoad())).rejects.toMatchObject({ code: 'MODEL_LOAD', message: expect.stringContaining('PQ_MODEL_START_TIMEOUT') });
     await gone(pid);
     await expect(pool.run('slow', FEEDS, ['probability'], DEADLINE_MS)).rejects.toMatchObject({ code: 'MODEL_RUN' });
     expect(pool.pids()).not.toContain(pid);
