@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { FullHelp, pathOf } from '../src/cli/help/help.ts';
 import { buildProgram } from '../src/cli/program.ts';
+import { PQ } from '../src/cli/ui/program-name.ts';
 
 export const CLI_PAGE = new URL('../docs/reference/cli.md', import.meta.url);
 
@@ -23,7 +24,7 @@ export async function cliPage(): Promise<string> {
     .filter(({ commands }) => commands.length === 0)
     .map((command) => {
       const help = new FullHelp().formatHelp(command).replace(/^The manual: .*\n/m, '');
-      return `\n## pq ${pathOf(command)}\n\n\`\`\`text\n${help.trimEnd()}\n\`\`\`\n`;
+      return `\n## pq ${pathOf(command)}\n\n\`\`\`text\n${help.replaceAll(PQ, 'pq').trimEnd()}\n\`\`\`\n`;
     });
   return HEAD + sections.join('');
 }

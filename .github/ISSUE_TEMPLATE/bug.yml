@@ -12,6 +12,6 @@ body:
       label: What did you expect?
   - type: input
     attributes:
-      label: Output of `npx pq version`
+      label: Output of `pq version`
     validations:
       required: true

@@ -31,7 +31,7 @@ const SYSTEM_HINTS: Readonly<Record<string, string>> = {
 
 /** Prints `error CODE: message` to stderr and returns the exit code. `PQ_DEBUG=1` adds the stack. */
 export function reportError(error: unknown, environment: Readonly<Record<string, string | undefined>>): ExitCode {
-  new Terminal(process.stderr, environment).line(errorLine(error));
+  new Terminal(process.stderr, environment).advice(errorLine(error));
   if ((environment.PQ_DEBUG ?? '') !== '') process.stderr.write(`${debugText(error)}\n`);
   return exitCodeOf(error);
 }

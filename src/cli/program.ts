@@ -87,20 +87,22 @@ function findExamples(command: Command): void {
   }
 }
 
-/** Has only the command `name`, if that is one and needs no others. */
+/** Loads only the commands that the first argument `name` needs, or all without it. The list in the help needs only their names. */
 export async function buildProgram(name?: string): Promise<Command> {
   const program = new PqCommand('pq')
-    .description('AI agents judge proposals, and agree on one answer. Begin with docs/tutorial.md.')
+    .description('AI agents judge proposals, and agree on one answer. See docs/first-steps.md.')
     .version(packageVersion(), '-V, --version')
     .showSuggestionAfterError()
     .showHelpAfterError('(add --help for what can be given)')
     .hook('preAction', (_, command) => findExamples(command))
     .exitOverride();
-  const isOne =
-    name !== 'completion' && name !== 'help' && Object.values(GROUPS).some((group) => Object.hasOwn(group, name ?? ''));
+  const needsAll = name === undefined || ['completion', 'help', '--'].includes(name);
   for (const [heading, group] of Object.entries(GROUPS)) {
     program.commandsGroup(heading);
-    for (const [each, load] of Object.entries(group)) if (!isOne || each === name) (await load())(program);
+    for (const [each, load] of Object.entries(group)) {
+      if (needsAll || each === name) (await load())(program);
+      else program.command(each);
+    }
   }
   return program;
 }

@@ -91,7 +91,10 @@ describe('a pool', () => {
   test('refuses a model that takes for ever to load, and starts its child again without it', async () => {
     const pool = await start(1, { loadMs: 2000 });
     const [pid = 0] = pool.pids();
-    await expect(pool.load('slow', slowToLoad())).rejects.toMatchObject({ code: 'MODEL_LOAD', message: expect.stringContaining('PQ_MODEL_START_TIMEOUT') });
+    await expect(pool.load('slow', slowToLoad())).rejects.toMatchObject({
+      code: 'MODEL_LOAD',
+      message: expect.stringContaining('PQ_MODEL_START_TIMEOUT'),
+    });
     await gone(pid);
     await expect(pool.run('slow', FEEDS, ['probability'], DEADLINE_MS)).rejects.toMatchObject({ code: 'MODEL_RUN' });
     expect(pool.pids()).not.toContain(pid);

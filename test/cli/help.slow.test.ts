@@ -31,6 +31,17 @@ test('the help of pq explains the commands for nodes, models and the benchmark',
     expect(help).toMatch(new RegExp(`^ {2}${name} +\\w`, 'm'));
 });
 
+test.each(['--help', '--version', 'misspelt'])('pq %s loads no command, and has the same help', async (word) => {
+  const pq = await buildProgram(word);
+  expect(commandsBelow(pq).flatMap(({ options }) => options)).toEqual([]);
+  expect(helpOf(pq)).toBe(helpOf(await buildProgram()));
+});
+
+test('no summary is declared again as a description', async () => {
+  const { commands } = await buildProgram();
+  expect(commands.filter((each) => each.description() === TOPICS[each.name()].summary).map(pathOf)).toEqual([]);
+});
+
 test('the example of every command is a valid command line, and its usual options exist', async () => {
   const leaves = commandsBelow(await buildProgram()).filter(({ commands }) => commands.length === 0);
   for (const leaf of leaves) {

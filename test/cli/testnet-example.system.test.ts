@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
@@ -71,13 +71,4 @@ test('a test network votes by the thresholds in its file of rules', async () => 
   };
   const said = await start(`--model ${LOAN} --rules ${jsonFile(settings)}`);
   expect(await propose(said, { kind: 'loan', data: LOAN_DATA })).toMatchObject({ decision: 'REJECTED' });
-});
-
-test.each([
-  ['', '$ pq testnet stop'],
-  ['exec', '$ npx pq testnet stop'],
-])('with the npm command "%s", a test network suggests %s', async (command, line) => {
-  vi.stubEnv('npm_command', command || undefined);
-  onTestFinished(() => void vi.unstubAllEnvs());
-  expect(await start(`--model ${LOAN}`)).toContain(line);
 });

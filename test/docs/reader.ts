@@ -2,21 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { SOON } from '../cli/members.ts';
-import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
-
-interface Step {
-  readonly command: string;
-  /** Empty if the page shows no output. */
-  readonly shown: string;
-}
+import { commandsOf, freshClone, openShell, type Step, stepsOf, wholePatternOf } from './transcript.ts';
 
 export const readGuide = (name: string): string => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8');
-
-/** The commands in the blocks of a page, without prompts such as `alice$`. */
-function blockSteps(page: string): Step[] {
-  const lines = [...page.matchAll(/```sh\n([\s\S]*?)```/g)].flatMap(([, block]) => block!.trimEnd().split('\n'));
-  return [...stepsOf(page.replace(/^\w+\$ /gm, '$ ')), ...lines.map((command) => ({ command, shown: '' }))];
-}
 
 function inlineSteps(page: string): Step[] {
   return [...page.matchAll(/`(pq [^`\n]+)`/g)].map(([, command]) => ({ command: command!, shown: '' }));
@@ -29,7 +17,7 @@ export async function openReader(names: readonly string[], localise: (command: s
   await shell(stepsOf(readGuide('tutorial.md'))[0]!.command);
   await shell('export PQ_PASSWORD=only-for-this-test');
   const pages = names.map(readGuide);
-  const unused = new Set(pages.flatMap(blockSteps));
+  const unused = new Set(pages.flatMap(commandsOf));
   const steps = [...unused, ...pages.flatMap(inlineSteps)];
 
   const enter = (command: string) => shell(localise(command));

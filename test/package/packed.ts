@@ -7,6 +7,7 @@ import {
   readFileSync,
   realpathSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -22,6 +23,8 @@ export interface Packed {
   /** Of the tarball. */
   readonly bytes: number;
   readonly files: readonly string[];
+  /** The permissions of the program, as the build has left them. */
+  readonly builtMode: number;
   /** An empty project that has the package as its only dependency. */
   readonly project: string;
   /** The package in it. */
@@ -64,10 +67,12 @@ export function packPackage(): Packed {
   const [report] = JSON.parse(npm(copy, ['pack', '--json', '--ignore-scripts'])) as [PackReport];
   const project = join(folder, 'project');
   const home = install(join(copy, report.filename), project);
+  const builtMode = statSync(join(copy, 'build/cli/pq.js')).mode;
   rmSync(copy, { recursive: true });
   return {
     bytes: report.size,
     files: report.files.map(({ path }) => path),
+    builtMode,
     project,
     home,
     run: (program, args, input = '') => {

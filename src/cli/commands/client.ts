@@ -65,7 +65,7 @@ async function runClient(options: ClientCommandOptions): Promise<ExitCode> {
   const { problem } = status;
   if (problem !== null) {
     const message = `${problem}: The node cannot decide now, so the records wait. pq status and pq testnet status say more.`;
-    terminal.line(terminal.paint('yellow', message));
+    terminal.advice(terminal.paint('yellow', message));
   }
   const abort = new AbortController();
   const interrupt = (): void => abort.abort();

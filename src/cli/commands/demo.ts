@@ -31,7 +31,6 @@ import { integer, rate } from '../options.ts';
 import { type LightLoad, type Summary, summarize } from '../summary.ts';
 import { DemoStory } from '../ui/demo-story.ts';
 import { plural } from '../ui/format.ts';
-import { PQ } from '../ui/program-name.ts';
 import { printSigners, printSummary } from '../ui/summary.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import { printReport } from './verify.ts';
@@ -266,7 +265,7 @@ function failuresOf(
 async function keep({ terminal, network, testbed, signal }: Demo): Promise<void> {
   terminal.line('\nThe network goes on until Ctrl-C. In another terminal:');
   const document = network.committee.rules === 3 ? ` --genesis ${genesisIn(RESULTS)}` : '';
-  for (const endpoint of testbed.endpoints) terminal.command(`${PQ} client --endpoint ${endpoint}${document}`);
+  for (const endpoint of testbed.endpoints) terminal.command(`pq client --endpoint ${endpoint}${document}`);
   while (!signal.aborted) {
     testbed.requireRunning();
     await new Promise((resolve) => setTimeout(resolve, 500));

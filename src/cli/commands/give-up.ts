@@ -46,7 +46,7 @@ async function run({ home, commits, keys = false }: Options): Promise<void> {
     terminal.line(`Still wanted: ${wantedText(left) || 'nothing'}.`);
     if (givenUp.length + left.length === 0) terminal.line('Damage since its last run shows only after a start.');
     if (left.some(({ what }) => what === 'keys'))
-      terminal.line('The next start looks for these keys. Use --keys only if pq status still wants them then.');
+      terminal.advice('The next start looks for these keys. Use --keys only if pq status still wants them then.');
   } finally {
     disk.close();
     lock.release();

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { type Command, Help, type Option } from 'commander';
 import { UsageError } from '../exit.ts';
 import { SETTINGS_HELP } from '../operator/settings-help.ts';
+import { asCalled } from '../ui/program-name.ts';
 import { TOPICS, type Topic } from './topics.ts';
 
 const MANUAL = fileURLToPath(new URL('../../../docs', import.meta.url));
@@ -68,8 +69,8 @@ export class FullHelp extends Help {
     const commands = Map.groupBy(this.visibleCommands(command), (each) => each.helpGroup() || 'Commands:');
     const parts = [
       `Usage: ${this.commandUsage(command)}`,
-      this.boxWrap(command.description(), width),
-      `Example:\n  ${exampleOf(command)}`,
+      this.boxWrap(command.description() || this.subcommandDescription(command), width),
+      `Example:\n  ${asCalled(exampleOf(command))}`,
       ...section('Arguments:', names),
       ...[...options].flatMap(([heading, group]) =>
         section(
@@ -84,7 +85,7 @@ export class FullHelp extends Help {
         ),
       ),
     ];
-    const notes = this.notesOn(command).map((note) => this.boxWrap(note, width));
+    const notes = this.notesOn(command).map((note) => this.boxWrap(asCalled(note), width));
     if (command.parent === null || parts.some((part) => part.includes('docs/'))) notes.push(`The manual: ${MANUAL}`);
     return `${[...parts, notes.join('\n')].join('\n\n').trimEnd()}\n`;
   }
@@ -139,7 +140,6 @@ export function addHelpCommand(program: Command): void {
   program
     .helpCommand(false)
     .command('help')
-    .description('explain all commands, or all options of one')
     .argument('[command...]')
     .action((words: string[]) => {
       let command = program;

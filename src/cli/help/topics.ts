@@ -1,7 +1,7 @@
 /** The part of each command's help that a newcomer needs. */
 
 export interface Topic {
-  /** One line for the list of commands; default: the description. */
+  /** One line for the list of commands, and the default description. Without it, the command must be loaded for its description. */
   readonly summary?: string;
   /** The words after the command's name. A group of commands has the example of its first topic. */
   readonly example?: string;
@@ -79,7 +79,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     usual: [...API, '--kind', '--key', '--follow', '--records'],
   },
   explain: { summary: 'show why a validator voted as it did', example: 'ID --home alice' },
-  review: {},
+  review: { summary: 'list, show and answer the cases of undecided records' },
   'review list': { example: '--home alice --unanswered' },
   'review show': { example: 'ID --home alice' },
   'review approve': { example: 'ID --home alice --note "The customer has confirmed it."' },
@@ -109,6 +109,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   'genesis create': { example: 'alice/validator.json bob/validator.json --chain loans' },
   'genesis show': { example: 'genesis.json' },
   start: {
+    summary: 'run the validator of a home',
     example: '--home alice --genesis genesis.json --models fraud.onnx --api 8080',
     usual: ['--listen', '--password-file'],
   },
@@ -118,9 +119,9 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     example: '--home alice',
     usual: ['--json'],
   },
-  policy: { isRare: true },
+  policy: { isRare: true, summary: 'show the policies that a validator has voted by' },
   'policy show': { example: '3f9a51c07be2d684 --home alice', usual: ['--out', '--json'] },
-  clock: { isRare: true },
+  clock: { isRare: true, summary: 'confirm the time of a validator' },
   'clock confirm': { example: '--home alice --now 2030-01-31T14:05Z' },
   config: { isRare: true, summary: 'print the settings of a home', example: '--home alice', usual: ['--json'] },
   clients: { isRare: true, summary: 'manage the tokens of programs and people' },

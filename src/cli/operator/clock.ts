@@ -18,7 +18,6 @@ function filesOf(home: string): RequestFiles {
 export function addClockCommand(program: Command): void {
   program
     .command('clock')
-    .description('confirm the time of a validator')
     .command('confirm')
     .description("say that this machine's clock is right: after it has leapt, or if commit time is ahead of it")
     .requiredOption('--home <folder>', 'home that pq init made')

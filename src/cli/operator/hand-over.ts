@@ -56,7 +56,7 @@ async function handOver(options: HandOverOptions): Promise<void> {
   await entryOfHome(home);
   if (isBackup(home)) throw new UsageError('HAND_OVER_SOURCE', `${home} is a backup: name the new home with --home.`);
   const terminal = new Terminal(process.stdout, process.env);
-  const say = (line: string): void => terminal.line(harmless(line));
+  const say = (line: string): void => terminal.advice(harmless(line));
   const all = awaitedBy(options);
   const isFilling = fillsIn(all, options);
   // Without a readable validator.json, only its place shows that a folder is the old home.

@@ -25,7 +25,7 @@ interface HomeOptions {
 }
 
 export function addKeysCommand(program: Command): void {
-  const keys = program.command('keys').description('show, change or export the keys of a validator');
+  const keys = program.command('keys');
   const ofHome = (name: string): Command =>
     keys.command(name).requiredOption('--home <folder>', 'home that pq init made');
   ofHome('show')

@@ -308,5 +308,5 @@ function terminal(): Terminal {
 }
 
 function print(lines: readonly string[]): void {
-  for (const line of lines) terminal().line(harmless(line));
+  for (const line of lines) terminal().advice(harmless(line));
 }

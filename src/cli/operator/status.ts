@@ -10,7 +10,7 @@ import { lineOf, problemsIn } from '../../node/problem.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
-import { age, bytes, percent } from '../ui/format.ts';
+import { age, bytes, percent, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { runningAddress } from './running.ts';
 import { statusInFile } from './status-file.ts';
@@ -36,7 +36,7 @@ export function addStatusCommand(program: Command): void {
         const status = await ask(options.home);
         process.exitCode = status.problem === null ? EXIT.OK : EXIT.NEGATIVE;
         if (options.json === true) terminal.line(JSON.stringify(status));
-        else for (const line of describe(status)) terminal.line(line);
+        else for (const line of describe(status)) terminal.advice(line);
       } while (options.watch === true && (await delay(WATCH_MS, true)));
     });
 }
@@ -75,7 +75,7 @@ export async function switchAdviceOf(home: string): Promise<string | null> {
   const { consensus, withoutRules3, validator, validators } = await ask(home);
   const canSwitch = validator !== null && withoutRules3?.length === 0 && validators <= MAX_LEADERS_PER_ROUND;
   if (consensus !== 2 || !canSwitch) return null;
-  return `all members can take consensus rules 3, which answer sooner. To switch, begin with: pq committee propose --home ${home} --consensus 3 --dry-run`;
+  return `all members can take consensus rules 3, which answer sooner. To switch, begin with: pq committee propose --home ${shellWord(home)} --consensus 3 --dry-run`;
 }
 
 function notSigningLines({ notSigning = [], members }: NodeStatus): string[] {

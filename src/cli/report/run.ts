@@ -71,7 +71,7 @@ class Tally {
 export async function reportFile(file: string, options: FileOptions, around: Surroundings): Promise<ExitCode> {
   const { terminal, print, signal } = around;
   const { publish = false, sample = false, json = false } = options;
-  const say = (text: string): void => terminal.line(harmless(text));
+  const say = (text: string): void => terminal.advice(harmless(text));
   const { nodes } = await findTarget(options);
   // Only a test network gives several nodes. All of them are the user's own, and pq propose may have used any of them.
   const anyMember = options.anyMember === true || options.id !== undefined || nodes.length > 1;

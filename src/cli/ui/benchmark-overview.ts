@@ -33,7 +33,7 @@ export async function printOverview(
   terminal.line('The TypeScript is optimised, and all implementations gave the same results.');
   if (missing.size > 0) note(`Not available here: ${[...missing].join(', ')}.`);
   note(headline(machine));
-  terminal.line('pq bench wasm --all measures more operations and sizes, in several minutes.');
+  terminal.advice('pq bench wasm --all measures more operations and sizes, in several minutes.');
 }
 
 function lineOf(title: string, { wasmNs, typescript, library }: Comparison): string {

@@ -22,7 +22,7 @@ export function showQueue(
 ): void {
   const say = (line: string): void => terminal.line(harmless(line));
   if (kinds.length + waitingKinds.length === 0) {
-    return say(
+    return terminal.advice(
       'This validator reviews nothing: give it the setting review (docs/reviews.md), or run pq testnet start --review.',
     );
   }

@@ -9,7 +9,6 @@ import type { LearningTask } from '../learning/task.ts';
 import { percentiles } from '../statistics.ts';
 import { bytes, duration, plural } from './format.ts';
 import { DECISION_STYLES } from './phases.ts';
-import { PQ } from './program-name.ts';
 import { table } from './table.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
 
@@ -110,10 +109,10 @@ export class DemoStory {
   next(isVerbose: boolean): void {
     this.#terminal.line(`\n${this.#terminal.paint('bold', 'Next')}`);
     this.#say('Start a network that keeps running, watch it in a browser, and send records:');
-    this.#terminal.command(`${PQ} testnet start`);
+    this.#terminal.command('pq testnet start');
     if (isVerbose) return;
     this.#say('Or run this again, with all figures:');
-    this.#terminal.command(`${PQ} demo --verbose`);
+    this.#terminal.command('pq demo --verbose');
   }
 
   #heading(text: string): void {

@@ -2,6 +2,7 @@
  * Writes lines for people, on a terminal or in a file. This folder turns events and figures into text. It knows streams and
  * strings, and nothing of nodes or sessions.
  */
+import { asCalled } from './program-name.ts';
 import { wrapLine } from './wrap.ts';
 
 const SGR = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, blue: 34, magenta: 35, cyan: 36, grey: 90 } as const;
@@ -56,9 +57,14 @@ export class Terminal {
     );
   }
 
+  /** Writes a text that may suggest commands. Records must go through {@link line}, which changes no word. */
+  advice(text: string): void {
+    this.line(asCalled(text));
+  }
+
   /** Writes a command that people copy: in one piece, however long it is. */
   command(text: string): void {
-    this.unwrapped(`  $ ${text}`);
+    this.unwrapped(`  $ ${text.replace(/^pq \w+/, asCalled)}`);
   }
 
   /** Writes a line in one piece, so that it can be copied. */

@@ -5,7 +5,6 @@ import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
 import { lineOf, problemsIn } from '../../node/problem.ts';
 import type { ProcessState } from '../devnet/testnet-processes.ts';
-import { PQ } from './program-name.ts';
 import { fittingTable } from './table.ts';
 import { harmless, type Terminal } from './terminal.ts';
 
@@ -47,8 +46,8 @@ export function printMembers(terminal: Terminal, members: readonly MemberStatus[
     terminal.line(terminal.paint('red', `NO QUORUM: ${counts}. Nothing is decided`));
   }
   const paused = members.filter(({ state }) => state === 'paused');
-  for (const { node } of paused) terminal.command(`${PQ} testnet resume ${node}`);
-  if (members.some(({ state }) => state === 'stopped')) terminal.command(`${PQ} testnet start`);
+  for (const { node } of paused) terminal.command(`pq testnet resume ${node}`);
+  if (members.some(({ state }) => state === 'stopped')) terminal.command('pq testnet start');
 }
 
 const VOTES_HEADER = ['votes of', 'with the decision', 'against', 'abstained', 'error on labels'];
