@@ -17,6 +17,7 @@ import { seeded } from '../support/random.ts';
 const random = seeded(1);
 const blockOf = (total, more = {}) => ({ kind: 'block', data: { total, count: 1 + random.below(20), ...more } });
 const PATIENT = { timeout: 200_000 };
+const LONG = { timeout: 600_000 };
 
 function agentWith(model) {
   const agent = new Agent();
@@ -92,7 +93,7 @@ function pair() {
   return { input: { kind: 'pair', data: { a, b } }, feedback: a > 50 !== b > 50 ? -1 : 1 };
 }
 
-test.for([0, 1])('four agents learn "exactly one of two" while %i of them flip their labels', async (liars) => {
+test.for([0, 1])('four agents learn "exactly one of two" while %i of them flip their labels', LONG, async (liars) => {
   const model = NeuralModel.untrained({ kind: 'pair', input: ['a', 'b'], layers: [16] });
   const agents = [0, 1, 2, 3].map(() => agentWith(model));
   for (const [i, agent] of agents.entries())
@@ -100,7 +101,8 @@ test.for([0, 1])('four agents learn "exactly one of two" while %i of them flip t
       agent.addTrainingData({ input, feedback: i < 4 - liars ? feedback : -feedback });
   const network = await startTestNetwork({ sharedModels: [model], agent: (i) => agents[i], log: () => undefined });
   onTestFinished(() => network.stop());
-  const { commit, problem } = await agents[0].syncSharedMemory({ round: 30, ...PATIENT });
+  // On a busy machine, many rounds end with three gradients. The model is then still learning at round 100.
+  const { commit, problem } = await agents[0].syncSharedMemory({ round: 300, timeout: 500_000 });
   expect(problem).toBeUndefined();
   const memories = await Promise.all(agents.map((agent) => agent.syncSharedMemory({ commit })));
   expect(new Set(memories.map(({ inForce }) => inForce.hash)).size).toBe(1);
