@@ -1,0 +1,66 @@
+/** Follows the README and the first tutorial in a clone. The package's tests run the README's programs. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { SOON } from '../cli/members.ts';
+import { inBackground } from './reader.ts';
+import { commandsOf, freshClone, openShell, testInShells, wholePatternOf } from './transcript.ts';
+
+/** These take minutes, or cannot run inside a test. `.ci/run` runs the first three, and the benchmark's test the last. All shells read such plain words alike. */
+const RUN_ELSEWHERE = ['npm ci', 'npm start', 'npm test', './pq bench wasm'];
+
+async function follow(page, shell) {
+  const ports = await freePorts(3);
+  const text = readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8');
+  const steps = commandsOf(text.replaceAll(/\b500([123])\b/g, (_, node) => ports[node - 1])).filter(
+    ({ command }) => !command.split(' && ').every((part) => RUN_ELSEWHERE.includes(part)),
+  );
+  expect(steps.length).toBeGreaterThan(3);
+  const clone = freshClone();
+  onTestFinished(() => void spawnSync('./pq', ['testnet', 'stop'], { cwd: clone }));
+  const enter = openShell(clone, shell);
+  /** Each function reads the terminal of one node. */
+  const terminals = [];
+  // A test network takes other ports if the usual ones are in use.
+  let api = 'localhost:8101';
+  for (const { command, shown } of steps) {
+    if (command.startsWith('./pq node ')) {
+      const name = `terminal-${terminals.length}`;
+      await enter(inBackground(command, name));
+      terminals.push(() => readFileSync(join(clone, `${name}.log`), 'utf8'));
+      await expect.poll(terminals.at(-1), SOON).toContain('listens at');
+      continue;
+    }
+    for (const terminal of terminals) await expect.poll(terminal, SOON).toContain('There is a quorum');
+    const { code, output } = await enter(command.replaceAll('localhost:8101', api));
+    api = /browser: http:\/\/(\S+)/.exec(output)?.[1] ?? api;
+    expect(code, `${command}\n${output}`).toBe(shown.startsWith('REFUSED') ? 1 : 0);
+    if (shown !== '')
+      expect(`${output.trimEnd()}\n`.replaceAll(api, 'localhost:8101'), command).toMatch(wholePatternOf(shown));
+    if (terminals.length > 0) await checkTerminals(terminals.splice(0), output, enter);
+  }
+}
+
+/** The nodes must decide, measure and learn one state, without a warning. They are stopped afterwards. */
+async function checkTerminals(terminals, client, enter) {
+  expect(client).toContain('5 approved, 5 rejected, 0 in conflict, 0 expired');
+  const [learned] = /model origins, round 20 \([0-9a-f]{8}\): weights updated.*/.exec(client);
+  for (const terminal of terminals) {
+    await expect.poll(terminal, SOON).toContain(learned);
+    await expect
+      .poll(terminal, SOON)
+      .toMatch(/measured \d+ decisions.*\n +latency .*\n +throughput .*\n +models .*% .*\n +network .*KB\/s/);
+    expect(terminal()).toMatch(/PHOTON.*WAVE.*FOCUS.*PRISM.*HORIZON.*LEARN/s);
+    // Some systems lack the native ONNX Runtime.
+    expect(terminal()).not.toMatch(/^(warn|error) (?!MODEL_WASM)|learning of/m);
+  }
+  const [, home] = /its home is (.*)/.exec(terminals[0]());
+  expect((await enter(`./pq status --home ${home}`)).output).toContain('node-1: ready');
+  expect((await enter(`./pq model reload --home ${home}`)).output).toMatch(/now has the policy .*as before\.$/m);
+  await enter('kill $(cat terminal-*.pid) && wait');
+}
+
+for (const page of ['README.md', 'docs/first-steps.md'])
+  testInShells(`the commands of ${page} print what the page shows`, (shell) => follow(page, shell));
