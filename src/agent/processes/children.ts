@@ -99,7 +99,7 @@ export class Children {
   }
 
   #loadInto(child: ModelChild, question: Extract<Question, { op: 'load' }>): Promise<Answer> {
-    return child.askWithin(question, this.#parts.loadMs + question.bytes.length / MODEL_LOAD_BYTES_PER_MS);
+    return child.within(child.ask(question), this.#parts.loadMs + question.bytes.length / MODEL_LOAD_BYTES_PER_MS);
   }
 
   async unload(model: string): Promise<void> {

@@ -62,29 +62,26 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   terminal.line(`It leaves out ${[...leftOut, ...never].join(', ')}. Keep the password elsewhere.`);
   if (named.leftOut.length > 0)
     terminal.line(harmless(`Back up these files of the settings yourself: ${named.leftOut.join(', ')}`));
-  for (const doubt of named.doubts) warnings.advice(harmless(doubt));
+  for (const doubt of named.doubts) warnings.line(harmless(doubt));
   if (isLast && notedMembers(home)?.length === 1)
     warnings.advice(
       `This validator is alone, and the hand-over does not bring its history. If the new home has not fetched it yet, follow the advice of: pq doctor --home ${shellWord(home)}`,
     );
   else if (isLast && knowsAsQuorum(home))
-    warnings.advice(
+    warnings.line(
       'This validator is a quorum by itself, and the hand-over does not bring its history. Keep this home until the new validator is ready.',
     );
-  if (isLast)
-    terminal.advice(`${home} no longer starts. Give the backup to the new home with pq keys hand-over --from.`);
+  if (isLast) terminal.advice(`${home} no longer starts. Give the new home this backup with pq keys hand-over --from.`);
   if ('archive' in parts) warnOfGaps(homePaths(out).givenArchive);
   if (awaitedParts(out, {}).length > 0)
-    warnings.advice(
-      'The hand-over of this home is open: keep the previous home, and back up again when it is complete.',
-    );
+    warnings.line('The hand-over of this home is open: keep the previous home, and back up again when it is complete.');
   for (const [part, cause] of Object.entries(unread)) {
-    warnings.advice(harmless(`${out} lacks the part ${part}, so keep the previous backup. ${cause}`));
+    warnings.line(harmless(`${out} lacks the part ${part}, so keep the previous backup. ${cause}`));
     process.exitCode = EXIT.NEGATIVE;
   }
   const copied = problems.length > 0 ? await checkHome(out) : [];
   for (const { part, level, code, message } of problems) {
-    warnings.advice(harmless(`The home has damage, so keep the previous backup. ${code}: ${message}`));
+    warnings.line(harmless(`The home has damage, so keep the previous backup. ${code}: ${message}`));
     if (level === 'error' || copied.some((problem) => problem.part === part)) process.exitCode = EXIT.NEGATIVE;
   }
 }
@@ -94,7 +91,7 @@ function warnOfGaps(directory: string): void {
   const copy = StoredArchive.open(directory);
   const warnings = new Terminal(process.stderr, process.env);
   for (const { first, last } of copy?.gaps ?? []) {
-    warnings.advice(
+    warnings.line(
       `The backup lacks the decisions of commits ${first} to ${last}: keep the previous one, and back up again when the validator has fetched them.`,
     );
   }

@@ -126,17 +126,17 @@ export async function rotateToNewHome(to: string, options: RotateOptions): Promi
   warnings.push(...lossWarnings(lossesOf(to), settings));
   if (settings.privacy !== undefined && !existsSync(givenBudgets)) warnings.push(BUDGETS_UNKNOWN);
   const terminal = new Terminal(process.stdout, process.env);
-  terminal.advice(
+  terminal.line(
     `Made ${to} with new keys for ${harmless(name)}. The members must agree to them in epoch ${committee.epoch}:`,
   );
   printProposal(terminal, name, consent, options);
   if (options.endpoint === undefined)
-    terminal.advice('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
+    terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   for (const warning of warnings) terminal.advice(terminal.paint('yellow', harmless(warning)));
   if (isQuorum && backup === undefined) terminal.advice(IN_PLACE_ADVICE);
   if (committee.size === 1) terminal.advice(`${LONE_MOVE_STEPS} Then go on below.`);
   else if (isQuorum && backup === undefined) terminal.advice(`${QUORUM_MOVE_STEPS} Then go on below.`);
-  terminal.advice('After the decision, stop the old validator if it still runs, and start the new one:');
+  terminal.line('After the decision, stop the old validator if it still runs, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
 }
 
@@ -145,7 +145,5 @@ export function printProposal(terminal: Terminal, name: string, consent: string,
   const change = shellWord(`${harmless(name)}=${consent}`);
   const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
   terminal.command(`pq committee propose --rotate ${change} --dry-run ${node}`);
-  terminal.advice(
-    `Without a token for a running node, send ${consent} to a member, who runs this command with --home.`,
-  );
+  terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
 }
