@@ -38,7 +38,7 @@ async function follow(page, shell) {
     api = /browser: http:\/\/(\S+)/.exec(output)?.[1] ?? api;
     expect(code, `${command}\n${output}`).toBe(shown.startsWith('REFUSED') ? 1 : 0);
     if (shown !== '')
-      expect(`${output.trimEnd()}\n`.replaceAll(api, 'localhost:8101'), command).toMatch(wholePatternOf(shown));
+      expect.soft(`${output.trimEnd()}\n`.replaceAll(api, 'localhost:8101'), command).toMatch(wholePatternOf(shown));
     if (terminals.length > 0) await checkTerminals(terminals.splice(0), output, enter);
   }
 }
