@@ -54,7 +54,8 @@ test.each(['node_modules', 'build'])('the launcher says what to do in a clone wi
 test('a signal to the launcher stops its node in order', async () => {
   const [port] = await freePorts(1);
   const words = `node --node 1 --validators 1 --port ${port} --model examples/loan.json`.split(' ');
-  const node = spawn('./pq', words, { cwd: cloneWithBlank() });
+  const clone = cloneWithBlank();
+  const node = spawn(join(clone, 'pq'), words, { cwd: clone });
   onTestFinished(() => void node.kill('SIGKILL'));
   let output = '';
   node.stdout.on('data', (text) => {

@@ -19,7 +19,7 @@ async function follow(page, shell) {
   );
   expect(steps.length).toBeGreaterThan(3);
   const clone = freshClone();
-  onTestFinished(() => void spawnSync('./pq', ['testnet', 'stop'], { cwd: clone }));
+  onTestFinished(() => void spawnSync(join(clone, 'pq'), ['testnet', 'stop'], { cwd: clone }));
   const enter = openShell(clone, shell);
   /** Each function reads the terminal of one node. */
   const terminals = [];
