@@ -17,7 +17,10 @@ const QUOTED = /^"((?:[^"]|"")*)"$/;
 /** `Doe, Jane` is one cell. */
 const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
 /** Nobody can tell whether these are a part of a name or an id. */
-const UNCLEAR = { names: /\t|, \d.*\d{2}$|\s(?:[#;]|\/\/)\s/, ids: /[,;\t]|\s#[\sa-z]|\s\/\/\s|\s\(.*\)$/ };
+const UNCLEAR = {
+  names: /[\t;|]|, \d.*\d{2}$|\s(?:#\D|\/\/)/,
+  ids: /[\t;,]|#\s|\s(?:#\D|\/\/|[-|]\s|\(.*\)$)/,
+};
 
 /** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
 export function readPlainList(
@@ -65,8 +68,10 @@ function isTable(text: string, holds: ListType, isHeader: (cell: string) => bool
   const hasHeader = (row: string): boolean =>
     !hostsIn(row) && row.split(DELIMITER).some((cell) => isHeader(cell.replaceAll('"', '').trim()));
   if (rows.length === 0 || (hasHeader(rows[0]!) && (rows.length === 1 || DELIMITER.test(rows[0]!)))) return true;
-  // A row with several cells is refused as a host or an address, but it could pass as a URL or a name.
-  if (holds === 'hosts' || holds === 'addresses') return rows.some((row) => CELLS.test(row) && hasHeader(row));
+  // A row with several cells is refused as a host or an address, but it could pass as a URL or a name. A lone header
+  // shows a single column, unless it is the title above another header.
+  if (holds === 'hosts' || holds === 'addresses' || hasHeader(rows[0]!))
+    return rows.some((row) => CELLS.test(row) && hasHeader(row));
   return 2 * rows.filter((row) => CELLS.test(row)).length > rows.length + Number(holds === 'urls');
 }
 
@@ -82,7 +87,7 @@ function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line
     if (isFirst && hasHeader) return [];
     if (quoted !== undefined) return [quoted.replaceAll('""', '"')];
     // A header shows that the file is CSV, in which a comma begins another cell.
-    if (hasHeader) wholeEntry(cell, /,\S/, place);
+    if (hasHeader) wholeEntry(cell.split(/\s#\s/, 1)[0]!, /,\S/, place);
     if (!holdsSites(holds)) return [wholeEntry(withoutRemark(cell), UNCLEAR[holds], place)];
     isHostsFile ||= LOCAL_LINE.test(line);
     const hosts = holds === 'hosts' ? hostsIn(line) : undefined;

@@ -141,6 +141,7 @@ test.each([
   ['ids', 'id\nA-1\nauth|1\nA-2', ['A-1', 'A-2', 'auth|1']],
   [undefined, '# Title\nT-11\n# More\nT-27', ['T-11', 'T-27']],
   ['names', '"A,B"\n"C;D"', ['A,B', 'C;D']],
+  ['hosts', 'host\na.example\nb.example # 1,000 hits', ['a.example', 'b.example']],
   ['ids', '# Orders\n#Order 17\nCH9300762011623852957 # why', ['#Order 17', 'CH9300762011623852957']],
   ['ids', '[12345678901234567890, "007"]', ['007', '12345678901234567890']],
 ])('a list of %s loads %j without a note', async (holds, content, entries, column = undefined) => {
@@ -163,6 +164,9 @@ test.each([
   ['names', '36,Ann\n37,Bob', 1, 1],
   ['ids', 'A-1\nA-2 # why', 2],
   ['ids', 'id\nA-1 # why', 2],
+  ...[' #Stolen', '# stolen', ' //stolen', ' - stolen', ' | stolen'].map((remark) => ['ids', `A-1\nA-2${remark}`, 2]),
+  ...[';US', '|US', ' #fraud'].map((remark) => ['names', `name\nAl Bo\nJane Doe${remark}`, 3]),
+  ['names', 'name\nRick Roe;UK\nJane Doe;US', 2],
   ['ids', 'id\nCH9300762011623852957 (closed)', 2],
   ['ids', 'id\nA-1\n#N/A', 3],
   ['names', 'Jane Doe, 1970-01-01', 1],
