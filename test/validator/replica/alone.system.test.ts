@@ -164,6 +164,11 @@ test('a deleted record is never left out of a new block', async () => {
   expect(later.ids()).toEqual([outcome.id]);
 });
 
+test('a replica stops if its first cursor lies in the future, because it would skip new records', async () => {
+  const { ended } = await alone({ after: '000009999999-00000000' });
+  expect(await ended).toMatchObject({ code: 'APP_AHEAD' });
+});
+
 test('an application gets every record after its first cursor, and no earlier one', async () => {
   const { members, start } = await startMembers(1, () => ({ isPaused: true }));
   const earlier = await accepted(members[0].node);
