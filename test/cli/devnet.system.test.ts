@@ -30,22 +30,25 @@ describe('pq', () => {
   it('node ×3, started in any order: a client sees decisions, every node the phases; rubbish changes nothing', async () => {
     const [first, second, third] = (await freePorts(3)) as [number, number, number];
     // The one that the others name as their peer comes up last.
-    const three = pq('node', '--node', '3', '--port', String(third), '--peer', `localhost:${first}`);
+    const three = pq('node', '--node', '3', '--port', String(third), '--peer', `localhost:${first}`, '--verbose');
     const two = pq('node', '--node', '2', '--port', String(second), '--peer', `localhost:${first}`);
     await two.says(/listens at/);
     const one = pq('node', '--node', '1', '--port', String(first), '--peer', `localhost:${first}`);
-    await one.says(/tolerates f = 1 faulty; a quorum of 3 decides/);
+    await one.says(/tolerates 1 faulty node; a quorum of 3 decides/);
     for (const node of [one, two, three]) await node.says(/INSECURE[\s\S]*(?:connected[\s\S]*){2}/);
 
     const client = pq('client', '--endpoint', `localhost:${first}`);
     expect(await client.code()).toBe(0);
     expect(client.output).toMatch(/10 proposals: \d+ approved, \d+ rejected, 0 in conflict, \d+ expired/);
     expect(client.output).toMatch(/p50 .*p95 .*p99/);
-    for (const node of [one, two, three]) {
-      for (const phase of ['PHOTON', 'WAVE', 'FOCUS', 'PRISM', 'HORIZON']) await node.says(new RegExp(phase));
-      for (const voter of ['node-1', 'node-2', 'node-3'])
-        await node.says(new RegExp(`${voter} votes +(?:APPROVE|REJECT|ABSTAIN).* %`));
-      await node.says(/HORIZON .*quantum certificate over commit \d+, signed by node-1 node-2 node-3/);
+    await three.says(/(?:HORIZON .*signed by node-1 node-2 node-3[\s\S]*?){10}/);
+    for (const node of [one, two]) {
+      await node.says(/PHOTON .*\n(?:.* WAVE .*\n){2,3}.* FOCUS .*\n.* PRISM .*\n.* HORIZON /);
+      await node.says(/LEARN/);
+      const lines = [...node.output.matchAll(/^([A-Z]{7,8}) +(\S+ %|–) +transfer .* from ([^\s,]+)/gm)];
+      expect(lines).toHaveLength(9);
+      for (const [, decision, sure, origin] of lines)
+        expect(client.output).toMatch(new RegExp(`${decision} +${sure} .*${origin}`));
     }
 
     for (const junk of [randomBytes(50_000), Buffer.alloc(300_000), Buffer.from('GET / HTTP/1.1\r\n\r\n')]) {

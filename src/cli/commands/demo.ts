@@ -108,7 +108,7 @@ export function addDemoCommand(program: Command): void {
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 50)
     .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/records.md)')
     .option('--learn-rounds <n>', 'rounds of learning; 0: none', integer('learn-rounds', 0, 10_000), LEARN_ROUNDS)
-    .option('--verbose', 'also print more blocks, the quality and cost of each node, and a comparison of the signers')
+    .option('--verbose', 'also print more phases, the quality and cost of each node, and a comparison of the signers')
     .option(...JSON_OPTION)
     .option('--keep', 'leave the network running at the end, until Ctrl-C')
     .action(async (options: DemoOptions) => {

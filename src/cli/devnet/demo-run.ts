@@ -8,23 +8,23 @@ import { identifyProposal } from '../../protocol/blocks/proposal.ts';
 import type { RunData } from '../summary.ts';
 import type { DemoStory } from '../ui/demo-story.ts';
 import { printOutcome } from '../ui/outcomes.ts';
-import { PHASE_TOPICS, PhasePrinter, type Telling } from '../ui/phases.ts';
 import { Progress } from '../ui/progress.ts';
-import { RecordPhases } from '../ui/record-phases.ts';
+import { PHASE_TOPICS, RecordPhases } from '../ui/record-phases.ts';
 import type { Terminal } from '../ui/terminal.ts';
 import type { PaymentRecord } from './records.ts';
 import { type Outcome, replay } from './replay.ts';
 import type { Testbed } from './testbed.ts';
 import type { TransferDesk } from './transfers.ts';
 
-/** Minimum time between two blocks whose phases `--verbose` prints. */
-const BLOCK_GAP_MS = 4000;
+/** Minimum time between two records whose phases `--verbose` prints. */
+const VERBOSE_GAP_MS = 4000;
 /** Time between two status lines, on a terminal and in a file. */
 const STATUS_MS = { repainted: 250, plain: 6000 } as const;
 /** Events have their own session, so they may arrive after the certified decision. They get this much time. */
 const EVENTS_WAIT_MS = 5000;
 /** The first record is a phishing site with a name of at most this length, if there is one. */
 const SHORT_ORIGIN = 30;
+const FIRST_NODE_TOPICS = [...PHASE_TOPICS, 'alarm', 'evidence', 'quorum'] as const;
 
 interface DemoParts {
   readonly terminal: Terminal;
@@ -49,22 +49,20 @@ export async function decideRecords(parts: DemoParts): Promise<DemoRun> {
     positive === true && origin.length <= SHORT_ORIGIN;
   const chosen = Math.max(0, records.findIndex(isShortPhishing));
   const names = (await clients[0]!.status()).members.map(({ name }) => name);
-  const printerOf = (telling: Telling): PhasePrinter => new PhasePrinter(terminal, 0, names, telling);
 
   const bytes = await desk.build(records[chosen]!);
   const id = toHex(identifyProposal(loadKernels(), bytes).id);
-  const phases = new RecordPhases(terminal, names, id);
-  let printers: readonly (RecordPhases | PhasePrinter)[] = [phases, printerOf({ kind: 'none' })];
+  const phases = new RecordPhases(terminal, names, { isDemo: true, ...(verbose && { verboseGapMs: VERBOSE_GAP_MS }) });
+  let isPrinting = true;
   const { opinions, listeners } = await listen(testbed, (event) => {
-    for (const printer of printers) printer.handle(event);
+    if (isPrinting) phases.handle(event);
   });
   const before = await readStats(clients);
   story.firstRecord(records[chosen]!, id);
   const first = await decideFirst(parts, records[chosen]!, bytes, phases);
 
-  printers = [printerOf(verbose ? { kind: 'sample', gapMs: BLOCK_GAP_MS } : { kind: 'none' })];
   const others = await decideOthers(parts, records.toSpliced(chosen, 1));
-  printers = [];
+  isPrinting = false;
   signal.throwIfAborted();
   testbed.requireRunning();
   if (others.length > 0) story.decisions(others);
@@ -83,7 +81,7 @@ async function decideFirst(
 ): Promise<Outcome> {
   const [outcome] = await replay(clients, [record], { rate: 0, build: async () => bytes, onOutcome: () => {}, signal });
   signal.throwIfAborted();
-  const isPrinted = await Promise.race([phases.ended.then(() => true), delay(EVENTS_WAIT_MS, false, { ref: false })]);
+  const isPrinted = await Promise.race([phases.firstTold.then(() => true), delay(EVENTS_WAIT_MS, false, { ref: false })]);
   if (!isPrinted) printOutcome(terminal, outcome!);
   return outcome!;
 }
@@ -94,7 +92,7 @@ async function decideOthers(
 ): Promise<Outcome[]> {
   if (records.length === 0) return [];
   story.otherRecords(records.length, perSecond);
-  if (verbose) terminal.line(`  The phases of one block every ${BLOCK_GAP_MS / 1000} s, as node 1 sees them:\n`);
+  if (verbose) terminal.line(`  The phases of one payment every ${VERBOSE_GAP_MS / 1000} s, as node 1 sees them:`);
   const progress = new Progress(terminal, records.length);
   const timer = setInterval(() => progress.show(), terminal.repaints ? STATUS_MS.repainted : STATUS_MS.plain);
   try {
@@ -124,7 +122,7 @@ async function listen(
   for (const [i, byId] of opinions.entries()) {
     const listener = await testbed.client(i);
     listeners.push(listener);
-    await listener.subscribe(i === 0 ? PHASE_TOPICS : ['opinion'], (event: NodeEvent) => {
+    await listener.subscribe(i === 0 ? FIRST_NODE_TOPICS : ['opinion'], (event: NodeEvent) => {
       if (i === 0) onEvent(event);
       if (event.type !== 'opinion') return;
       for (const opinion of event.proposals) if (!byId.has(opinion.id)) byId.set(opinion.id, opinion);

@@ -31,7 +31,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   node: {
     summary: 'run one validator of a development network',
     example: '--node 1 --port 5001',
-    usual: ['--validators', '--home'],
+    usual: ['--validators', '--home', '--verbose'],
   },
   client: {
     summary: 'send sample payments as signed transfers',

@@ -1,9 +1,9 @@
 /** Measures each burst of proposals at one node, and prints its figures when the network has become quiet. */
 import { BoundedMap } from '../../bounded-map.ts';
-import { LEARNING_SUMMARY, type NodeEvent, type NodeStats } from '../../client/events.ts';
-import { SAMPLE_LABELS_KIND } from '../../records/proposals.ts';
+import type { NodeEvent, NodeStats } from '../../client/events.ts';
 import { percentiles } from '../statistics.ts';
 import { duration, percent } from './format.ts';
+import { isLearning } from './record-phases.ts';
 import type { Terminal } from './terminal.ts';
 
 /** A burst ends after this time without a new proposal. Milliseconds. */
@@ -52,7 +52,7 @@ export class BurstFigures {
 
   #entered({ described, atMs }: EventOf<'dag'>): void {
     for (const { id, summary } of described) {
-      if (summary.startsWith(LEARNING_SUMMARY) || summary.startsWith(`${SAMPLE_LABELS_KIND} `)) {
+      if (isLearning(summary)) {
         this.#ignored.set(id, true);
         continue;
       }

@@ -231,7 +231,10 @@ export class Reporter {
       if (!this.#hub.wantsVotesOn(target)) continue;
       const key = `${block.ref.author} ${digestKey(target.digest)}`;
       if (this.#earlyVotes.delete(key)) continue;
-      if (target.round === block.ref.round) this.#earlyVotes.set(key, true);
+      const isEarly = target.round === block.ref.round;
+      // An early vote may arrive before its target. Its verdicts can be read when the voter's next block repeats it.
+      if (isEarly && !this.#payloads.has(digestKey(target.digest))) continue;
+      if (isEarly) this.#earlyVotes.set(key, true);
       const rejected = countBits(rejects.bytes);
       const abstained = countBits(abstains.bytes);
       // If the target block is no longer remembered, a list that is not empty still shows its number of proposals.
