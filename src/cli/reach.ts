@@ -13,7 +13,7 @@ import { loadKernels } from '../kernels/load.ts';
 import { chainFile } from '../node/known-network.ts';
 import { chainIdOf, type Genesis } from '../protocol/committee/genesis.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
-import { allDevnets, MAX_DEVNET_VALIDATORS } from '../validator/devnet.ts';
+import { allDevnets, MAX_DEVNET_VALIDATORS, withOpenMs } from '../validator/devnet.ts';
 import { UsageError } from './exit.ts';
 import { readToken } from './files.ts';
 import { type Network, networkWith, readGenesis } from './network.ts';
@@ -134,9 +134,9 @@ async function keysOf(home: string): Promise<Trusted> {
   return { validators: [keys] };
 }
 
-/** The development network that a node belongs to. `size`: if it is known. Throws the codes of {@link findNetwork}. */
-export async function devnetAt(endpoint: string, size?: number, connectTimeoutMs?: number): Promise<Genesis> {
-  const candidates = allDevnets().filter(({ validators }) => size === undefined || validators.length === size);
+/** The development network that a node belongs to. `known`: its size and its voting window, if they are given. Throws the codes of {@link findNetwork}. */
+export async function devnetAt(endpoint: string, known: { readonly validators?: number | undefined; readonly openMs?: number }, connectTimeoutMs?: number): Promise<Genesis> {
+  const candidates = allDevnets().filter(({ validators }) => known.validators === undefined || validators.length === known.validators).map((genesis) => withOpenMs(genesis, known.openMs));
   const kernels = loadKernels();
   const chainIds = candidates.map((genesis) => chainIdOf(kernels, genesis));
   return candidates[await findNetwork(endpoint, chainIds, connectTimeoutMs)]!;
@@ -144,7 +144,7 @@ export async function devnetAt(endpoint: string, size?: number, connectTimeoutMs
 
 async function networkAt({ endpoint, genesis, epochs, validators }: NodeChoice): Promise<Network> {
   try {
-    if (genesis === undefined) return await networkWith(await devnetAt(endpoint, validators), epochs);
+    if (genesis === undefined) return await networkWith(await devnetAt(endpoint, { validators }), epochs);
     const network = await networkWith(await readGenesis(genesis), epochs);
     await findNetwork(endpoint, [network.committee.chainId]);
     return network;

@@ -2,7 +2,6 @@
  * The well-known development network. INSECURE: every key is derived from constants in this file, so anybody can sign as any of its
  * validators and accounts. It listens only on the loopback interface of one machine.
  */
-import { join } from 'node:path';
 import type { SharedModelSpec } from '../app/learning/model-spec.ts';
 import { equalBytes, toHex, utf8 } from '../bytes.ts';
 import { sha3_256 } from '../crypto/bytes.ts';
@@ -10,7 +9,7 @@ import { type Identity, identityFromSeed } from '../crypto/identity.ts';
 import { type MlDsaKeyPair, mlDsa } from '../crypto/mldsa.ts';
 import { PqError } from '../errors.ts';
 import { createGenesis, DEFAULT_RECORDS, entryOf, withConsensus } from '../home/new-genesis.ts';
-import { DEFAULT_PARAMETERS, type Genesis } from '../protocol/committee/genesis.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 
 export const MAX_DEVNET_VALIDATORS = 16;
@@ -118,12 +117,6 @@ function accounts(): NonNullable<typeof payments> {
     balance: DEVNET_BALANCE,
   }));
   return payments;
-}
-
-/** Home directory of validator `index` in a devnet of `validators` members, relative to the working directory. */
-export function devnetHome(validators: number, index: number, openMs = DEFAULT_PARAMETERS.openMs): string {
-  const suffix = openMs === DEFAULT_PARAMETERS.openMs ? '' : `-open-${openMs}`;
-  return join('.pq', `devnet-${validators}${suffix}`, `node-${index}`);
 }
 
 /** Throws `DEVNET_LOOPBACK` for an address that other machines could reach. */

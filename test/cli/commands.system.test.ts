@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { wholeProgram } from '../../scripts/public-interface.ts';
 import { initHome } from '../../src/home/home.ts';
-import { devnetGenesis, devnetHome, devnetSeed } from '../../src/validator/devnet.ts';
+import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { makeGenesis } from '../support/chain.ts';
 import { mainFile } from './program.ts';
@@ -189,7 +189,7 @@ describe('pq', () => {
 
 it('names the home of an older development network, so that its owner can delete it', async () => {
   const folder = temporaryDirectory();
-  const home = devnetHome(4, 0);
+  const home = '.pq/devnet-4/node-0';
   const { application, ...rest } = devnetGenesis(4);
   const genesis = { ...rest, application: { ...application, state: { records: {} } } };
   await initHome(join(folder, home), { genesis, seed: devnetSeed(0) });

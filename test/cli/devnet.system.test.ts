@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { Running } from './running.ts';
 
 describe('pq', () => {
@@ -78,8 +77,7 @@ describe('pq', () => {
       outcomes: [{ line: 1, origin: 'https://a.example', state: 'FINAL' }],
     });
 
-    const genesis = join(folder, 'genesis.json');
-    writeFileSync(genesis, JSON.stringify(devnetGenesis(4)));
+    const genesis = join(folder, '.pq/devnet-of-4/node-1/genesis.json');
     const proven = pq('client', '--endpoint', `localhost:${second}`, '--file', 'records.ndjson', '--proof', 'p.bin');
     expect([await proven.code(), proven.output]).toEqual([0, expect.stringMatching(/proof of [0-9a-f]{64}: p\.bin/)]);
     const id = /proof of ([0-9a-f]{64})/.exec(proven.output)![1]!;

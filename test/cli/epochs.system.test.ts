@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { Running } from './running.ts';
 
 const SIZE = ['--validators', '4'];
@@ -58,8 +57,7 @@ describe('pq committee', { timeout: 480_000 }, () => {
     );
 
     // Who left follows, and answers; it takes nothing that it could not bring to anybody.
-    const genesis = join(folder, 'genesis.json');
-    writeFileSync(genesis, JSON.stringify(devnetGenesis(4)));
+    const genesis = join(folder, '.pq/devnet-of-4/node-1/genesis.json');
     writeFileSync(join(folder, 'one.csv'), 'https://library.example.org\n');
     const vain = pq('client', ...at(4), '--file', 'one.csv');
     expect([await vain.code(), vain.output]).toEqual([1, expect.stringContaining('NODE_NOT_SIGNING')]);

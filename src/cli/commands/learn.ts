@@ -10,6 +10,8 @@ import { modelFile } from '../../member/learning/learned-model.ts';
 import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../member/learning/privacy/accountant.ts';
 import { fieldsOf } from '../../member/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
+import { withConsensus } from '../../home/new-genesis.ts';
+import { defaultRules } from '../consensus-option.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts';
 import { firstPortOption, portsFrom } from '../devnet/first-port.ts';
 import { interruptible } from '../devnet/interruptible.ts';
@@ -135,7 +137,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   }
   describeMembers(terminal, task);
   return interruptible(terminal, async (folder, signal) => {
-    const document = devnetGenesis(members, [task.spec]);
+    const document = withConsensus(devnetGenesis(members, [task.spec]), defaultRules(members));
     const genesis = join(folder, 'genesis.json');
     replaceFile(genesis, JSON.stringify(document));
     const committee = committeeOf(loadKernels(), document);

@@ -57,6 +57,7 @@ export class Testbed {
       const launch = {
         node,
         validators: committee.size,
+        consensus: committee.rules,
         port,
         peers: i === 0 ? [] : [first],
         models: [shippedModel(node)],
