@@ -11,6 +11,7 @@ import { parseJson } from './json.js';
  * @property {boolean} accepted
  * @property {string} [decision]
  * @property {string} [reason]
+ * @property {number} [recordConfidence]
  * @property {string} [execution]
  * @property {string} [winner]
  * @property {string} [copyOf]

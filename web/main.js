@@ -119,6 +119,7 @@ function draw() {
   put(byId('lanes'), html`${lanes}`);
   put(byId('minute-note'), html`${network.round > 0 && `round ${network.round}`}`);
   lens.look();
+  if (!byId('nothing').hidden) void proofs.showNewest(network);
   decisions.draw(network);
   if (drawn++ % SLOW !== 0) return;
   minute.draw(network);

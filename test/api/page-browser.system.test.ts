@@ -1,7 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
+import { SAMPLES } from '../../src/cli/devnet/records.ts';
+import { TransferDesk } from '../../src/cli/devnet/transfers.ts';
+import { networkWith } from '../../src/cli/network.ts';
+import { connectQzmq } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { filesOf } from '../compatibility/release.ts';
 import { findChromium } from '../verify/chromium.ts';
@@ -48,6 +52,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
   it('shows a decision that was just made, its proof, and a refusal of a forged one', async () => {
     const page = await open();
     await expect.poll(() => text(page, '#nothing'), SOON).toContain('Nothing has been proposed yet');
+    expect(await page.isVisible('#check')).toBe(false);
     // Markup in a record stays text.
     await network.propose({ kind: 'loan', key: 'loan-17', data: { verdict: 'reject', note: '<b>' } });
     await expect.poll(() => text(page, '#subject'), SOON).toMatch(/^Loan loan-17: note <b>, verdict reject/);
@@ -115,7 +120,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
   it('shows the finished picture to those who want no motion', async () => {
     const page = await open({ reducedMotion: 'reduce' });
     await network.propose({ kind: 'order', data: { verdict: 'approve' } });
-    await expect.poll(() => text(page, '#subject'), SOON).toMatch(/Order [0-9a-f]{8}: verdict approve\s+✓ Approved/);
+    await expect.poll(() => text(page, '#subject'), SOON).toMatch(/Order: verdict approve\s+✓ Approved/);
     expect(await page.locator('.step.on').count()).toBe(5);
   });
 
@@ -138,10 +143,13 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     const shownKeys = () => page.locator('.rows a').allInnerTexts();
     const overflow = () => page.evaluate(`document.documentElement.scrollWidth - ${width}`);
     await page.getByRole('link', { name: 'Decisions' }).click();
+    const unfold = () => width === 390 && page.click('details:not([open]) summary');
+    await unfold();
     await page.getByLabel('Kind').fill(kind);
     await page.getByRole('button', { name: 'Show' }).click();
     await expect.poll(shownKeys, SOON).toEqual(keys.toReversed());
     expect(await overflow()).toBe(0);
+    await unfold();
     await page.getByLabel('Filters').getByRole('combobox', { name: 'Decision' }).selectOption('rejected');
     await page.getByRole('button', { name: 'Show' }).click();
     await expect.poll(() => page.url(), SOON).toContain(`#/decisions?kind=${kind}&decision=rejected`);
@@ -181,6 +189,19 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await expect.poll(() => text(page, '#route'), SOON).toContain('No final decision at this node matches.');
   });
 
+  it('lists payments and the fields of records as text, and shows the confidence in a record', async () => {
+    const client = await connectQzmq(network.node(0).address, network.genesis);
+    onTestFinished(() => client.close());
+    const desk = new TransferDesk(await networkWith(network.genesis, undefined));
+    await client.submit([await desk.build(SAMPLES[0])])[0].certified;
+    const { recordConfidence } = await network.propose({ kind: 'memo', data: { note: '<i>\u202e', verdict: 'approve' } });
+    const page = await open();
+    await page.getByRole('link', { name: 'Decisions' }).click();
+    await expect.poll(() => text(page, '#route'), SOON).toContain(`asked for by ${SAMPLES[0].origin}`);
+    await page.getByRole('link', { name: 'note <i>\\u202e, verdict approve' }).click();
+    await expect.poll(() => text(page, '#route'), SOON).toContain(`Confidence\n${Math.round(100 * recordConfidence)} %`);
+  });
+
   it('tries a record, and says what is wrong with a bad one', async () => {
     const page = await open();
     await page.getByRole('link', { name: 'Try a record' }).click();
@@ -203,6 +224,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await network.restart(0);
     const page = await open();
     await expect.poll(() => text(page, '#nothing'), SOON).toContain('No recent decision to show');
+    await expect.poll(() => text(page, '#proof'), SOON).toContain('is proved');
     await page.click('#nothing a');
     await expect.poll(() => text(page, '#route'), SOON).toContain('Try a record');
   });

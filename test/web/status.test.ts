@@ -18,8 +18,8 @@ function told(message: object, { silentMs = 0, stakes = [1, 1, 1, 1], quorum = 3
 }
 
 it.each([
-  ['all are here', {}, 'good: All is well. All 4 validators are here; up to 1 may fail or lie without harm.'],
-  ['nothing happens', { ms: 9000 }, 'idle: Idle and well. Validators make blocks again when a proposal comes.'],
+  ['all are here', {}, 'good: All is well. All 4 validators are connected; up to 1 may fail or lie without harm.'],
+  ['nothing happens', { ms: 9000 }, 'idle: All is well, and nothing waits. Validators make blocks again when a proposal comes.'],
   ['one is away', { here: '7' }, 'away: Working without node-4. If one more fails, decisions stop until it is back.'],
   ['one lies', { evidence: [[900, 2, 6]] }, 'away: node-3 signed two different blocks for round 6.'],
   ['it is behind', { problem: 'NODE_BEHIND' }, 'away: node-1 is catching up.'],
@@ -31,7 +31,7 @@ it.each([
   [
     'there is no quorum',
     { here: '3', problem: 'NODE_NO_QUORUM', waiting: 12 },
-    'stopped: No quorum: nothing can be decided. node-3 and node-4 are away; 3 must be here. Proposals that wait here: 12.',
+    'stopped: No quorum: nothing can be decided. node-3 and node-4 are not connected; decisions need 3. Proposals that wait here: 12.',
   ],
   [
     'the node has stopped itself',
@@ -47,5 +47,18 @@ it('the page says so when its node is silent', () => {
 });
 
 it('the page counts stake where validators have different stakes', () => {
-  expect(told({ here: '3' }, { stakes: [40, 10, 25, 25], quorum: 67 })).toContain('67 % of the stake must be here');
+  expect(told({ here: '3' }, { stakes: [40, 10, 25, 25], quorum: 67 })).toContain('decisions need 67 % of the stake');
+});
+
+it('the page keeps the time until final while the network is idle', () => {
+  const network = new Network({ validators: [{ name: 'alice', stake: 1 }], self: 0, quorum: 1 });
+  network.apply({
+    ms: 1100,
+    here: '1',
+    proposals: [[1000, 1, 'ab', 7, 0, 0, 'loan ab']],
+    decisions: [[1030, 1, 5, 'A', 'QUORUM']],
+    certificates: [[1042, 5, '1']],
+  });
+  network.apply({ ms: 600_000, here: '1' });
+  expect(network.finalMs).toBe(42);
 });

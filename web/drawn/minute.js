@@ -77,7 +77,7 @@ export class Minute {
     for (const { number, made } of slots.all) {
       if (made[author] > 0) canvas.box(x(number), top + 2.5, unit + 0.3, height - 5, 'soft');
     }
-    if (!up[author]) canvas.text('away', right + 6, middle, { colour: 'alarm', size: 11.5 });
+    if (!up[author]) canvas.text('offline', right + 6, middle, { colour: 'alarm', size: 11.5 });
   }
 
   #decisions(seconds, { x, unit, right, top, end }) {

@@ -6,6 +6,7 @@ const MAX_ROUNDS = 500;
 const MAX_PROPOSALS = 1500;
 const MAX_FINAL = 200;
 const MAX_LEARNED = 200;
+const MEDIAN_OVER_MS = 5000;
 /** The chain names of development networks begin with this. */
 const DEVELOPMENT = 'photon-quasar-devnet-';
 
@@ -62,6 +63,14 @@ export class Network {
   /** Stake of the validators that are connected and sign. */
   get here() {
     return this.hello.validators.reduce((sum, { stake }, i) => sum + (this.up[i] ? stake : 0), 0);
+  }
+
+  /** The median time until final, in the five seconds up to the last decision. So an idle network keeps its figure. */
+  get finalMs() {
+    const fromMs = this.final.at(-1)?.certificate.ms - MEDIAN_OVER_MS;
+    const recent = this.final.filter(({ certificate }) => certificate.ms >= fromMs);
+    const waits = recent.map(({ certificate, ms }) => certificate.ms - ms).sort((a, b) => a - b);
+    return waits[waits.length >> 1];
   }
 
   get hasQuorum() {

@@ -50,7 +50,7 @@ function stepsOf(network, { author, decision, certificate, ms }, votes, [votedMs
   const outcome = {
     A: `${count('A')} approve, ${network.amount(hello.requiredVotes)} needed`,
     R: `${count('R')} reject, ${network.amount(faulty + 1)} needed`,
-    C: `${count('A')} approve, but…`,
+    C: `${count('A')} approve, but it has a rival`,
     E: REASONS[decision.reason],
   }[decision.decision];
   const signers = network.names.filter((_, i) => has(certificate.signers, i)).length;
@@ -61,7 +61,7 @@ function stepsOf(network, { author, decision, certificate, ms }, votes, [votedMs
     [
       'Prism',
       orderedMs - ms,
-      decision.decision === 'C' ? REASONS.CLAIMED : `one order for all: commit ${decision.index}`,
+      decision.decision === 'C' ? REASONS.CLAIMED : 'all validators put it in the same order',
     ],
     ['Horizon', finalMs - ms, signers === 1 ? 'one signature makes it final' : `${signers} signatures make it final`],
   ];

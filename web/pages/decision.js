@@ -2,8 +2,9 @@
 // The page of one decision. It shows an answer of the node only after the browser has held it against its proof.
 import { ask, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
-import { percent, REASONS, VERDICTS } from '../words.js';
+import { percent, REASONS, sentence, VERDICTS } from '../words.js';
 import { isMasked, modeOf, withoutBox } from './masks.js';
+import { summariesOf } from './names.js';
 import { actText, decisionTag, keyText, linkTo, one, RULING_KIND, timeText, visible } from './parts.js';
 import { drawReasons } from './reasons.js';
 import { drawReview } from './review.js';
@@ -106,13 +107,14 @@ function headOf(answer, proof) {
   const why = isClaim ? 'a ruling has approved it, and no model' : rule;
   const facts = [
     ['Act on it', kind !== RULING_KIND && marked('act', html`<b>${actText(answer)}</b>`)],
+    ['Confidence', answer.recordConfidence !== undefined && !isClaim && percent(answer.recordConfidence)],
     ['Kind', marked('kind', kind)],
     ['Key at other members', plainKey && key],
     ['Decided', decideTime && `${timeText(decideTime)} UTC`],
     ['Proposer', proposer],
     ['Client', client],
     ['Not carried out', execution !== 'OK' && execution],
-    ['Its yes is under', marked('copyOf', copyOf && linkTo(copyOf))],
+    ['Approved under the id', marked('copyOf', copyOf && linkTo(copyOf))],
     ['Key held by', marked('winner', copyOf === undefined && winner && linkTo(winner))],
     ['Id', html`<span class="id">${id}</span>`],
   ].filter(([, value]) => value);
@@ -134,7 +136,10 @@ function checkText({ act }, proof) {
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
-function drawRecord(body, { answer: { record, plain, kind } }) {
+async function drawRecord(body, { answer, signal }) {
+  const { id, record, plain, kind } = answer;
+  const summary = record === undefined && (await summariesOf([answer], signal))[id];
+  if (summary) return put(body, html`<p><bdi>${visible(sentence(summary))}</bdi> (not checked)</p>`);
   if (record === undefined) {
     const text = kind
       ? 'This node has deleted the content of the record.'
@@ -207,7 +212,8 @@ function drawProof(body, { answer, proof, signal }) {
   const { commit, signers, chainId, unchecked } = proof;
   const words = unchecked
     .filter((field) => field !== 'cursor')
-    .map((field) => field.replace('votes.', "each vote's ").replace('review.', "the review's "));
+    .map((field) => field.replace('votes.', "each vote's ").replace('review.', "the review's "))
+    .map((field) => field.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`));
   put(
     body,
     html`<p><b>${proof.verified && '✓ '}Your browser has checked the decision, its time${answer.record && ' and the record'}.</b></p>

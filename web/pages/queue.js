@@ -2,7 +2,8 @@
 // The queue of reviews: the open cases at this node, the oldest first.
 import { ask } from '../api.js';
 import { html, put } from '../markup.js';
-import { keyText, timeText } from './parts.js';
+import { recordLink } from './names.js';
+import { timeText } from './parts.js';
 import { findingText } from './review.js';
 
 /**
@@ -37,11 +38,11 @@ function queueOf({ cases = [], next, open = 0, unanswered = 0, kinds = [], waiti
       <p>This validator reviews nothing. Give it the setting <code>review</code>, or run <code>pq testnet start --review</code>.</p></header>`;
   }
   const rows = cases.map(
-    ({ proposal: { id, key, plainKey, kind, review }, finding }) => html`<tr><td>due ${timeText(review?.deadline)}</td>
-      <td><a href="#/decisions/${id}"><bdi>${key === undefined ? `${id.slice(0, 12)}…` : keyText(plainKey ?? key)}</bdi></a>${review?.earlier && ' (reconsidered)'}</td>
-      <td>${kind}</td><td>${findingText(finding, false)}</td></tr>`,
+    ({ proposal, finding }) => html`<tr><td>due ${timeText(proposal.review?.deadline)}</td>
+      <td>${recordLink(proposal)}${proposal.review?.earlier && ' (reconsidered)'}</td>
+      <td>${proposal.kind}</td><td>${findingText(finding, false)}</td></tr>`,
   );
-  const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Key or id</th><th>Kind</th><th>Finding here</th></tr></thead>
+  const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Record</th><th>Kind</th><th>This validator says</th></tr></thead>
     <tbody>${rows}</tbody></table>`;
   const all = isUnanswered ? '' : 'all&';
   return html`<header class="head"><h1>Reviews</h1>

@@ -25,7 +25,7 @@ import { askAsReviewer } from './review.js';
 const MAX_VALUE_LENGTH = 40;
 
 /** @param {number | undefined} p */
-const scoreText = (p) => (p === undefined ? 'no score' : `P(reject) = ${p.toPrecision(3)}`);
+const scoreText = (p) => (p === undefined ? 'no score' : `a risk score of ${p.toPrecision(3)}`);
 
 /** @param {HTMLElement} body @param {import('./decision.js').Shown} shown */
 export async function drawReasons(body, { answer: { id, record }, signal }) {
@@ -90,5 +90,5 @@ function bars(fields) {
       <rect x="${(effect > 0 ? 50 : 50 - width).toFixed(2)}" y="1" width="${width.toFixed(2)}" height="8"/><path d="M50 0V10"/></svg></td>
       <td>${effect > 0 ? '+' : '−'}${Math.abs(effect).toFixed(2)}</td></tr>`;
   });
-  return html`<table class="contributions"><thead><tr><th>field</th><th>← approve · reject →</th><th>log-odds</th></tr></thead><tbody>${rows}</tbody></table>`;
+  return html`<table class="contributions"><thead><tr><th>field</th><th>← approve · reject →</th><th title="in log-odds">effect</th></tr></thead><tbody>${rows}</tbody></table>`;
 }

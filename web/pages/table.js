@@ -3,7 +3,8 @@
 import { ask, kindsOfNode } from '../api.js';
 import { html, put } from '../markup.js';
 import { DECISION_NAMES, DECISIONS } from '../words.js';
-import { actText, decisionTag, filledIn, keyText, one, timeText } from './parts.js';
+import { recordLink, summariesOf } from './names.js';
+import { actText, decisionTag, filledIn, one, timeText } from './parts.js';
 
 /** @typedef {import('../api.js').Proposal} Proposal */
 
@@ -13,6 +14,10 @@ const LAST_TIME_MS = Date.parse('9999-12-31T23:59:59Z');
 /** Calls for one click. A filter that matches little gives empty pages, and the node must not be kept busy for ever. */
 const MAX_CALLS = 50;
 const DAY_MS = 86_400_000;
+/** The summaries of gradients and other steps of learning begin with this. They would crowd out the records. */
+const LEARNING = 'learning of ';
+/** On a narrower screen, the filters are folded until the reader opens them. */
+const WIDE = '(min-width: 701px)';
 const EXACT_KEY = 'A key must match exactly, and an id needs all its 64 digits.';
 
 /** @param {import('./routes.js').Visit} visit */
@@ -20,9 +25,9 @@ export async function drawTable({ root, query, signal }) {
   const kinds = (await kindsOfNode()).map(({ kind }) => kind).filter((kind) => kind !== '*');
   put(
     root,
-    html`<header class="head"><h1>Decisions</h1><p>Every final decision that this node keeps and you may see, the newest first. Open one, and your browser checks its proof.</p></header>
+    html`<header class="head"><h1>Decisions</h1><p>Every final decision that this node keeps and you may see, the newest first. Steps of learning are left out. Open one, and your browser checks its proof.</p></header>
     <section class="card">${filters(query, kinds)}
-      <table class="rows decided" hidden><thead><tr><th>Time (UTC)</th><th>Key</th><th>Kind</th><th>Decision</th><th>Proposer</th><th>Act on it</th></tr></thead><tbody></tbody></table>
+      <table class="rows decided" hidden><thead><tr><th>Time (UTC)</th><th>Record</th><th>Kind</th><th>Decision</th><th>Proposer</th><th>Act on it</th></tr></thead><tbody></tbody></table>
       <footer class="actions"><p role="status"></p><button type="button" hidden></button></footer>
     </section>`,
   );
@@ -35,17 +40,23 @@ export async function drawTable({ root, query, signal }) {
     else location.hash = hash;
   });
 
-  /** Rows by cursor. @type {Map<string, Proposal>} */
+  /** Rows by cursor. @type {Map<string, unknown>} */
   const rows = new Map();
   let warning = '';
   /** @param {object} request @returns {Promise<string>} The token of the next page. */
   const addPage = async (request) => {
-    const page = await ask('List', { ...request, rulings: true, pageSize: PAGE_ROWS }, signal);
+    const asked = { ...request, rulings: true, pageSize: PAGE_ROWS };
+    // Records come with the votes. If the node cannot read one of them, it may still list the decisions.
+    const page = await ask('List', { ...asked, votes: true }, signal).catch(() => ask('List', asked, signal));
     const { proposals = [], nextPageToken = '' } = page;
     warning = page.warning ?? '';
-    for (const proposal of proposals) rows.set(proposal.cursor, proposal);
+    const summaries = await summariesOf(proposals, signal);
+    for (const proposal of proposals) {
+      const summary = summaries[proposal.id];
+      if (!summary?.startsWith(LEARNING)) rows.set(proposal.cursor, rowOf(proposal, summary));
+    }
     const sorted = [...rows].sort(([a], [b]) => (a < b ? 1 : -1));
-    put(one(root, 'tbody'), html`${sorted.map(([, proposal]) => rowOf(proposal))}`);
+    put(one(root, 'tbody'), html`${sorted.map(([, row]) => row)}`);
     one(root, 'table').hidden = rows.size === 0;
     return nextPageToken;
   };
@@ -85,7 +96,7 @@ function filters(query, kinds) {
     const name = DECISION_NAMES[letter];
     return html`<option value="${name.toLowerCase()}" ${name === chosen && 'selected'}>${DECISIONS[letter][1]}</option>`;
   });
-  return html`<form class="fields filters" aria-label="Filters">
+  return html`<details ${matchMedia(WIDE).matches && 'open'}><summary>Filters${query.size > 0 && `: ${[...query.values()].join(', ')}`}</summary><form class="fields filters" aria-label="Filters">
     <label class="wide">Key<input name="key" value="${query.get('key')}" autocapitalize="off" spellcheck="false"></label>
     <label>Kind<input name="kind" value="${query.get('kind')}" list="kinds" autocapitalize="off"></label>
     <label>Decision<select name="decision"><option value="">Any</option>${decisions}</select></label>
@@ -93,7 +104,7 @@ function filters(query, kinds) {
     <label>First day (UTC)<input type="date" name="from" value="${query.get('from')}"></label>
     <label>Last day (UTC)<input type="date" name="to" value="${query.get('to')}"></label>
     <button type="submit" class="primary">Show</button>
-    <datalist id="kinds">${kinds.map((kind) => html`<option value="${kind}"></option>`)}</datalist></form>`;
+    <datalist id="kinds">${kinds.map((kind) => html`<option value="${kind}"></option>`)}</datalist></form></details>`;
 }
 
 /** The fields of `List` for the filters of an address. @param {URLSearchParams} query */
@@ -113,13 +124,12 @@ function filterOf(query) {
   return { key, kind, proposer, decision: decision?.toUpperCase() || undefined, ...times };
 }
 
-/** @param {Proposal} proposal */
-function rowOf(proposal) {
-  const { id, key, plainKey, kind, decideTime, proposer, review, copyOf } = proposal;
+/** @param {Proposal} proposal @param {string} [summary] */
+function rowOf(proposal, summary) {
+  const { kind, decideTime, proposer, review, copyOf } = proposal;
   // A ruled record stands at the place of its ruling. Its copy stays where it was decided.
   const time = (copyOf === undefined && !proposal.accepted && review?.ruleTime) || decideTime;
-  const name = key === undefined ? html`<span class="id">${id.slice(0, 12)}…</span>` : keyText(plainKey ?? key);
-  return html`<tr><td>${timeText(time)}</td><td><a href="#/decisions/${id}"><bdi>${name}</bdi></a></td>
+  return html`<tr><td>${timeText(time)}</td><td>${recordLink(proposal, summary)}</td>
     <td>${kind ?? '–'}</td><td>${decisionTag(proposal)}</td><td>${proposer ?? '–'}</td><td>${actText(proposal)}</td></tr>`;
 }
 

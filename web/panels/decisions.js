@@ -48,7 +48,7 @@ export class Decisions {
   }
 
   #note() {
-    const text = this.isReading ? 'standing still' : 'a sample, newest first';
+    const text = this.isReading ? 'paused while you read' : 'a sample, newest first';
     put(byId('stream-note'), html`${this.rows.length > 0 && text}`);
   }
 

@@ -18,7 +18,7 @@ export const EXPLANATIONS = {
       <tr><th>Wave</th><td>Each validator judges it with its own model. Its vote travels in its next block.</td></tr>
       <tr><th>Focus</th><td>Votes are counted.</td></tr>
       <tr><th>Prism</th><td>All blocks fall into one order, the same everywhere. If two proposals conflict, the first one counts.</td></tr>
-      <tr><th>Horizon</th><td>Enough signatures over the result: behind this line nothing can change.</td></tr></table>
+      <tr><th>Horizon</th><td>Enough validators sign the result. From then on, nothing can change it.</td></tr></table>
       <table><tr><th>Network</th><td>${hello.chainName}</td></tr><tr><th>Its id</th><td><code>${hello.chainId}</code></td></tr>
       <tr><th>Seen from</th><td>${hello.self === null ? 'a node outside the committee' : names[hello.self]}, version ${hello.version}</td></tr></table>`;
     },
@@ -29,22 +29,22 @@ export const EXPLANATIONS = {
       html`<p>Proposals that got an answer, on average over the last five seconds: approved, rejected, in conflict, or without an answer because the models could not agree. Steps of learning are not among them.</p>`,
   ],
   finality: [
-    'Until final',
+    'Time until final',
     ({ slots }) => {
       const { median, p95 } = slots.recent(30);
       return html`<p>From the block that brings a proposal to the certificate that makes its answer final, as this node sees it.</p>
-      <table><tr><th>Half of them within</th><td>${duration(median)}</td></tr><tr><th>95 of 100 within</th><td>${duration(p95)}</td></tr></table><p>Over the last 30 seconds.</p>`;
+      <table><tr><th>Half of them within</th><td>${duration(median)}</td></tr><tr><th>95 of 100 within</th><td>${duration(p95)}</td></tr></table><p>These figures cover the last 30 seconds. The figure at the top of the page stays while the network is idle.</p>`;
     },
   ],
   quorum: [
-    'Validators here',
+    'Validators connected',
     (network) => {
       const { hello, size, names, up } = network;
       const rows = names.map((name, i) => {
-        const state = up[i] ? 'here' : html`<b class="v-R">away</b>`;
+        const state = up[i] ? 'connected' : html`<b class="v-R">not connected</b>`;
         return html`<tr><th>${name}</th><td>${state}${i === hello.self && ', this node'}</td></tr>`;
       });
-      return html`<p><b>${network.amount(hello.quorum)} of ${size} must be here for anything to be decided.</b> With fewer, the network stops rather than risk two different answers. It goes on by itself when enough are back.</p><table>${rows}</table>`;
+      return html`<p><b>${network.amount(hello.quorum)} of ${size} must be connected for anything to be decided.</b> With fewer, the network stops rather than risk two different answers. It goes on by itself when enough are back.</p><table>${rows}</table>`;
     },
   ],
   lens: [
@@ -62,15 +62,15 @@ export const EXPLANATIONS = {
       <tr><th><b class="v-R">✕ Rejected</b></th><td>${R}: enough said no</td></tr>
       <tr><th><b class="v-C">⇄ Conflict</b></th><td>${C}: approved, but another one was first</td></tr>
       <tr><th><b class="v-E">– No answer</b></th><td>${E}: the models disagree, or are not sure</td></tr></table>
-      <p>The bar counts all decisions that this page knows of. The list is a sample, at most two a second, so that it can be read. It stands still while your pointer or the keyboard is in it.</p>
+      <p>The bar counts all decisions that this page knows of. The list is a sample, at most two a second, so that it can be read. It pauses while your pointer or the keyboard is in it.</p>
       <p>The small marks are the votes, one for each validator.</p>`;
     },
   ],
   minute: [
     'The last minute',
-    () => html`<p>Above: when each validator made blocks. A gap means that it was away, or that there was nothing to do.</p>
+    () => html`<p>Above: when each validator made blocks. A gap means that it was offline, or that there was nothing to do.</p>
       <p>In the middle: decisions in each second. Below: how long they took until final.</p>
-      <p>A red band: too few validators were here, and nothing could be decided.</p>`,
+      <p>A red band: too few validators were connected, and nothing could be decided.</p>`,
   ],
   models: [
     ({ scores }) => modelsTitle(scores),
@@ -86,12 +86,12 @@ export const EXPLANATIONS = {
     },
   ],
   proof: [
-    'Proof, checked by this page',
+    'Proof, checked by your browser',
     ({
       hello,
     }) => html`<p>A proof is a decision with the signatures of enough validators. Your browser checks them with the same WebAssembly code that the validators run. It trusts only the list of validators' keys, the genesis document.</p>
-      <p><b>A changed decision or record cannot pass this check.</b> Try it: forge it. No proof covers the votes, the times and the figures of this page.</p>
-      <p>This page got its code and the genesis document from this node. To trust nobody, take both from somebody else and check there: <code>npx pq verify</code>. The id of the right document is <code>${hello.chainId}</code></p>`,
+      <p><b>A changed decision or record cannot pass this check.</b> “Try a forged one” changes one bit of the proof. No proof covers the votes, the times and the figures of this page.</p>
+      <p>This page got its code and the genesis document from this node. To trust nobody, take both from somebody else and check there: <code>pq verify</code>. The id of the right document is <code>${hello.chainId}</code></p>`,
   ],
   learn: [
     'What the models learn together',
@@ -99,11 +99,11 @@ export const EXPLANATIONS = {
       const voting = learned.filter(({ role }) => role === 'in force');
       const rows = voting.map(({ model, round, hash, evidence }) => {
         const published = evidence > 0 && html`<tr><th>Published labels</th><td>${evidence}</td></tr>`;
-        return html`<h4>${model}</h4><table><tr><th>Votes with</th><td>state ${round} <code>${hash}</code></td></tr>${published}</table>`;
+        return html`<h4>${model}</h4><table><tr><th>In use</th><td>the weights after round ${round} <code>${hash}</code></td></tr>${published}</table>`;
       });
       return html`<p>Each member trains on its own labels, and sends gradients in place of its rows. The network agrees on one shared model. If less than a third of the members send garbage, robust averaging limits its effect.</p>
       <p><b>Gradients are not private.</b> Every member stores them, and they can reveal which rows a member learned from, and their labels.</p>
-      <p>The curve shows how often each state is right on labels that this node keeps back to judge by. The squares show which members taught it, newest on the right. A new state votes only after the members have judged it.</p>${rows}`;
+      <p>The curve shows how often the model was right after each round, on labels that this node keeps for testing. The squares show which members trained it, newest on the right. New weights are used only after the members have voted for them.</p>${rows}`;
     },
   ],
 };

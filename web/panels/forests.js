@@ -35,7 +35,7 @@ function tableOf(kind, forests) {
     isGuarded || isRefused ? Number.MAX_VALUE : Number(stoppedAlone ?? 0);
   const shown = forests.length > MAX_ROWS ? forests.toSorted((a, b) => rank(b) - rank(a)).slice(0, MAX_ROWS) : forests;
   return html`<table class="forests">
-    <tr><th>Forests: ${kind}</th><th>age</th><th>stopped alone</th></tr>
+    <tr><th>Forests for ${kind}</th><th>age</th><th>records that only it stopped</th></tr>
     ${shown.map(rowOf)}</table>
     ${shown.length < forests.length && html`<p class="note">${forests.length - shown.length} more are not shown.</p>`}
     ${shown.map(problemOf)}`;

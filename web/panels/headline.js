@@ -8,8 +8,8 @@ export function drawHeadline(network, silentMs) {
   byId('status').dataset.state = state;
   put(byId('status'), html`<span class="dot" aria-hidden="true">${sign}</span><span><b>${word}</b> ${text}</span>`);
   put(byId('claim'), claimOf(network));
-  const { perSecond, median } = network.slots.recent(5);
-  const [value, unit] = duration(median).split(' ');
+  const { perSecond } = network.slots.recent(5);
+  const [value, unit] = duration(network.finalMs).split(' ');
   put(byId('f-rate'), html`${perSecond >= 10 || perSecond === 0 ? Math.round(perSecond) : perSecond.toFixed(1)}`);
   put(byId('f-final'), html`${value} ${unit && html`<small>${unit}</small>`}`);
   const here = network.up.filter(Boolean).length;

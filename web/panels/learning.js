@@ -11,7 +11,7 @@ const LEFT = 52;
 const WIDTH = 280;
 const CURVE_HEIGHT = 54;
 const LANE = 12;
-const ROLES = { head: 'learning', 'in force': 'votes', earlier: 'replaced' };
+const ROLES = { head: 'in training', 'in force': 'in use', earlier: 'replaced' };
 
 export function drawLearning({ learned, names, self, hello }) {
   if (hello.reader !== undefined) {
@@ -27,15 +27,15 @@ export function drawLearning({ learned, names, self, hello }) {
 
 function contentOf(states, names, self) {
   const last = states.at(-1);
-  if (last === undefined) return quiet('This network trains no model together.', 'Its genesis document names none.');
+  if (last === undefined) return quiet('This network trains no model together.', 'Each member votes with its own models and rules.');
   if (last.round === 0) {
-    const text = `Members train “${last.model}” on their own labels, and exchange gradients. The first round begins when enough of them have some.`;
+    const text = `Members train “${last.model}” on their own labels, and exchange gradients. The first round begins when enough members have labels.`;
     return quiet('Nothing has been learned yet.', text);
   }
   const say =
     last.heldOut === null
-      ? html`<b>${listed(last.contributors)}</b> taught “${last.model}” last.`
-      : html`“${last.model}” is right on <b>${percent(last.heldOut)}</b> of the labels that ${self} keeps back.`;
+      ? html`The model “${last.model}” was last trained by <b>${listed(last.contributors)}</b>.`
+      : html`The model “${last.model}” is right on <b>${percent(last.heldOut)}</b> of the labels that ${self} keeps for testing.`;
   const every = Math.max(1, states.length / COLUMNS);
   const shown = Array.from(
     { length: Math.min(COLUMNS, states.length) },
@@ -65,7 +65,7 @@ function drawing(states, names) {
     });
     return html`<text x="0" y="${top + LANE * i + 10}">${name}</text>${cells}`;
   });
-  const label = `${states.length} states, newest last: how often each is right, and which members taught it`;
+  const label = `${states.length} states, newest last: how often each is right, and which members trained it`;
   return html`<svg viewBox="0 0 ${WIDTH} ${top + LANE * lanes.length + 2}" role="img" aria-label="${label}">${top > 0 && curve}${rows}</svg>`;
 }
 
@@ -75,6 +75,6 @@ function rowsOf(states) {
     .slice(0, MAX_ROWS)
     .map(
       ({ round, hash, role }) =>
-        html`<tr><td>State ${round}</td><td><code>${hash.slice(0, 8)}</code></td><td>${ROLES[role]}</td></tr>`,
+        html`<tr><td>${round === 0 ? 'Untrained' : `After round ${round}`}</td><td><code title="The hash of the weights">${hash.slice(0, 8)}</code></td><td>${ROLES[role]}</td></tr>`,
     );
 }

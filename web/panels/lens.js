@@ -180,7 +180,7 @@ export class Lens {
 }
 
 function stepOf([name, afterMs, text], i) {
-  const time = i === 0 ? 'start' : `+${duration(afterMs)}`;
+  const time = duration(afterMs);
   return html`<li><button type="button" class="step" data-step="${i}"><i></i><b>${name} <span>${time}</span></b><small>${text}</small></button></li>`;
 }
 
@@ -189,7 +189,7 @@ function ballot(vote) {
   const [sign, word] = VERDICTS[vote.verdict];
   const isSure = vote.verdict !== '-' && vote.sure !== undefined;
   const meter = isSure && html`<div class="meter"><i data-css="width:${100 * vote.sure}%"></i></div>`;
-  return html`<li class="ballot v-${vote.verdict}"><div><b><span>${sign} <span class="word">${word}</span></span><span>${isSure && percent(vote.sure)}</span></b>${meter}</div></li>`;
+  return html`<li class="ballot v-${vote.verdict}"><div><b><span>${sign} <span class="word">${word}</span></span><span>${isSure && html`${percent(vote.sure)}<span class="word"> sure</span>`}</span></b>${meter}</div></li>`;
 }
 
 /** The page lacks the blocks of decisions from before a restart or a new committee, and cannot draw those that took many rounds. */

@@ -33,7 +33,7 @@ function tableOf(votes) {
   const rank = ({ notJudging, bad, caught }) => (notJudging ? -1 : bad === 0 ? 2 : caught / bad);
   const shown = rows.length > MAX_ROWS ? rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_ROWS) : rows;
   return html`<table>
-    <tr><th>Your labels</th><th>bad caught</th><th>good refused</th></tr>
+    <tr><th>By your labels</th><th>bad records caught</th><th>good records refused</th></tr>
     ${shown.map(
       (row) => html`<tr class="${row.notJudging && 'flagged'}"><td>${row.validator}</td>
         ${cellOf(row.caught, row.bad)}${cellOf(row.refused, row.good)}</tr>`,

@@ -18,7 +18,7 @@ export function drawModels({ scores, names }) {
   void drawMembers();
   if (isInUse(byId('models'))) return;
   const { judged, unanimous, hasLabels, tallies } = scores;
-  const agreed = html`All said the same on <b>${percent(unanimous / judged)}</b> of proposals.`;
+  const agreed = html`All voted alike on <b>${percent(unanimous / judged)}</b> of proposals.`;
   put(byId('models-say'), judged === 0 ? html`No votes yet.` : agreed);
   const rows = tallies.map(({ count, sure, right }, i) => ({
     name: names[i],
@@ -26,7 +26,7 @@ export function drawModels({ scores, names }) {
     sure: sure / count,
     right: right / count,
   }));
-  const measure = hasLabels ? 'right' : 'as decided';
+  const measure = hasLabels ? 'is right' : 'agrees with the decision';
   const isMany = rows.length > MAX_ROWS;
   const shown = isMany
     ? rows
@@ -36,9 +36,9 @@ export function drawModels({ scores, names }) {
     : rows;
   put(
     byId('models'),
-    html`${shown.map((row) => rowOf(row, measure, scores.areHidden))}${isMany && html`<li class="note">${rows.length - shown.length} more vote ${measure} more often</li>`}`,
+    html`${shown.map((row) => rowOf(row, measure, scores.areHidden))}${isMany && html`<li class="note">${rows.length - shown.length} more have higher figures</li>`}`,
   );
-  put(byId('models-key'), html`<i class="o"></i> how sure <i class="d"></i> how often ${measure}`);
+  put(byId('models-key'), html`<span><i class="o"></i> how sure it is</span> <span><i class="d"></i> ${measure}</span>`);
 }
 
 function rowOf({ name, count, sure, right }, measure, isHidden) {

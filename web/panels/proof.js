@@ -26,6 +26,8 @@ async function openVerifier() {
 export class Proofs {
   #verifier;
   #shown = null;
+  /** The network for which the node was asked for its newest decision. */
+  #asked = null;
   /** The verifier takes one chain of epochs at a time. */
   #following = Promise.resolve();
 
@@ -40,15 +42,30 @@ export class Proofs {
 
   /** Checks the proof of this decision, and shows the result. */
   show(network, proposal) {
+    if (this.#shown === null) put(byId('proof'), html`Checking the newest proof…`);
     this.#shown = { network, proposal };
     return this.#draw(false);
+  }
+
+  /** Shows the newest proof while no decision is played. After a restart, only the node's archive has a decision. */
+  async showNewest(network) {
+    const newest = network.final.at(-1);
+    if (newest !== undefined && newest !== this.#shown?.proposal) return this.show(network, newest);
+    if (this.#shown !== null || this.#asked === network) return;
+    this.#asked = network;
+    // The headline tells when the node does not answer.
+    const { proposals = [] } = await ask('List', { pageSize: 1, attempts: true }).catch(() => ({}));
+    if (proposals.length === 0 || this.#shown !== null) return;
+    const [{ id, decision, reason, commit }] = proposals;
+    return this.show(network, { id, decision: { decision: decision[0], reason, index: Number(commit) } });
   }
 
   /** Checks the decision that the page shows. Returns the verified answer and the duration of the check. Throws the error of the verifier. */
   async check({ id, decision }, { isForged = false, withRecord = false } = {}) {
     const answer = await ask('Get', { id, proof: true, votes: withRecord });
     const said = { decision: DECISION_NAMES[decision.decision], reason: decision.reason, commit: decision.index };
-    return this.verify(id, { ...answer, ...said }, isForged);
+    const shown = await this.verify(id, { ...answer, ...said }, isForged);
+    return { ...shown, recordConfidence: answer.recordConfidence };
   }
 
   /** Checks an answer of `Get` about proposal `id`. Returns and throws as {@link check}. */
@@ -81,11 +98,13 @@ export class Proofs {
       (error) => refusalOf(error, isForged),
     );
     // Meanwhile the page may show another decision.
-    if (this.#shown?.proposal === proposal) put(byId('proof'), result);
+    if (this.#shown?.proposal !== proposal) return;
+    put(byId('proof'), result);
+    byId('proof-actions').hidden = false;
   }
 }
 
-function resultOf({ names }, { decision, accepted, commit, signers, stake, totalStake, tookMs, chainId, archived }) {
+function resultOf({ names }, { decision, accepted, signers, stake, totalStake, tookMs, chainId, archived }) {
   const signed = new Set(signers.map(({ name }) => name));
   const marks = names.map(
     (name) => html`<li class="${signed.has(name) && 'yes'}">${signed.has(name) && '✓ '}${name}</li>`,
@@ -94,7 +113,7 @@ function resultOf({ names }, { decision, accepted, commit, signers, stake, total
   const [, word] = DECISIONS[decision.decision === 'EXPIRED' ? 'E' : decision.decision[0]];
   return html`<b>✓ “${word}” is proved${failure({ decision, accepted })}</b>
     ${names.length > MAX_NAMES ? share : html`<ul aria-label="Signed by">${marks}</ul>`}
-    <p>${signers.length} of ${names.length} signed ${archived && 'the sealed segment with '}commit ${commit.index}. Your browser checked their post-quantum signatures in ${duration(tookMs)}. It trusts only the keys in genesis ${chainId.slice(0, 8)}…</p>`;
+    <p>${signers.length} of ${names.length} validators signed it${archived && ' in their archive'}. Your browser checked their post-quantum signatures in ${duration(tookMs)}. It trusts only the keys of the network ${chainId.slice(0, 8)}…</p>`;
 }
 
 const failure = ({ decision, accepted }) =>
@@ -115,5 +134,5 @@ export const refusedText = ({ code, message }) =>
 export function provedText({ decision, accepted, record, commit, signers, tookMs, act }) {
   const open = act === undefined && ' It does not show whether to act: a review may follow.';
   const what = record === undefined ? 'the decision on this id' : 'the decision and the record';
-  return html`✓ checked by your browser in ${duration(tookMs)}: ${what}${failure({ decision, accepted })}. Commit ${commit.index}, signed by ${signers.map(({ name }) => name).join(', ')}.${open} The title, the votes and the times are only the word of this node.`;
+  return html`✓ checked by your browser in ${duration(tookMs)}: ${what}${failure({ decision, accepted })}. Commit ${commit.index}, signed by ${signers.map(({ name }) => name).join(', ')}.${open} The title, the votes, the confidence and the times are only the word of this node.`;
 }

@@ -32,7 +32,7 @@ export class Sheet {
     const facts = [
       ['Final after', certificate === null ? 'not yet' : duration(certificate.ms - ms)],
       ['Proposed by', `${network.names[author]}, round ${round}`],
-      ['Commit', decision.index],
+      ['Place in the order', `commit ${decision.index}`],
       label !== null && ['The truth, known later', label ? 'should be rejected' : 'should be approved'],
       ['Id', html`<code>${id}</code>`],
       ['Proof', html`<span id="proved" role="status">is being checked…</span>`],
@@ -40,16 +40,18 @@ export class Sheet {
     const canReplay = tell(network, proposal) !== null;
     this.#open(
       sentence(summary),
-      html`<p>${tag(decision.decision)} ${REASONS[decision.reason]}.</p><table>${voteRows}</table>
+      html`<p>${tag(decision.decision)} ${REASONS[decision.reason]}. <span id="confidence"></span></p><table>${voteRows}</table>
       <table>${facts.filter(Boolean).map(([name, value]) => html`<tr><th>${name}</th><td>${value}</td></tr>`)}</table>
       <div id="record"></div>
       <div class="actions"><a href="#/decisions/${id}">Open its page</a>${canReplay && html`<button type="button" data-replay="${proposal.number}">Watch it, slowed down</button>`}</div>`,
     );
     // Meanwhile the sheet may show something else.
     const [proved, held] = [byId('proved'), byId('record')];
+    const confidence = byId('confidence');
     await this.proofs.check(proposal, { withRecord: true }).then(
       (shown) => {
         put(proved, provedText(shown));
+        if (shown.recordConfidence !== undefined) put(confidence, html`Confidence: ${percent(shown.recordConfidence)}.`);
         if (shown.record === undefined) return;
         const isHidden = isMasked(shown.record) && shown.plain === undefined;
         put(held, html`${recordText(readableOf(shown))}${isHidden && html`<p>Its other fields are hidden.</p>`}`);
@@ -65,7 +67,7 @@ export class Sheet {
       .map((number) => network.proposals.get(number))
       .filter(Boolean);
     const builds = names.filter((_, i) => has(parents, i));
-    if (older > 0) builds.push(`${older} older`);
+    if (older > 0) builds.push(`${older} from earlier rounds`);
     const order = commit
       ? `yes: commit ${commit.index} puts ${commit.blocks} blocks in order`
       : 'passed over, or not settled yet';
@@ -88,7 +90,7 @@ export class Sheet {
     this.#open(
       `${Math.max(1, Math.round((network.slots.end - slots[0].number) / 4))} seconds ago`,
       html`<table><tr><th>Decided in that second</th><td>${sum((slot) => slot.decisions)}</td></tr>
-      <tr><th>Until final, median</th><td>${duration(waits[waits.length >> 1])}</td></tr>${made}</table>${EXPLANATIONS.minute[1](network)}`,
+      <tr><th>Median time until final</th><td>${duration(waits[waits.length >> 1])}</td></tr>${made}</table>${EXPLANATIONS.minute[1](network)}`,
     );
   }
 

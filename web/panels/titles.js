@@ -1,11 +1,10 @@
 // @ts-check
 // Says what a proposal is about. Events name only the kind and the id of a record, so this asks the node for the record, and checks its proof.
-import { keyText, visible } from '../pages/parts.js';
+import { fieldsText } from '../pages/names.js';
+import { keyText } from '../pages/parts.js';
 
 /** The summary of a record: its kind, and the beginning of its id. */
 const RECORD = /^\S+ [0-9a-f]{8}$/;
-const MAX_FIELDS = 8;
-const MAX_CHARACTERS = 200;
 
 /**
  * @typedef {{ kind: string, key?: string, data: object }} ProvedRecord
@@ -38,13 +37,10 @@ export class Titles {
     // After a failure, the summary stays. A click on the decision shows the cause.
     const record = await this.#recordOf(proposal).catch(() => undefined);
     if (record === undefined) return;
-    const name = record.key === undefined ? proposal.summary : `${record.kind} ${keyText(record.key)}`;
-    const fields = Object.entries(record.data)
-      .slice(0, MAX_FIELDS)
-      .map(([field, value]) => `${field} ${typeof value === 'string' ? value : JSON.stringify(value)}`);
-    const title = fields.length === 0 ? name : `${name}: ${visible(fields.join(', '))}`;
-    const rest = title.length > MAX_CHARACTERS ? `${title.slice(1, MAX_CHARACTERS)}…` : title.slice(1);
-    this.#known.set(proposal, title.charAt(0).toUpperCase() + rest);
+    const fields = fieldsText(record.data);
+    const name = record.key === undefined ? record.kind : `${record.kind} ${keyText(record.key)}`;
+    const title = fields === '' ? name : `${name}: ${fields}`;
+    this.#known.set(proposal, title.charAt(0).toUpperCase() + title.slice(1));
     this.#onKnown();
   }
 }

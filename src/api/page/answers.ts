@@ -5,6 +5,7 @@
  *                          240. After a new `hello`, drop all earlier data. Rulings and failed claims of keys are left out.
  *   /v1/proof?id=ID        the proof of a decision; empty until it is final
  *   /v1/record?id=ID       the record; null for a payment, and after its deletion
+ *   /v1/summaries?ids=A,B  one line about each decided proposal, by id
  *   /v1/learned            the states of the shared models
  *   /v1/kinds              the fields that models read
  *   /v1/genesis            the genesis document
@@ -18,6 +19,9 @@ import type { Details, Outcome } from '../../client/outcome.ts';
 import { hasKind } from '../../node/access/scope.ts';
 import type { PageContext } from '../pages.ts';
 import { View, viewOf } from './view.ts';
+
+/** Proposals that one call describes: the rows of one page of the table. */
+const MAX_SUMMARIES = 50;
 
 export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => void | Promise<void>>> = {
   '/v1/view': serveView,
@@ -42,6 +46,10 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
   '/v1/record': async (context) => {
     const { record } = await outcomeOf(context, { votes: true });
     sendJson(context.response, record ?? null);
+  },
+  '/v1/summaries': ({ serviceNow, request, response }) => {
+    const ids = parameterOf(request, 'ids').split(',', MAX_SUMMARIES);
+    sendJson(response, Object.fromEntries(ids.map((id) => [id, serviceNow().summaryOf(id)])));
   },
   '/v1/epochs': ({ serviceNow, request, response }) => {
     sendBytes(response, serviceNow().epochs.chainFrom(Number(parameterOf(request, 'from')) >>> 0));

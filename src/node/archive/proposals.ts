@@ -16,6 +16,8 @@ const BYTES_PER_SECOND = 4 * 1024 * 1024;
 
 /** Stands for the clients of this node. */
 export const CLIENTS = -1;
+/** Stands for the readers of the page, who must not use up the share of the clients' reports. */
+export const PAGE_READERS = -2;
 
 export interface ProposalSources {
   readonly kernels: Kernels;
@@ -48,7 +50,7 @@ export class ArchivedProposals {
 
   /**
    * The whole proposal. Undefined if its body or its block is deleted, and `busy` if too many blocks were read for `asker`, which is a
-   * member's place in the committee or {@link CLIENTS}.
+   * member's place in the committee, {@link CLIENTS} or {@link PAGE_READERS}.
    */
   of(decision: ArchivedDecision, asker: number): IdentifiedProposal | undefined | 'busy' {
     if (isRecordKind(decision.entry.proposalKind)) return decision.proposal();
