@@ -5,7 +5,7 @@ import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { SAMPLES } from '../../src/cli/devnet/records.ts';
 import { TransferDesk } from '../../src/cli/devnet/transfers.ts';
 import { networkWith } from '../../src/cli/network.ts';
-import { connectQzmq } from '../../src/index.ts';
+import { connectQzmq } from '../../src/client.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { filesOf } from '../compatibility/release.ts';
 import { findChromium } from '../verify/chromium.ts';
