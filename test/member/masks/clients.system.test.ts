@@ -209,6 +209,12 @@ test('the page shows plain values at the owner, and marks them as hidden at anot
   const other = await textAt(1);
   expect(other).toMatch(/other fields\s+hidden/);
   expect(other).not.toMatch(/secret-1|Zoë|C-4711|_mask/);
+  const listAt = async (index) => {
+    await page.goto(`${network.urls[index]}/#/decisions`);
+    return page.innerText(`.rows tr:has(a[href$="${own.id}"])`);
+  };
+  expect(await listAt(0)).toContain('Zoë');
+  expect(await listAt(1)).not.toMatch(/secret-1|Zoë|C-4711|_mask/);
 });
 
 test('a member that masks keys in another mode gets no second approval for a key', async () => {
