@@ -135,8 +135,14 @@ async function keysOf(home: string): Promise<Trusted> {
 }
 
 /** The development network that a node belongs to. `known`: its size and its voting window, if they are given. Throws the codes of {@link findNetwork}. */
-export async function devnetAt(endpoint: string, known: { readonly validators?: number | undefined; readonly openMs?: number }, connectTimeoutMs?: number): Promise<Genesis> {
-  const candidates = allDevnets().filter(({ validators }) => known.validators === undefined || validators.length === known.validators).map((genesis) => withOpenMs(genesis, known.openMs));
+export async function devnetAt(
+  endpoint: string,
+  known: { readonly validators?: number | undefined; readonly openMs?: number },
+  connectTimeoutMs?: number,
+): Promise<Genesis> {
+  const candidates = allDevnets()
+    .filter(({ validators }) => known.validators === undefined || validators.length === known.validators)
+    .map((genesis) => withOpenMs(genesis, known.openMs));
   const kernels = loadKernels();
   const chainIds = candidates.map((genesis) => chainIdOf(kernels, genesis));
   return candidates[await findNetwork(endpoint, chainIds, connectTimeoutMs)]!;

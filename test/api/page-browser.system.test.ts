@@ -194,12 +194,17 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     onTestFinished(() => client.close());
     const desk = new TransferDesk(await networkWith(network.genesis, undefined));
     await client.submit([await desk.build(SAMPLES[0])])[0].certified;
-    const { recordConfidence } = await network.propose({ kind: 'memo', data: { note: '<i>\u202e', verdict: 'approve' } });
+    const { recordConfidence } = await network.propose({
+      kind: 'memo',
+      data: { note: '<i>\u202e', verdict: 'approve' },
+    });
     const page = await open();
     await page.getByRole('link', { name: 'Decisions' }).click();
     await expect.poll(() => text(page, '#route'), SOON).toContain(`asked for by ${SAMPLES[0].origin}`);
     await page.getByRole('link', { name: 'note <i>\\u202e, verdict approve' }).click();
-    await expect.poll(() => text(page, '#route'), SOON).toContain(`Confidence\n${Math.round(100 * recordConfidence)} %`);
+    await expect
+      .poll(() => text(page, '#route'), SOON)
+      .toContain(`Confidence\n${Math.round(100 * recordConfidence)} %`);
   });
 
   it('tries a record, and says what is wrong with a bad one', async () => {

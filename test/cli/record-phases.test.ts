@@ -7,11 +7,25 @@ const FIRST = { round: 5, author: 0, digest: 'first' };
 const SECOND = { round: 5, author: 1, digest: 'second' };
 
 const named = (id) => ({ id, summary: id });
-const dag = (atMs, block, ...ids) => ({ type: 'dag', atMs, block, parents: 4, proposals: ids.length, described: ids.map(named) });
+const dag = (atMs, block, ...ids) => ({
+  type: 'dag',
+  atMs,
+  block,
+  parents: 4,
+  proposals: ids.length,
+  described: ids.map(named),
+});
 const wave = (atMs, voter, target, verdicts, sure) => ({ type: 'wave', atMs, voter, target, verdicts, sure });
 const prism = (atMs, index, ...decisions) => ({ type: 'prism', atMs, index, decisions, leader: SECOND, blocks: 2 });
 const horizon = (atMs, index) => ({ type: 'horizon', atMs, index, signers: [0, 1, 2], bytes: 11_600 });
-const decided = (id, decision, more = {}) => ({ id, decision, reason: 'QUORUM', confidence: 9740, receipt: 0, ...more });
+const decided = (id, decision, more = {}) => ({
+  id,
+  decision,
+  reason: 'QUORUM',
+  confidence: 9740,
+  receipt: 0,
+  ...more,
+});
 const lifeOf = (id, atMs) => [dag(atMs, FIRST, id), prism(atMs, atMs, decided(id, 'APPROVED')), horizon(atMs, atMs)];
 
 function linesOf(events, telling = {}) {

@@ -19,7 +19,11 @@ function told(message: object, { silentMs = 0, stakes = [1, 1, 1, 1], quorum = 3
 
 it.each([
   ['all are here', {}, 'good: All is well. All 4 validators are connected; up to 1 may fail or lie without harm.'],
-  ['nothing happens', { ms: 9000 }, 'idle: All is well, and nothing waits. Validators make blocks again when a proposal comes.'],
+  [
+    'nothing happens',
+    { ms: 9000 },
+    'idle: All is well, and nothing waits. Validators make blocks again when a proposal comes.',
+  ],
   ['one is away', { here: '7' }, 'away: Working without node-4. If one more fails, decisions stop until it is back.'],
   ['one lies', { evidence: [[900, 2, 6]] }, 'away: node-3 signed two different blocks for round 6.'],
   ['it is behind', { problem: 'NODE_BEHIND' }, 'away: node-1 is catching up.'],

@@ -58,11 +58,7 @@ function stepsOf(network, { author, decision, certificate, ms }, votes, [votedMs
     ['Photon', 0, `${network.names[author]} puts it into a signed block`],
     ['Wave', votedMs - ms, "each validator's own model judges it"],
     ['Focus', agreedMs - ms, outcome],
-    [
-      'Prism',
-      orderedMs - ms,
-      decision.decision === 'C' ? REASONS.CLAIMED : 'all validators put it in the same order',
-    ],
+    ['Prism', orderedMs - ms, decision.decision === 'C' ? REASONS.CLAIMED : 'all validators put it in the same order'],
     ['Horizon', finalMs - ms, signers === 1 ? 'one signature makes it final' : `${signers} signatures make it final`],
   ];
 }

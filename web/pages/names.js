@@ -20,7 +20,9 @@ export function fieldsText(data) {
 
 /** The link to a proposal: its key, with its first fields below. @param {import('../api.js').Proposal} proposal @param {string} [summary] */
 export function recordLink({ id, key, plainKey, record, plain }, summary) {
-  const content = summary ? visible(sentence(summary)) : fieldsText((plain?.record ?? (record && readableOf({ record })))?.data ?? {});
+  const content = summary
+    ? visible(sentence(summary))
+    : fieldsText((plain?.record ?? (record && readableOf({ record })))?.data ?? {});
   const line = content && html`<bdi class="content">${content}</bdi>`;
   if (key !== undefined) return html`<a href="#/decisions/${id}"><bdi>${keyText(plainKey ?? key)}</bdi></a>${line}`;
   return html`<a href="#/decisions/${id}">${line || html`<span class="id">${id.slice(0, 12)}…</span>`}</a>`;

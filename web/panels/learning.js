@@ -27,7 +27,8 @@ export function drawLearning({ learned, names, self, hello }) {
 
 function contentOf(states, names, self) {
   const last = states.at(-1);
-  if (last === undefined) return quiet('This network trains no model together.', 'Each member votes with its own models and rules.');
+  if (last === undefined)
+    return quiet('This network trains no model together.', 'Each member votes with its own models and rules.');
   if (last.round === 0) {
     const text = `Members train “${last.model}” on their own labels, and exchange gradients. The first round begins when enough members have labels.`;
     return quiet('Nothing has been learned yet.', text);

@@ -38,7 +38,10 @@ export function drawModels({ scores, names }) {
     byId('models'),
     html`${shown.map((row) => rowOf(row, measure, scores.areHidden))}${isMany && html`<li class="note">${rows.length - shown.length} more have higher figures</li>`}`,
   );
-  put(byId('models-key'), html`<span><i class="o"></i> how sure it is</span> <span><i class="d"></i> ${measure}</span>`);
+  put(
+    byId('models-key'),
+    html`<span><i class="o"></i> how sure it is</span> <span><i class="d"></i> ${measure}</span>`,
+  );
 }
 
 function rowOf({ name, count, sure, right }, measure, isHidden) {

@@ -51,7 +51,8 @@ export class Sheet {
     await this.proofs.check(proposal, { withRecord: true }).then(
       (shown) => {
         put(proved, provedText(shown));
-        if (shown.recordConfidence !== undefined) put(confidence, html`Confidence: ${percent(shown.recordConfidence)}.`);
+        if (shown.recordConfidence !== undefined)
+          put(confidence, html`Confidence: ${percent(shown.recordConfidence)}.`);
         if (shown.record === undefined) return;
         const isHidden = isMasked(shown.record) && shown.plain === undefined;
         put(held, html`${recordText(readableOf(shown))}${isHidden && html`<p>Its other fields are hidden.</p>`}`);

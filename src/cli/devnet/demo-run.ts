@@ -81,7 +81,10 @@ async function decideFirst(
 ): Promise<Outcome> {
   const [outcome] = await replay(clients, [record], { rate: 0, build: async () => bytes, onOutcome: () => {}, signal });
   signal.throwIfAborted();
-  const isPrinted = await Promise.race([phases.firstTold.then(() => true), delay(EVENTS_WAIT_MS, false, { ref: false })]);
+  const isPrinted = await Promise.race([
+    phases.firstTold.then(() => true),
+    delay(EVENTS_WAIT_MS, false, { ref: false }),
+  ]);
   if (!isPrinted) printOutcome(terminal, outcome!);
   return outcome!;
 }
