@@ -9,6 +9,8 @@ import { type JsonRecord, saltIn } from './record-format.ts';
 
 /** Only validators propose records of this kind, and no model judges them. */
 export const LABELS_KIND = 'pq.labels';
+/** The kind in which `pq client` gives the labels of its samples to a development network. No model is meant for it. */
+export const SAMPLE_LABELS_KIND = 'devnet.samples';
 /** So many ids fit into one record beside the signature. */
 export const MAX_LABELS_PER_RECORD = 80;
 const SIGNING_PREFIX = utf8('pq/labels/1');

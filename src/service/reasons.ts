@@ -2,6 +2,7 @@
 
 import type { Explanation } from '../agent/explanation.ts';
 import { REFERENCE_RECORDS, References } from '../agent/reasons/reference.ts';
+import { SAMPLE_LABELS_KIND } from '../app/labels-format.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import { PqError } from '../errors.ts';
 import { type Visibility, visibleById } from '../member/owners/visibility.ts';
@@ -15,7 +16,6 @@ import { type ArchiveReader, cursorBehind } from '../node/archive/reader.ts';
 import { explainedOf, recordData } from '../node/drive/described.ts';
 import type { Freshness } from '../node/freshness.ts';
 import type { ProposalData } from '../records/proposals.ts';
-import { SAMPLE_LABELS_KIND } from '../records/proposals.ts';
 import { Unusable } from '../records/values.ts';
 import { parseId, unknownProposal } from './lookup.ts';
 

@@ -216,7 +216,7 @@ function drawProof(body, { answer, proof, signal }) {
     .map((field) => field.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`));
   put(
     body,
-    html`<p><b>${proof.verified && '✓ '}Your browser has checked the decision, its time${answer.record && ' and the record'}.</b></p>
+    html`<p><b>${proof.verified && '✓ '}Your browser has checked the decision${answer.record && ', the record'} and the time.</b></p>
     <p>Commit ${commit.index} is signed by ${signers.map(({ name }) => name).join(', ')}, in the network ${chainId.slice(0, 8)}…
     ${words.length > 0 && `The proof does not cover: ${words.join(', ')}.`}</p>${download}`,
   );

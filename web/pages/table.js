@@ -25,7 +25,7 @@ export async function drawTable({ root, query, signal }) {
   const kinds = (await kindsOfNode()).map(({ kind }) => kind).filter((kind) => kind !== '*');
   put(
     root,
-    html`<header class="head"><h1>Decisions</h1><p>Every final decision that this node keeps and you may see, the newest first. Steps of learning are left out. Open one, and your browser checks its proof.</p></header>
+    html`<header class="head"><h1>Decisions</h1><p>The final decisions that this node keeps and you may see, without steps of learning. Open one, and your browser checks its proof.</p></header>
     <section class="card">${filters(query, kinds)}
       <table class="rows decided" hidden><thead><tr><th>Time (UTC)</th><th>Record</th><th>Kind</th><th>Decision</th><th>Proposer</th><th>Act on it</th></tr></thead><tbody></tbody></table>
       <footer class="actions"><p role="status"></p><button type="button" hidden></button></footer>

@@ -90,7 +90,7 @@ export const EXPLANATIONS = {
     ({
       hello,
     }) => html`<p>A proof is a decision with the signatures of enough validators. Your browser checks them with the same WebAssembly code that the validators run. It trusts only the list of validators' keys, the genesis document.</p>
-      <p><b>A changed decision or record cannot pass this check.</b> “Try a forged one” changes one bit of the proof. No proof covers the votes, the times and the figures of this page.</p>
+      <p><b>A changed decision or record cannot pass this check.</b> “Try a forgery” changes one bit of the proof. No proof covers the votes, the times and the figures of this page.</p>
       <p>This page got its code and the genesis document from this node. To trust nobody, take both from somebody else and check there: <code>pq verify</code>. The id of the right document is <code>${hello.chainId}</code></p>`,
   ],
   learn: [

@@ -1,4 +1,4 @@
-import { LABELS_KIND } from '../../app/labels-format.ts';
+import { LABELS_KIND, SAMPLE_LABELS_KIND } from '../../app/labels-format.ts';
 import { RULING_KIND } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { type DecisionReport, LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
@@ -50,7 +50,7 @@ const MAX_FOLLOWED = 4096;
 /** Stands for the number of every proposal by which the members train a shared model, rule on a case or publish labels. */
 const OWN = 0;
 /** Summaries of such proposals begin with one of these. */
-const OWN_SUMMARIES = [LEARNING_SUMMARY, `${RULING_KIND} `, `${LABELS_KIND} `];
+const OWN_SUMMARIES = [LEARNING_SUMMARY, `${RULING_KIND} `, `${LABELS_KIND} `, `${SAMPLE_LABELS_KIND} `];
 
 /** Converts the events of a node to rows. On a busy node only some blocks are followed, so that messages stay small. */
 export class ViewRows {

@@ -6,6 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Module } from '../../agent/modules.ts';
+import { SAMPLE_LABELS_KIND } from '../../app/labels-format.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import type { Client } from '../../client/client.ts';
@@ -17,7 +18,6 @@ import type { NodeLearning } from '../../member/learning/node-learning.ts';
 import { advanceText, ROUNDS_PER_LINE } from '../../member/learning/progress-log.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
-import { SAMPLE_LABELS_KIND } from '../../records/proposals.ts';
 import { isDevnet, ORIGINS } from '../../validator/devnet.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import { HARMLESS_SAMPLES, SAMPLES } from './records.ts';

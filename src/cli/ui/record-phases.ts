@@ -1,9 +1,9 @@
 /** Prints records as one node sees them: in five phases, or in one line. A record is printed when it is final, so no other line comes in between. */
 import { RECEIPT, receiptName } from '../../app/application.ts';
+import { SAMPLE_LABELS_KIND } from '../../app/labels-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { type DecisionReport, LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
-import { SAMPLE_LABELS_KIND } from '../../records/proposals.ts';
 import { bytes, confidence, duration, plural } from './format.ts';
 import { DECISION_STYLES, PHASE_STYLES, type Phase, printNews, VERDICT_STYLES } from './phases.ts';
 import { harmless, type Terminal } from './terminal.ts';
@@ -167,7 +167,7 @@ export class RecordPhases {
     const terminal = this.#terminal;
     const { isDemo = false, verboseGapMs } = this.#telling;
     const isVerbose = verboseGapMs !== undefined;
-    if (!isDemo || this.#toldMs !== undefined) terminal.line(`\nThe five phases of ${harmless(summary)}:`);
+    if (!isDemo || this.#toldMs !== undefined) terminal.line(`\nThe five phases of ${titleOf(summary)}:`);
     for (const { phase, atMs, text, detail } of steps) {
       const ms = Math.max(0, Math.round(atMs - steps[0]!.atMs));
       const time = terminal.paint('grey', (ms < 1000 ? `${ms} ms` : duration(ms)).padStart(7));
@@ -183,8 +183,13 @@ export class RecordPhases {
     const { decision, recordConfidence, summary } = record;
     const word = this.#terminal.paint(DECISION_STYLES[decision], decision.padEnd(8));
     const sure = recordConfidence === undefined ? '–' : shareText(recordConfidence);
-    this.#terminal.line(`${word}  ${sure.padStart(6)}  ${harmless(summary)}${noteOn(record)}`);
+    this.#terminal.line(`${word}  ${sure.padStart(6)}  ${titleOf(summary)}${noteOn(record)}`);
   }
+}
+
+/** A payment is named without the hash of its receiver, which tells a reader nothing. */
+function titleOf(summary: string): string {
+  return harmless(summary.replace(/^transfer (\d+) → \w+ from /, 'a payment of $1 for '));
 }
 
 function shareText(share: number): string {
