@@ -43,7 +43,7 @@ describe('pq', () => {
     await three.says(/(?:HORIZON .*signed by node-1 node-2 node-3[\s\S]*?){10}/);
     for (const node of [one, two]) {
       await node.says(/PHOTON .*\n(?:.* WAVE .*\n)+.* FOCUS .*\n.* PRISM .*\n.* HORIZON /);
-      await node.says(/(?: {2}a payment of [\s\S]*?\n){9}/);
+      await node.says(/(?: {2}a payment of .*\n[\s\S]*?){9}/);
       const lines = [...node.output.matchAll(/^([A-Z]{7,8}) +(\S+ %|–) +a payment of 100 for ([^\s,]+)/gm)];
       expect(lines).toHaveLength(9);
       for (const [, decision, sure, origin] of lines)
