@@ -98,13 +98,13 @@ describe('pq committee', { timeout: 480_000 }, () => {
     const old = pq('committee', 'propose', ...at(1), '--join', 'five.json');
     expect([await old.code(), old.output]).toEqual([1, expect.stringMatching(/error UPGRADE_DUPLICATE: /)]);
     await run('committee', 'propose', ...at(2), '--rotate', 'node-3=six.json');
-    const sixth = node(6, '--joining');
+    const sixth = node(6, '--joining', '--verbose');
     await sixth.says(/EPOCH 3 begins .*node-3 \(1\)/);
     await run('client', ...at(2), '--file', 'one.csv', '--proof', 'later.bin');
     await run('committee', 'chain', ...at(1), '--out', 'chain.bin');
     expect(await run('verify', 'later.bin', '--genesis', genesis, '--epochs', 'chain.bin')).toMatch(/epoch +3, /);
     // The others can decide without it, and its models may still be starting. Then it votes on a later proposal.
-    while (!/node-3 votes .*\(this node\)/.test(sixth.output)) await run('client', ...at(2), '--file', 'one.csv');
+    while (!/EPOCH 3 .*node-3 votes /s.test(sixth.output)) await run('client', ...at(2), '--file', 'one.csv');
   });
 
   it('says what is wrong with a proposal before anybody is asked', async () => {
