@@ -29,7 +29,7 @@ for (const agent of agents) {
 
 // The agents learn in rounds. Each sends one gradient a round, which can reveal its records: see the setting `privacy`.
 // The call also waits until the agents have adopted the learned state, which they do every 100 rounds.
-const { inForce, commit } = await alice.syncSharedMemory({ round: 30, timeout: 120_000 });
+const { inForce, commit } = await alice.syncSharedMemory({ round: 30, timeout: 300_000 });
 console.log(`Model weights updated: the state of round ${inForce.round} is in force`);
 
 // Every agent gets the state after the same commit, with a proof, and checks it.
