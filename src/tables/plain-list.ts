@@ -18,7 +18,7 @@ const QUOTED = /^"((?:[^"]|"")*)"$/;
 const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
 /** Nobody can tell whether these are a part of a name or an id. */
 const UNCLEAR = {
-  names: /[\t;|]|, \d.*\d{2}$|\s(?:#\D|\/\/)/,
+  names: /[\t;|]|[a-z],\S|, \d.*\d{2}$|\s(?:#\D|\/\/)/,
   ids: /[\t;,]|#\s|\s(?:#\D|\/\/|[-|]\s|\(.*\)$)/,
 };
 

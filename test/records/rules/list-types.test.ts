@@ -166,6 +166,7 @@ test.each([
   ['ids', 'id\nA-1 # why', 2],
   ...[' #Stolen', '# stolen', ' //stolen', ' - stolen', ' | stolen'].map((remark) => ['ids', `A-1\nA-2${remark}`, 2]),
   ...[';US', '|US', ' #fraud'].map((remark) => ['names', `name\nAl Bo\nJane Doe${remark}`, 3]),
+  ['names', 'Rick Roe\nJane Doe,US\nAl Bo', 2],
   ['names', 'name\nRick Roe;UK\nJane Doe;US', 2],
   ['ids', 'id\nCH9300762011623852957 (closed)', 2],
   ['ids', 'id\nA-1\n#N/A', 3],
@@ -218,3 +219,12 @@ test('a final dot does not get a padded address past a list without holds', asyn
   const list = await loadList('blocked', ['1.10.16.0/20'], [], []);
   expect(list.has('001.010.016.005.')).toBe(RESPELT);
 });
+
+test.each(['|stolen', ' -- stolen', ' [closed]', ' Jane Doe'])(
+  'an id before "%s" is a doubtful match',
+  async (words) => {
+    const list = await loadList('blocked', { entries: [`T-11${words}`, 'T-1 2'], holds: 'ids' }, [], []);
+    expect(list.has('T-11')).toBe(RESPELT);
+    expect(list.has('T-1')).toBe(false);
+  },
+);
