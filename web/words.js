@@ -5,7 +5,7 @@ export const DECISIONS = {
   A: ['✓', 'Approved'],
   R: ['✕', 'Rejected'],
   C: ['⇄', 'Conflict'],
-  E: ['–', 'No answer'],
+  E: ['–', 'Expired'],
 };
 /** The names of the decisions in the API. */
 export const DECISION_NAMES = { A: 'APPROVED', R: 'REJECTED', C: 'CONFLICT', E: 'EXPIRED' };

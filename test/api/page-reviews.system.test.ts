@@ -99,7 +99,7 @@ test('an undecided record is found in the queue with its reasons, answered at th
   await fits(page, 'table');
   await page.goto(network.urls[2]);
   const counts = () => page.locator('#split button').evaluateAll((bars) => bars.map(({ title }) => title));
-  await expect.poll(counts, SOON).toEqual(['Approved: 2', 'No answer: 3']);
+  await expect.poll(counts, SOON).toEqual(['Approved: 2', 'Expired: 3']);
 
   await page.goto(copy);
   await reads(page, '.head', 'Verified');

@@ -16,6 +16,8 @@ const MAX_CALLS = 50;
 const DAY_MS = 86_400_000;
 /** The summaries of gradients and other steps of learning begin with this. They would crowd out the records. */
 const LEARNING = 'learning of ';
+/** The record in which `pq client` publishes the labels of its samples. */
+const SAMPLE_LABELS = 'devnet.samples';
 /** On a narrower screen, the filters are folded until the reader opens them. */
 const WIDE = '(min-width: 701px)';
 const EXACT_KEY = 'A key must match exactly, and an id needs all its 64 digits.';
@@ -53,7 +55,8 @@ export async function drawTable({ root, query, signal }) {
     const summaries = await summariesOf(proposals, signal);
     for (const proposal of proposals) {
       const summary = summaries[proposal.id];
-      if (!summary?.startsWith(LEARNING)) rows.set(proposal.cursor, rowOf(proposal, summary));
+      if (summary?.startsWith(LEARNING) || proposal.kind === SAMPLE_LABELS) continue;
+      rows.set(proposal.cursor, rowOf(proposal, summary));
     }
     const sorted = [...rows].sort(([a], [b]) => (a < b ? 1 : -1));
     put(one(root, 'tbody'), html`${sorted.map(([, row]) => row)}`);

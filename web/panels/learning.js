@@ -76,6 +76,6 @@ function rowsOf(states) {
     .slice(0, MAX_ROWS)
     .map(
       ({ round, hash, role }) =>
-        html`<tr><td>${round === 0 ? 'Untrained' : `After round ${round}`}</td><td><code title="The hash of the weights">${hash.slice(0, 8)}</code></td><td>${ROLES[role]}</td></tr>`,
+        html`<tr><td>${round === 0 ? 'First weights' : `After round ${round}`}</td><td><code title="The hash of the weights">${hash.slice(0, 8)}</code></td><td>${ROLES[role]}</td></tr>`,
     );
 }
