@@ -90,7 +90,7 @@ describe('finding decisions', () => {
   it('proves what a client with the genesis document finds', async () => {
     const client = await connect(network.urls, { genesis: network.genesis });
     // The no of a rejection needs no winner, so no proof of it is sent.
-    const unchecked = ({ winner }) => [...(winner ? ['winner'] : []), 'proposer'];
+    const unchecked = ({ winner }) => [...(winner ? ['winner'] : []), 'proposer', 'recordConfidence'];
     const proved = first.map((each) => ({ ...each, verified: true, unchecked: unchecked(each) }));
     expect(await client.get({ kind: 'loan', key: 'a' })).toEqual(proved[1]);
     expect(await Array.fromAsync(client.list({ key: 'a' }))).toEqual([proved[1], proved[0]]);
