@@ -108,7 +108,7 @@ describe('pq committee', { timeout: 480_000 }, () => {
   });
 
   it('says what is wrong with a proposal before anybody is asked', async () => {
-    const nodes = [1, 2, 3].map((number) => node(number, '--quiet'));
+    const nodes = [1, 2, 3].map((number) => node(number, '--quiet', '--consensus', '2'));
     for (const each of nodes) await each.says(/listens at/);
     await run('committee', 'consent', ...at(1), '--node', '5', '--out', 'five.json');
     writeFileSync(join(folder, 'rubbish.json'), '{"name":"x"}');

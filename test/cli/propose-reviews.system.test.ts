@@ -79,7 +79,9 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
     ...{ act: 'NOT_YET', verified: false },
     note: expect.stringContaining('A review may have followed'),
   });
-  expect(await decision(`${good.id} ${overQzmq}`)).toEqual(await decision(`${good.id} --home alice --proof good.bin`));
+  const { recordConfidence, ...proved } = await decision(`${good.id} --home alice --proof good.bin`);
+  expect(recordConfidence).toBeGreaterThan(0.7);
+  expect(await decision(`${good.id} ${overQzmq}`)).toEqual(proved);
   expect((await pq('verify good.bin --genesis genesis.json')).stdout).toMatch(/^VERIFIED/);
   expect(await decision(`${'0'.repeat(64)} --home alice`)).toMatchObject({ state: 'UNKNOWN', act: 'NOT_YET' });
 
