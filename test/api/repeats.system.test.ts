@@ -137,7 +137,7 @@ test('a decision keeps its record, votes and proof when its blocks are deleted',
   expect(await verifyWithGenesis(fileOf({}), network.genesis)).toMatchObject({
     verified: true,
     record: { key: 'old' },
-    unchecked: ['votes.model', 'votes.confidence', 'recordConfidence'],
+    unchecked: ['recordConfidence', 'votes.model', 'votes.confidence'],
     archived: { votes: [{ validator: 'validator-0', verdict: 'APPROVE' }] },
   });
   const [vote] = sealed.votes!;
