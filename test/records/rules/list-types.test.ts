@@ -220,11 +220,16 @@ test('a final dot does not get a padded address past a list without holds', asyn
   expect(list.has('001.010.016.005.')).toBe(RESPELT);
 });
 
-test.each(['|stolen', ' -- stolen', ' [closed]', ' Jane Doe'])(
+test.each(['|stolen', ' -- stolen', ' [closed]', ' Jane Doe', ' STOLEN', ' is bad', ' 2026-01-02 stolen'])(
   'an id before "%s" is a doubtful match',
   async (words) => {
-    const list = await loadList('blocked', { entries: [`T-11${words}`, 'T-1 2'], holds: 'ids' }, [], []);
-    expect(list.has('T-11')).toBe(RESPELT);
+    const list = await loadList(
+      'blocked',
+      { entries: [`T-11${words}`, `jdoe${words}`, `a@b.com${words}`, 'T-1 2'], holds: 'ids' },
+      [],
+      [],
+    );
+    for (const id of ['T-11', 'jdoe', 'a@b.com']) expect(list.has(id)).toBe(RESPELT);
     expect(list.has('T-1')).toBe(false);
   },
 );
