@@ -187,6 +187,6 @@ function refuse(message: string): never {
 }
 
 function diverged(own: ApplicationState, agreed: unknown): PqError {
-  const message = `The members have certified another state after block ${own.height}. If they have the same option after, mend this application, and start it from a copy of another member's data.`;
+  const message = `The members have certified another state after block ${own.height}. If they have the same option "after", mend this application, and start it from a copy of another member's data.`;
   return new PqError('APP_DIVERGED', message, { height: own.height, own, agreed });
 }
