@@ -16,11 +16,19 @@ export const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
 const QUOTED = /^"((?:[^"]|"")*)"$/;
 /** `Doe, Jane` is one cell. */
 const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
-/** Nobody can tell whether these are a part of a name or an id. */
-const UNCLEAR = {
-  names: /[\t;|]|[a-z],\S|, \d.*\d{2}$|\s(?:#\D|\/\/)/,
-  ids: /[\t;,]|#\s|\s(?:#\D|\/\/|[-|]\s|\(.*\)$)/,
+/** Published names have `CO.,LTD`, and ids have `auth|1`. */
+const SECOND_CELL = { names: /[\t;|]|[a-z],\S/, ids: /[\t;,]/ };
+/**
+ * Only quotes show where an entry ends: `ACME (UK)` looks like `Jane Doe (deceased)`. So a line without quotes is a whole entry,
+ * and the text before each place where a remark may begin is a doubtful match. A given name after a comma is no remark.
+ */
+const REMARK_START: Partial<Record<ListType, RegExp>> = {
+  urls: /[,;|]/g,
+  ids: /\s+(?![\d\s]+$)|[(|[#](?!\d+$)/g,
+  names: /\s+(?:[^\p{L}\p{N}&'‘’]|\d+[-./]\d)|[([#:–—]|-\s|(?<=\s.*),(?! (?:\p{L}{3}|\p{L}[\p{Ll}\p{Lo}]))/gu,
 };
+/** An IBAN has up to nine groups before its remark. */
+const MAX_BEGINNINGS = 12;
 
 /** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
 export function readPlainList(
@@ -39,11 +47,22 @@ export function readPlainList(
   let number = 0;
   for (const line of linesOf(text)) {
     const place = `Line ${++number}`;
-    for (const [i, entry] of entriesIn(line, place).entries())
-      packer.add(entry, i === 0 ? place : `${place} (entry ${i + 1})`);
+    const entries = entriesIn(line, place);
+    for (const [i, entry] of entries.entries()) packer.add(entry, i === 0 ? place : `${place} (entry ${i + 1})`);
+    if (isJson || entries.length === 0 || QUOTED.test(cellOf(line))) continue;
+    for (const beginning of beginningsOf(String(entries[0]), holds)) packer.addBeginning(beginning, place);
   }
   return true;
 }
+
+function beginningsOf(entry: string, holds: ListType): Iterable<string> {
+  const start = REMARK_START[holds];
+  if (start === undefined) return [];
+  return Array.from(entry.matchAll(start).take(MAX_BEGINNINGS), ({ index }) => entry.slice(0, index));
+}
+
+/** A spreadsheet may end each row with delimiters. */
+const cellOf = (line: string): string => line.replace(/(?<![,;])[,;]+$/, '');
 
 function linesOf(text: string): IteratorObject<string> {
   return text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g).map(([, line]) => line!.trim());
@@ -80,7 +99,7 @@ function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line
   let hasHeader: boolean | undefined;
   return (line, place) => {
     if (line === '' || commentOf(holds).test(line)) return [];
-    const cell = line.replace(/[,;]+$/, '');
+    const cell = cellOf(line);
     const [, quoted] = QUOTED.exec(cell) ?? [];
     const isFirst = hasHeader === undefined;
     hasHeader ??= isHeader(quoted ?? cell);
@@ -88,7 +107,7 @@ function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line
     if (quoted !== undefined) return [quoted.replaceAll('""', '"')];
     // A header shows that the file is CSV, in which a comma begins another cell.
     if (hasHeader) wholeEntry(cell.split(/\s#\s/, 1)[0]!, /,\S/, place);
-    if (!holdsSites(holds)) return [wholeEntry(withoutRemark(cell), UNCLEAR[holds], place)];
+    if (!holdsSites(holds)) return [wholeEntry(withoutRemark(cell), SECOND_CELL[holds], place)];
     isHostsFile ||= LOCAL_LINE.test(line);
     const hosts = holds === 'hosts' ? hostsIn(line) : undefined;
     if (hosts !== undefined && (isHostsFile || hosts.length > 0)) return hosts;
@@ -101,8 +120,8 @@ function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line
   };
 }
 
-function wholeEntry(entry: string, unclear: RegExp, place: string): string {
-  if (entry === '' || !(unclear.test(entry) || LOST.test(entry))) return entry;
-  const message = `${place} has a remark, a second cell or a spreadsheet's error: correct it, or put the whole entry in quotes.`;
+function wholeEntry(entry: string, secondCell: RegExp, place: string): string {
+  if (entry === '' || !(secondCell.test(entry) || LOST.test(entry))) return entry;
+  const message = `${place} has a second cell or a spreadsheet's error: correct it. If the whole line is one entry, put it in quotes.`;
   throw new UsageError('CONFIG_LIST', message);
 }

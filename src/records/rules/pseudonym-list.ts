@@ -2,7 +2,7 @@
 import { PSEUDONYM } from '../../app/masked-format.ts';
 import { type PseudonymKey, pseudonymOf } from '../mask.ts';
 import { converted, Unusable } from '../values.ts';
-import type { Lookup } from './entry-list.ts';
+import { type Lookup, RESPELT } from './entry-list.ts';
 import { type SortedTexts, sortedTexts, TextIndex } from './sorted-texts.ts';
 
 /** A thread can get it. */
@@ -26,15 +26,17 @@ export function pseudonymsOf({ lines, key }: PseudonymRequest): SortedTexts {
 }
 
 /** A plain value gets the same answer as its pseudonym, so a rehearsal agrees with the vote. */
-export function pseudonymLookup(pseudonyms: SortedTexts, key: PseudonymKey): Lookup {
-  const listed = new TextIndex(pseudonyms);
+export function pseudonymLookup(pseudonyms: Record<'entries' | 'beginnings', SortedTexts>, key: PseudonymKey): Lookup {
+  const entries = new TextIndex(pseudonyms.entries);
+  const beginnings = new TextIndex(pseudonyms.beginnings);
   return {
     hasName: () => false,
     has(value) {
       const id = converted(value, 'id') as string | Unusable | undefined;
       if (typeof id !== 'string') return id ?? false;
-      if (!PSEUDONYM.test(id)) return listed.has(pseudonymOf(key, id));
-      return id.startsWith(key.prefix) ? listed.has(id) : FOREIGN;
+      const pseudonym = PSEUDONYM.test(id) ? id : pseudonymOf(key, id);
+      if (!pseudonym.startsWith(key.prefix)) return FOREIGN;
+      return entries.has(pseudonym) || (beginnings.has(pseudonym) && RESPELT);
     },
   };
 }

@@ -98,7 +98,11 @@ export function withPseudonyms(lists: ReadonlyMap<string, EntryList>): Masking['
       const list = lists.get(name)!;
       const key = mask.pseudonymKey('shared', path);
       const id = `${mask.kind} ${name} ${key.name}`;
-      if (!made.has(id)) made.set(id, await loadPseudonyms(name, list, key));
+      if (!made.has(id)) {
+        const entries = await loadPseudonyms(name, list, key);
+        const beginnings = await loadPseudonyms(name, list.beginnings, key);
+        made.set(id, pseudonymLookup({ entries, beginnings }, key));
+      }
       const stops = isVeto && listed.every((each) => each.path !== path || each.list !== name || each.favours);
       const byField = new Map(all.get(name)!.byField).set(path, stops ? orPlain(made.get(id)!, list) : made.get(id)!);
       all.set(name, { has: (value) => list.has(value), hasName: (field) => list.hasName(field), byField });
@@ -107,11 +111,15 @@ export function withPseudonyms(lists: ReadonlyMap<string, EntryList>): Masking['
   };
 }
 
-async function loadPseudonyms(name: string, { size, lines }: EntryList, key: PseudonymKey): Promise<Lookup> {
+async function loadPseudonyms(
+  name: string,
+  { size, lines }: Pick<EntryList, 'size' | 'lines'>,
+  key: PseudonymKey,
+): Promise<SortedTexts> {
   const answer = size <= FEW_ENTRIES ? pseudonymsOf({ lines, key }) : await askThread<SortedTexts>({ lines, key });
   if ('problem' in answer)
     throw new PqError('CONFIG_LIST', `The pseudonyms of the list ${name} cannot be made. ${answer.problem}`, { name });
-  return pseudonymLookup(answer, key);
+  return answer;
 }
 
 function askThread<Answer>(request: ListRequest | PseudonymRequest): Promise<Answer | ThreadProblem> {

@@ -121,6 +121,18 @@ test.each([0, 500])(
   },
 );
 
+test('a shared id before a remark stops a masked record, and approves none', async () => {
+  const file = join(folder, 'remarks.txt');
+  writeFileSync(file, 'T-11 # stolen\n');
+  const lists = { known: { file, holds: 'ids' } };
+  const verdictOn = async (when, verdict) => {
+    const { rulebook, masked } = await policyOf({ ...ruled(when, verdict), lists });
+    return rulebook.judge(masked({ payee: 't11', shop: 'T-11' })).verdict;
+  };
+  expect(await verdictOn('payee in known', 'reject')).toBe('reject');
+  expect(await verdictOn('shop in known', 'approve')).toBeUndefined();
+});
+
 test.each(['name in known', '!(payee in known)'])(
   'a veto on %s stops a plain record, and casts no vote',
   async (when) => {

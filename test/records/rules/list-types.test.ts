@@ -110,13 +110,17 @@ test.each(Object.entries(MATCHES))('a list of %s matches by its type', async (ho
     for (const value of values) expect(list.has(value), String(value)).toBe(answers[group]);
 });
 
-async function read(holds, content, column) {
+async function open(content, { holds, column, match }) {
   const file = join(temporaryDirectory(), 'list.txt');
   writeFileSync(file, content);
-  const packer = new ListPacker(undefined, holds);
+  const packer = new ListPacker(match, holds);
   const notes = await readListFile({ file, column, names: ['link'] }, packer);
-  const { lines } = new EntryList(packer.pack());
-  return { entries: Buffer.from(lines).toString().split('\n').slice(0, -1), notes };
+  return { list: new EntryList(packer.pack()), notes };
+}
+
+async function read(holds, content, column) {
+  const { list, notes } = await open(content, { holds, column });
+  return { entries: Buffer.from(list.lines).toString().split('\n').slice(0, -1), notes };
 }
 
 const HOSTS = ['a.example', 'b.example'];
@@ -162,19 +166,13 @@ test.each([
   ['addresses', '198.51.100.0/33', 1],
   ['addresses', '# Blocks\n198.51.100.0\t198.51.100.255\t24', 2, 1],
   ['names', '36,Ann\n37,Bob', 1, 1],
-  ['ids', 'A-1\nA-2 # why', 2],
-  ['ids', 'id\nA-1 # why', 2],
-  ...[' #Stolen', '# stolen', ' //stolen', ' - stolen', ' | stolen'].map((remark) => ['ids', `A-1\nA-2${remark}`, 2]),
-  ...[';US', '|US', ' #fraud'].map((remark) => ['names', `name\nAl Bo\nJane Doe${remark}`, 3]),
+  ['ids', 'A-1\nA-2,A-3\nA-4', 2],
+  ...[';US', '|US'].map((cell) => ['names', `name\nAl Bo\nJane Doe${cell}`, 3]),
   ['names', 'Rick Roe\nJane Doe,US\nAl Bo', 2],
   ['names', 'name\nRick Roe;UK\nJane Doe;US', 2],
-  ['ids', 'id\nCH9300762011623852957 (closed)', 2],
   ['ids', 'id\nA-1\n#N/A', 3],
-  ['names', 'Jane Doe, 1970-01-01', 1],
-  ['names', 'Jane Doe, 1 Jan 1970', 1],
   ['names', 'name\nRick Roe\nJane Doe,US\nA B', 3],
   ['urls', 'url\nhttps://a.example/,spam\nhttps://b.example/,spam', 2],
-  ['ids', 'id\nA-1 #why', 2, 'id'],
   ['addresses', 'from,to\n10.0.1.1,10.0.1.1\n10.0.0.1,10.0.0.9', 3, 'from'],
   ['urls', 'https://a.example/*', 1],
   ['urls', 'hxxps://a.example/', 1],
@@ -220,16 +218,37 @@ test('a final dot does not get a padded address past a list without holds', asyn
   expect(list.has('001.010.016.005.')).toBe(RESPELT);
 });
 
-test.each(['|stolen', ' -- stolen', ' [closed]', ' Jane Doe', ' STOLEN', ' is bad', ' 2026-01-02 stolen'])(
-  'an id before "%s" is a doubtful match',
-  async (words) => {
-    const list = await loadList(
-      'blocked',
-      { entries: [`T-11${words}`, `jdoe${words}`, `a@b.com${words}`, 'T-1 2'], holds: 'ids' },
-      [],
-      [],
-    );
-    for (const id of ['T-11', 'jdoe', 'a@b.com']) expect(list.has(id)).toBe(RESPELT);
-    expect(list.has('T-1')).toBe(false);
-  },
-);
+const REMARKS = [' # why', ' #Why', '# why', ' //why', ' - why', ' [closed]', ' (closed)', '(closed)', ' 2026-01-02'];
+
+test.each([
+  ['ids', 'T-11', 't11', [...REMARKS, '|stolen', ' Jane Doe', ' STOLEN', ' # 4711']],
+  ['ids', 'T11', 't-11', REMARKS],
+  ['names', 'Jane Doe', 'DOE, Jane', [...REMARKS, ', US', ', 1 Jan 1970', ': fraud']],
+  ['urls', 'https://a.example/pay', 'https://A.example/./pay', [';spam', '|spam']],
+])('a list of %s stops %s before a remark', async (holds, entry, respelt, remarks) => {
+  for (const remark of remarks) {
+    const { list } = await open(`link\n${entry}${remark}`, { holds });
+    expect(list.has(entry), remark).toBe(RESPELT);
+    expect(list.has(respelt), remark).toBe(RESPELT);
+    expect(list.has(entry + remark), remark).toBe(true);
+  }
+});
+
+test('a remark does not hide an id from an exact list, and does not weaken its own line', async () => {
+  const { list } = await open('T-11 # stolen\nT-12 # stolen\nT-12', { holds: 'ids', match: 'exact' });
+  expect(list.has('T-11')).toBe(RESPELT);
+  expect(list.has('t11')).toBe(false);
+  expect(list.has('T-12')).toBe(true);
+});
+
+test.each([
+  ['ids', '"Shop North"', 'Shop'],
+  ['ids', '["Shop North"]', 'Shop'],
+  ['ids', 'link,since\nShop North,2020', 'Shop'],
+  ['ids', '4111 1111', '4111'],
+  ['names', 'GARCIA LOPEZ, Juan', 'Garcia Lopez'],
+  ['names', 'Jane Doe-Smith & Sons', 'Jane Doe'],
+])('a list of %s with %j does not stop %s', async (holds, content, value) => {
+  const { list } = await open(content, { holds });
+  expect(list.has(value)).toBe(false);
+});
