@@ -18,17 +18,6 @@ const QUOTED = /^"((?:[^"]|"")*)"$/;
 const CELLS = /^(?:"[^"]*"|[^"])*?(?:[;|\t]|,(?! ))./;
 /** Published names have `CO.,LTD`, and ids have `auth|1`. */
 const SECOND_CELL = { names: /[\t;|]|[a-z],\S/, ids: /[\t;,]/ };
-/**
- * Only quotes show where an entry ends: `ACME (UK)` looks like `Jane Doe (deceased)`. So a line without quotes is a whole entry,
- * and the text before each place where a remark may begin is a doubtful match. A given name after a comma is no remark.
- */
-const REMARK_START: Partial<Record<ListType, RegExp>> = {
-  urls: /[,;|]/g,
-  ids: /\s+(?![\d\s]+$)|[(|[#](?!\d+$)/g,
-  names: /\s+(?:[^\p{L}\p{N}&'‘’]|\d+[-./]\d)|[([#:–—]|-\s|(?<=\s.*),(?! (?:\p{L}{3}|\p{L}[\p{Ll}\p{Lo}]))/gu,
-};
-/** An IBAN has up to nine groups before its remark. */
-const MAX_BEGINNINGS = 12;
 
 /** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
 export function readPlainList(
@@ -47,22 +36,18 @@ export function readPlainList(
   let number = 0;
   for (const line of linesOf(text)) {
     const place = `Line ${++number}`;
-    const entries = entriesIn(line, place);
-    for (const [i, entry] of entries.entries()) packer.add(entry, i === 0 ? place : `${place} (entry ${i + 1})`);
-    if (isJson || entries.length === 0 || QUOTED.test(cellOf(line))) continue;
-    for (const beginning of beginningsOf(String(entries[0]), holds)) packer.addBeginning(beginning, place);
+    const isPlain = !isJson && !QUOTED.test(cellOf(line));
+    for (const [i, entry] of entriesIn(line, place).entries())
+      packer.add(entry, i === 0 ? place : `${place} (entry ${i + 1})`, isPlain);
   }
   return true;
 }
 
-function beginningsOf(entry: string, holds: ListType): Iterable<string> {
-  const start = REMARK_START[holds];
-  if (start === undefined) return [];
-  return Array.from(entry.matchAll(start).take(MAX_BEGINNINGS), ({ index }) => entry.slice(0, index));
-}
-
 /** A spreadsheet may end each row with delimiters. */
 const cellOf = (line: string): string => line.replace(/(?<![,;])[,;]+$/, '');
+
+/** A delimiter in a comment or in brackets begins no cell. */
+const withoutAside = (line: string): string => line.replace(/(?<!\s)\s+(?:#|\/\/)\s.*|\s\([^()]*\)/g, '');
 
 function linesOf(text: string): IteratorObject<string> {
   return text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g).map(([, line]) => line!.trim());
@@ -91,7 +76,7 @@ function isTable(text: string, holds: ListType, isHeader: (cell: string) => bool
   // shows a single column, unless it is the title above another header.
   if (holds === 'hosts' || holds === 'addresses' || hasHeader(rows[0]!))
     return rows.some((row) => CELLS.test(row) && hasHeader(row));
-  return 2 * rows.filter((row) => CELLS.test(row)).length > rows.length + Number(holds === 'urls');
+  return 2 * rows.filter((row) => CELLS.test(withoutAside(row))).length > rows.length + Number(holds === 'urls');
 }
 
 function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line: string, place: string) => string[] {
@@ -106,7 +91,7 @@ function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line
     if (isFirst && hasHeader) return [];
     if (quoted !== undefined) return [quoted.replaceAll('""', '"')];
     // A header shows that the file is CSV, in which a comma begins another cell.
-    if (hasHeader) wholeEntry(cell.split(/\s#\s/, 1)[0]!, /,\S/, place);
+    if (hasHeader) wholeEntry(cell, /,\S/, place);
     if (!holdsSites(holds)) return [wholeEntry(withoutRemark(cell), SECOND_CELL[holds], place)];
     isHostsFile ||= LOCAL_LINE.test(line);
     const hosts = holds === 'hosts' ? hostsIn(line) : undefined;
@@ -121,7 +106,7 @@ function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line
 }
 
 function wholeEntry(entry: string, secondCell: RegExp, place: string): string {
-  if (entry === '' || !(secondCell.test(entry) || LOST.test(entry))) return entry;
-  const message = `${place} has a second cell or a spreadsheet's error: correct it. If the whole line is one entry, put it in quotes.`;
+  if (entry === '' || !(secondCell.test(withoutAside(entry)) || LOST.test(entry))) return entry.replaceAll('\t', ' ');
+  const message = `${place} has a second cell or a spreadsheet's error. Write one entry in a line, and " # " before a remark. If the entry itself has a delimiter, put it in quotes.`;
   throw new UsageError('CONFIG_LIST', message);
 }

@@ -218,10 +218,28 @@ test('a final dot does not get a padded address past a list without holds', asyn
   expect(list.has('001.010.016.005.')).toBe(RESPELT);
 });
 
-const REMARKS = [' # why', ' #Why', '# why', ' //why', ' - why', ' [closed]', ' (closed)', '(closed)', ' 2026-01-02'];
+const REMARKS = [
+  ' # why',
+  ' #Why',
+  '# why',
+  ' //why',
+  ' - why',
+  ' [closed]',
+  ' (closed)',
+  '(closed)',
+  ' 2026-01-02',
+  ' # lost, see; mail',
+  ' (lost, 2024)',
+  '\t# why',
+  '// why',
+  '（盗難）',
+  '，盗難',
+  ' 3 May 2024',
+  ' deceased',
+];
 
 test.each([
-  ['ids', 'T-11', 't11', [...REMARKS, '|stolen', ' Jane Doe', ' STOLEN', ' # 4711']],
+  ['ids', 'T-11', 't11', [...REMARKS, '|stolen', ' Jane Doe', ' STOLEN', ' # 4711', ' 2024', ':why', '—why']],
   ['ids', 'T11', 't-11', REMARKS],
   ['names', 'Jane Doe', 'DOE, Jane', [...REMARKS, ', US', ', 1 Jan 1970', ': fraud']],
   ['urls', 'https://a.example/pay', 'https://A.example/./pay', [';spam', '|spam']],
@@ -230,11 +248,23 @@ test.each([
     const { list } = await open(`link\n${entry}${remark}`, { holds });
     expect(list.has(entry), remark).toBe(RESPELT);
     expect(list.has(respelt), remark).toBe(RESPELT);
-    expect(list.has(entry + remark), remark).toBe(true);
+    expect(list.has(entry + remark.replace('\t', ' ')), remark).toBe(true);
   }
 });
 
-test('a remark does not hide an id from an exact list, and does not weaken its own line', async () => {
+test.each([
+  'T-11: stolen',
+  'T-11- stolen',
+  '"T-11" # stolen',
+  '"T-11 # stolen, lost"',
+  'link,since\nT-11 # stolen,2024',
+  'T-11\t# a\nT-12\t# b',
+])('an exact list with %j stops the id', async (content) => {
+  const { list } = await open(content, { holds: 'ids', match: 'exact' });
+  expect(list.has('T-11')).toBe(RESPELT);
+});
+
+test('a remark leaves an exact list exact, and does not weaken another line', async () => {
   const { list } = await open('T-11 # stolen\nT-12 # stolen\nT-12', { holds: 'ids', match: 'exact' });
   expect(list.has('T-11')).toBe(RESPELT);
   expect(list.has('t11')).toBe(false);
@@ -245,7 +275,10 @@ test.each([
   ['ids', '"Shop North"', 'Shop'],
   ['ids', '["Shop North"]', 'Shop'],
   ['ids', 'link,since\nShop North,2020', 'Shop'],
-  ['ids', '4111 1111', '4111'],
+  ['ids', '4111 1111 1111', '4111'],
+  ['names', 'VISION (HONG KONG) TRADING', 'Vision'],
+  ['names', 'Müller + Sohn', 'Müller'],
+  ['names', 'Jan Peter van Dijk', 'Jan Peter'],
   ['names', 'GARCIA LOPEZ, Juan', 'Garcia Lopez'],
   ['names', 'Jane Doe-Smith & Sons', 'Jane Doe'],
 ])('a list of %s with %j does not stop %s', async (holds, content, value) => {

@@ -1,0 +1,35 @@
+/**
+ * Finds the places where a remark may begin in an entry of a list. No standard says so: `ACME (UK)` looks like `Jane Doe (deceased)`.
+ * So the entry stays whole, and the text before each such place is only a doubtful match.
+ */
+import type { ListType } from './entry-list.ts';
+
+/** These count also in quotes and in a table's cell. `Store # 5` and `Store #T-5` have none. */
+export const CLEAR_REMARK = /\s(?:#|\/\/)\s+(?!\d+$)\S|\((?<=^[A-Z]{2}\d\d[A-Z\d ]{11,40}\()/g;
+
+const AFTER_NAME = [
+  /\s[^\p{L}\p{N}&+'‘’(\s]|[[#:;–—]|\/\/|-\s/u,
+  // Brackets, unless the name goes on after them.
+  /\((?![^)]*\) \p{Lu})/u,
+  // A comma, unless a given name follows.
+  /,(?! (?:\p{L}{3}|\p{L}[\p{Ll}\p{Lo}]))(?<=[\s\p{Lo}].*)/u,
+  // A date, or last words in small letters.
+  /\s(?=\d+\W\w+\W\d|\p{Ll}(?<=\p{Lu}.*)\P{Lu}*$)/u,
+];
+const IN_PLAIN_LINE: Partial<Record<ListType, RegExp>> = {
+  urls: /[,;|]/g,
+  ids: /(?!#\d+$)[^\p{L}\p{M}\p{N}_.@+/:-]+|\/\/|:(?=\p{L})/gu,
+  names: new RegExp(AFTER_NAME.map(({ source }) => source).join('|'), 'gu'),
+};
+/** Card numbers and IBANs are printed in such groups. */
+const GROUPED_NUMBER = /^(?:[A-Z\d+]{1,4} ){2,}[A-Z\d]{0,3}\d$/;
+/** An IBAN has up to nine groups before its remark. */
+const MAX_BEGINNINGS = 12;
+
+/** `isPlain`: the entry is a line without quotes, so nothing shows where it ends. */
+export function beforeRemarks(id: string, holds: ListType, isPlain: boolean): string[] {
+  const start = (isPlain && IN_PLAIN_LINE[holds]) || CLEAR_REMARK;
+  if (id.search(start) < 0 || GROUPED_NUMBER.test(id)) return [];
+  const beginnings = id.matchAll(start).map(({ index }) => id.slice(0, index).replace(/^"|[\s":,-]{1,9}$/g, ''));
+  return beginnings.filter(Boolean).take(MAX_BEGINNINGS).toArray();
+}
