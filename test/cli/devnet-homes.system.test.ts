@@ -39,3 +39,18 @@ test('a new home in another folder takes the consensus rules of its peer', async
   const { genesis } = await start(temporaryDirectory(), '--node', 2, ...network, '--peer', endpoint);
   expect(genesis).toEqual(withOpenMs(devnetGenesis(2), 9000));
 });
+
+test('a node stops in order if a signal comes at the moment when it says that it listens', async () => {
+  const preload = `const write = process.stdout.write.bind(process.stdout);
+    process.stdout.write = (text) => {
+      if (text.includes("listens at")) process.kill(process.pid, "SIGTERM");
+      return write(text);
+    };`;
+  const environment = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(preload)}` };
+  const [port] = await freePorts(1);
+  const args = ['node', '--node', '1', '--model', 'none', '--port', String(port)];
+  const node = new Running(args, temporaryDirectory(), undefined, environment);
+  onTestFinished(() => node.stop('SIGKILL'));
+  expect(await node.code()).toBe(0);
+  expect(node.output).toContain('node 1 has stopped');
+});
