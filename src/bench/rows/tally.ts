@@ -22,20 +22,27 @@ function votesOn(slots: Int32Array, authors: number, opinions: 'approvals' | 'mi
   });
 }
 
-function tallyRow(
-  authors: number,
-  proposals: number,
-  opinions: 'approvals' | 'mixed',
-  targets: NonNullable<RowSpec['targets']> = {},
-): RowSpec {
+/** A column for each implementation, on a new tally of authors with equal stakes. */
+function perTally(authors: number, column: (tally: TallyKernel) => Column): RowSpec['columns'] {
   const options: TallyOptions = {
     stakes: new Array<number>(authors).fill(1),
     requiredVotes: authors - Math.floor((authors - 1) / 3),
     validity: Math.floor((authors - 1) / 3) + 1,
     maxOpen: 20_000,
   };
-  const column = (make: () => TallyKernel) => (): Column => {
-    const tally = make();
+  return {
+    naive: () => column(new NaiveTally(options)),
+    ...perKernel((kernels) => column(kernels.createTally(options))),
+  };
+}
+
+function tallyRow(
+  authors: number,
+  proposals: number,
+  opinions: 'approvals' | 'mixed',
+  targets: NonNullable<RowSpec['targets']> = {},
+): RowSpec {
+  const column = (tally: TallyKernel): Column => {
     let slots = new Int32Array(0);
     let votes: TallyVote[] = [];
     return {
@@ -55,29 +62,14 @@ function tallyRow(
     params: { votes: authors, proposals, opinions },
     operations: 1,
     operation: 'commit',
-    columns: {
-      naive: column(() => new NaiveTally(options)),
-      ...Object.fromEntries(
-        Object.entries(perKernel((kernels) => kernels)).map(([name, kernels]) => [
-          name,
-          column(() => kernels().createTally(options)),
-        ]),
-      ),
-    },
+    columns: perTally(authors, column),
     targets,
   };
 }
 
 /** All work of the tally for one proposal: open, votes of all authors, verdict, confidence, close. */
 function lifeRow(authors: number, proposals: number): RowSpec {
-  const options: TallyOptions = {
-    stakes: new Array<number>(authors).fill(1),
-    requiredVotes: authors - Math.floor((authors - 1) / 3),
-    validity: Math.floor((authors - 1) / 3) + 1,
-    maxOpen: 20_000,
-  };
-  const column = (make: () => TallyKernel) => (): Column => {
-    const tally = make();
+  const column = (tally: TallyKernel): Column => {
     const votes = votesOn(new Int32Array(proposals), authors, 'mixed');
     return {
       run: () => {
@@ -98,28 +90,13 @@ function lifeRow(authors: number, proposals: number): RowSpec {
     params: { votes: authors, proposals },
     operations: proposals,
     operation: 'proposal',
-    columns: {
-      naive: column(() => new NaiveTally(options)),
-      ...Object.fromEntries(
-        Object.entries(perKernel((kernels) => kernels)).map(([name, kernels]) => [
-          name,
-          column(() => kernels().createTally(options)),
-        ]),
-      ),
-    },
+    columns: perTally(authors, column),
   };
 }
 
 /** All ballots on all open proposals, which a snapshot of the node's state needs. */
 function ballotsRow(authors: number, proposals: number): RowSpec {
-  const options: TallyOptions = {
-    stakes: new Array<number>(authors).fill(1),
-    requiredVotes: authors - Math.floor((authors - 1) / 3),
-    validity: Math.floor((authors - 1) / 3) + 1,
-    maxOpen: 20_000,
-  };
-  const column = (make: () => TallyKernel) => (): Column => {
-    const tally = make();
+  const column = (tally: TallyKernel): Column => {
     const slots = Int32Array.from({ length: proposals }, () => tally.open());
     tally.apply(votesOn(slots, authors, 'mixed'));
     // Only the last ones, because a checksum of all would cost more than the kernel.
@@ -130,15 +107,7 @@ function ballotsRow(authors: number, proposals: number): RowSpec {
     params: { authors, proposals },
     operations: 1,
     operation: 'snapshot',
-    columns: {
-      naive: column(() => new NaiveTally(options)),
-      ...Object.fromEntries(
-        Object.entries(perKernel((kernels) => kernels)).map(([name, kernels]) => [
-          name,
-          column(() => kernels().createTally(options)),
-        ]),
-      ),
-    },
+    columns: perTally(authors, column),
   };
 }
 
