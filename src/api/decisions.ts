@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
+import type { DescMethod, JsonObject, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { type Duration, type Timestamp, timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import type { JsonRecord } from '../app/record-format.ts';
 import { fileNameOf, withoutFolders } from '../client/file-names.ts';
@@ -20,51 +20,16 @@ import { isPlain, sharedProofsOf, withoutProof } from './answer-proofs.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, feedRequestOf } from './event-feed.ts';
 import {
-  type AnswerReviewRequest,
-  type AssignRecordsRequest,
-  type AssignRecordsResponseSchema,
   type CaseSchema,
-  type CheckpointRequest,
-  type CheckpointResponseSchema,
-  type EpochsRequest,
-  type EpochsResponseSchema,
-  type EventSchema,
-  type ExplainRequest,
+  type Decisions,
   type ExplainResponse_PolicySchema,
-  type ExplainResponseSchema,
-  type GetRequest,
-  type GetReviewRequest,
-  type ImportWindowsRequest,
   type ImportWindowsRequest_Table,
-  type ImportWindowsResponseSchema,
-  type ListLapsedRequest,
-  type ListLapsedResponseSchema,
-  type ListRequest,
-  type ListResponseSchema,
-  type ListReviewsRequest,
-  type ListReviewsResponseSchema,
-  type MaskRequest,
-  type MaskResponseSchema,
   type MemberVotesSchema,
   type ProposalSchema,
-  type ProposeManyRequest,
   type ProposeManyResponse_ResultSchema,
-  type ProposeManyResponseSchema,
-  type ProposeRequest,
   type Record as RecordMessage,
-  type ReportManyRequest,
-  type ReportManyResponseSchema,
-  type ReportRequest,
-  type ReportResponseSchema,
   Review_Answer,
-  type SharedModelRequest,
-  type SharedModelResponseSchema,
-  type ShowWindowsRequest,
-  type ShowWindowsResponseSchema,
-  type StatusRequest,
-  type StatusResponseSchema,
   Vote_Verdict,
-  type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
 import { isReject, labelResultOf, namedLabelOf } from './label-messages.ts';
 import { proposalOf, queryOf } from './messages.ts';
@@ -81,324 +46,283 @@ export interface CallContext {
   readonly caller: Caller;
 }
 
-/** The methods of the schema, in terms of the service. They throw `PqError`. */
-export class DecisionsService {
-  readonly #service: () => NodeService;
-  readonly #access: Pick<Access, 'named'>;
-  readonly #reportAnyMember: boolean;
+type Method<Declared extends DescMethod, Answer = MessageInitShape<Declared['output']>> = (
+  request: MessageShape<Declared['input']>,
+  context: CallContext,
+) => Declared['methodKind'] extends 'unary' ? Promise<Answer> : AsyncGenerator<Answer>;
 
-  /** `service` throws while there is none. */
-  constructor(service: () => NodeService, access: Pick<Access, 'named'>, reportAnyMember: boolean) {
-    this.#access = access;
-    this.#reportAnyMember = reportAnyMember;
-    this.#service = service;
-  }
+/** The methods of the schema. They throw `PqError`. */
+export type DecisionsService = {
+  readonly [Name in keyof typeof Decisions.method]: Method<(typeof Decisions.method)[Name]>;
+};
 
-  async propose(
-    request: ProposeRequest,
-    { signal, caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ProposalSchema>> {
-    const salt = request.salt.length === 0 ? undefined : request.salt;
-    const options = {
-      salt,
-      reconsider: request.reconsider,
-      expiryMs: expiryOf(request.expireTime),
-      ...waitOf(request.wait, signal),
-    };
-    if (request.record === undefined) {
-      throw new PqError(
-        'RECORD_VALUE',
-        'There is no record: send {"record": {"kind": "loan", "data": {"amount": 5000}}}.',
+/** Implements the schema in terms of the node's service. `serviceNow` throws while there is none. */
+export function decisionsService(
+  serviceNow: () => NodeService,
+  access: Pick<Access, 'named'>,
+  reportAnyMember: boolean,
+): DecisionsService {
+  const visibilityOf = (caller: Caller): Visibility | undefined => serviceNow().visibilityOf(caller);
+  return {
+    async propose(request, { signal, caller }) {
+      const salt = request.salt.length === 0 ? undefined : request.salt;
+      const options = {
+        salt,
+        reconsider: request.reconsider,
+        expiryMs: expiryOf(request.expireTime),
+        ...waitOf(request.wait, signal),
+      };
+      if (request.record === undefined) {
+        throw new PqError(
+          'RECORD_VALUE',
+          'There is no record: send {"record": {"kind": "loan", "data": {"amount": 5000}}}.',
+        );
+      }
+      const service = serviceNow();
+      const outcome = await service.records.propose(recordOf(request.record), options, caller);
+      if (!request.proof || !isPlain(outcome)) return proposalFor(caller, outcome);
+      const details = { proof: true, visibility: service.visibilityOf(caller) };
+      const proved = await service.records.get(outcome.id, details).catch(withoutProof);
+      return proposalFor(caller, { ...outcome, ...proved });
+    },
+
+    async proposeMany(request, { signal, caller }) {
+      const options = { salts: request.salts, reconsider: request.reconsider, expiryMs: expiryOf(request.expireTime) };
+      const service = serviceNow();
+      const results = await service.records.submitMany(request.records.map(recordOf), options, caller);
+      const waiting = { ...waitOf(request.wait, signal), lingerMs: request.linger && msOf(request.linger) };
+      const outcomes = request.wait && (await service.records.outcomesOf(results, waiting, caller));
+      const messages = results.map((result, i) => resultOf(result, outcomes?.[i], caller));
+      if (!request.proof || outcomes === undefined) return { results: messages };
+      const { paths, certificates } = sharedProofsOf(service.proofs, outcomes);
+      return { results: messages.map((message, i) => Object.assign(message, paths.get(outcomes[i]))), certificates };
+    },
+
+    async mask({ records }, { caller }) {
+      if (records.some(({ data }) => data !== undefined)) requireRole(caller, 'Propose');
+      const results = serviceNow().masking.mask(records.map(recordOf), caller);
+      return {
+        results: results.map((result) =>
+          'code' in result
+            ? { code: result.code, message: escapeControls(result.message), status: statusOf(result) }
+            : { ...result, record: result.record as RecordMessage },
+        ),
+      };
+    },
+
+    async get(request, { signal, caller }) {
+      const { id, kind, key, votes, proof, sealed, signedVotes, wait } = request;
+      const isByKey = kind !== '' || key !== '';
+      if (isByKey) requireRole(caller, 'Get by key');
+      if (isByKey && id !== '') throw new PqError('PROPOSAL_ID', 'Give either "id", or "kind" and "key".');
+      if (votes) requireRole(caller, 'Get with votes');
+      if (signedVotes) requireRole(caller, 'Get with signed votes');
+      const options = {
+        votes,
+        sealed,
+        signedVotes,
+        proof: proof || sealed,
+        checkpoint: request.checkpoint || undefined,
+        visibility: visibilityOf(caller),
+        ...waitOf(wait, signal),
+      };
+      const outcome = await serviceNow().records.get(isByKey ? { kind, key } : id, options);
+      const answer = proposalOf(namedFor(caller, outcome), request.rulings);
+      const outvoted = outcome.accepted && caller.roles.includes('read') && serviceNow().hasRejected(outcome.id);
+      return outvoted ? Object.assign(answer, { outvoted }) : answer;
+    },
+
+    async list(request, { caller }) {
+      const { pageSize, pageToken } = request;
+      const { outcomes, ...page } = await serviceNow().list(
+        queryOf(request),
+        pageSize,
+        pageToken,
+        visibilityOf(caller),
       );
-    }
-    const service = this.#service();
-    const outcome = await service.records.propose(recordOf(request.record), options, caller);
-    if (!request.proof || !isPlain(outcome)) return proposalFor(caller, outcome);
-    const details = { proof: true, visibility: service.visibilityOf(caller) };
-    const proved = await service.records.get(outcome.id, details).catch(withoutProof);
-    return proposalFor(caller, { ...outcome, ...proved });
-  }
+      return { proposals: outcomes.map((outcome) => proposalOf(outcome, request.rulings)), ...page };
+    },
 
-  async proposeMany(
-    request: ProposeManyRequest,
-    { signal, caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ProposeManyResponseSchema>> {
-    const options = { salts: request.salts, reconsider: request.reconsider, expiryMs: expiryOf(request.expireTime) };
-    const service = this.#service();
-    const results = await service.records.submitMany(request.records.map(recordOf), options, caller);
-    const waiting = { ...waitOf(request.wait, signal), lingerMs: request.linger && msOf(request.linger) };
-    const outcomes = request.wait && (await service.records.outcomesOf(results, waiting, caller));
-    const messages = results.map((result, i) => resultOf(result, outcomes?.[i], caller));
-    if (!request.proof || outcomes === undefined) return { results: messages };
-    const { paths, certificates } = sharedProofsOf(service.proofs, outcomes);
-    return { results: messages.map((message, i) => Object.assign(message, paths.get(outcomes[i]))), certificates };
-  }
+    async listLapsed({ after, wait }, { signal, caller }) {
+      const options = { visibility: visibilityOf(caller), ...waitOf(wait, signal) };
+      const { outcomes, ...page } = await serviceNow().lapsed.list(after, options);
+      return { proposals: outcomes.map((outcome) => proposalOf(outcome)), ...page };
+    },
 
-  async mask({ records }: MaskRequest, { caller }: CallContext): Promise<MessageInitShape<typeof MaskResponseSchema>> {
-    if (records.some(({ data }) => data !== undefined)) requireRole(caller, 'Propose');
-    const results = this.#service().masking.mask(records.map(recordOf), caller);
-    return {
-      results: results.map((result) =>
-        'code' in result
-          ? { code: result.code, message: escapeControls(result.message), status: statusOf(result) }
-          : { ...result, record: result.record as RecordMessage },
-      ),
-    };
-  }
+    async assignRecords(request) {
+      return { results: await serviceNow().assign(access.named(request.client), request) };
+    },
 
-  async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
-    const { id, kind, key, votes, proof, sealed, signedVotes, wait } = request;
-    const isByKey = kind !== '' || key !== '';
-    if (isByKey) requireRole(caller, 'Get by key');
-    if (isByKey && id !== '') throw new PqError('PROPOSAL_ID', 'Give either "id", or "kind" and "key".');
-    if (votes) requireRole(caller, 'Get with votes');
-    if (signedVotes) requireRole(caller, 'Get with signed votes');
-    const options = {
-      votes,
-      sealed,
-      signedVotes,
-      proof: proof || sealed,
-      checkpoint: request.checkpoint || undefined,
-      visibility: this.#visibilityOf(caller),
-      ...waitOf(wait, signal),
-    };
-    const outcome = await this.#service().records.get(isByKey ? { kind, key } : id, options);
-    const answer = proposalOf(namedFor(caller, outcome), request.rulings);
-    const outvoted = outcome.accepted && caller.roles.includes('read') && this.#service().hasRejected(outcome.id);
-    return outvoted ? Object.assign(answer, { outvoted }) : answer;
-  }
+    async *watch(request, { signal, caller }) {
+      const { topics, decisions } = feedRequestOf(request);
+      for await (const event of eventFeed(serviceNow(), topics, signal, decisions, visibilityOf(caller))) {
+        const { type, ...data } = event;
+        yield event.type === 'decision'
+          ? { type, proposal: proposalOf(event.outcome, request.rulings) }
+          : { type, data: data as unknown as JsonObject };
+      }
+    },
 
-  async list(request: ListRequest, { caller }: CallContext): Promise<MessageInitShape<typeof ListResponseSchema>> {
-    const { pageSize, pageToken } = request;
-    const { outcomes, ...page } = await this.#service().list(
-      queryOf(request),
-      pageSize,
-      pageToken,
-      this.#visibilityOf(caller),
-    );
-    return { proposals: outcomes.map((outcome) => proposalOf(outcome, request.rulings)), ...page };
-  }
+    async status({ votes }, { caller }) {
+      const service = serviceNow();
+      const { problem, commit, certified, ...status } = service.networkStatus();
+      const { missingParts = [], problems = [] } = service.status();
+      const whole = votes && readsAll(caller) ? service.status() : undefined;
+      return {
+        ...status,
+        problem: problem ?? '',
+        commit: BigInt(commit),
+        certified: BigInt(certified),
+        votes: whole?.memberVotes.map(memberVotesOf) ?? [],
+        forests: (whole?.forests ?? []).map((each) => ({
+          ...each,
+          judged: BigInt(each.judged),
+          stoppedAlone: BigInt(each.stoppedAlone),
+        })),
+        missingParts: [...missingParts],
+        problems: readsAll(caller) ? [...problems] : [],
+        onlyKinds: service.onlyKinds.filter((kind) => hasKind(caller, kind)),
+        vetoKinds: service.vetoKinds.filter((kind) => hasKind(caller, kind)),
+        pooledKinds: Object.keys(service.rules).filter(
+          (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),
+        ),
+      };
+    },
 
-  async listLapsed(
-    { after, wait }: ListLapsedRequest,
-    { signal, caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ListLapsedResponseSchema>> {
-    const options = { visibility: this.#visibilityOf(caller), ...waitOf(wait, signal) };
-    const { outcomes, ...page } = await this.#service().lapsed.list(after, options);
-    return { proposals: outcomes.map((outcome) => proposalOf(outcome)), ...page };
-  }
+    async report(request, { caller }) {
+      const { id, label, publish, record, salt, expireTime } = request;
+      const given = record && { record: recordOf(record), salt, expiryMs: expiryOf(expireTime) ?? 0 };
+      const options = { by: caller.client ?? '', publish, visibility: visibilityOf(caller) };
+      const { models, published } = await serviceNow().labels.report(id, isReject(label), options, given);
+      return { models: [...models], published: [...published] };
+    },
 
-  async assignRecords(request: AssignRecordsRequest): Promise<MessageInitShape<typeof AssignRecordsResponseSchema>> {
-    return { results: await this.#service().assign(this.#access.named(request.client), request) };
-  }
+    async reportMany({ labels, publish, sample, anyMember }, { caller }) {
+      const service = serviceNow();
+      const results = await service.labels.reportMany(
+        labels.map(namedLabelOf),
+        {
+          by: caller.client ?? '',
+          publish,
+          anyMember: anyMember || reportAnyMember,
+          visibility: visibilityOf(caller),
+        },
+        sample,
+      );
+      const kinds = service.namedKinds().filter((kind) => hasKind(caller, kind));
+      return { results: results.map(labelResultOf), kinds, ownKeys: true };
+    },
 
-  async *watch(
-    request: WatchRequest,
-    { signal, caller }: CallContext,
-  ): AsyncGenerator<MessageInitShape<typeof EventSchema>> {
-    const { topics, decisions } = feedRequestOf(request);
-    for await (const event of eventFeed(this.#service(), topics, signal, decisions, this.#visibilityOf(caller))) {
-      const { type, ...data } = event;
-      yield event.type === 'decision'
-        ? { type, proposal: proposalOf(event.outcome, request.rulings) }
-        : { type, data: data as unknown as JsonObject };
-    }
-  }
+    async explain({ id }, { caller }) {
+      const visibility = visibilityOf(caller);
+      // Reasons quote the record. Without the role `read`, a reviewer sees only the records that have a case.
+      if (!caller.roles.includes('read')) await serviceNow().reviews.show(id.toLowerCase(), false, visibility);
+      const {
+        verdict,
+        vote,
+        changed,
+        p,
+        thresholds,
+        models,
+        modules,
+        fields,
+        contributions,
+        notes,
+        period,
+        windows,
+        forests,
+        unrecorded = false,
+      } = await serviceNow().reasons.explain(id, visibility);
+      const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
+      return {
+        ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
+        unrecorded,
+        contributions: [...contributions],
+        ...(windows && { windows: windowMessagesOf(windows) }),
+        ...(forests && { forests: { ...forests, members: [...forests.members] } }),
+        ...(period && { policy: policyMessageOf(period) }),
+        ...(vote !== null && { vote: VERDICTS[vote] }),
+        ...(p !== null && { p }),
+        models: models.map(({ p, name, sha256 }) => ({ name: fileNameOf(name), sha256, ...(p !== null && { p }) })),
+        modules: modules.map((module) => ({ ...module, verdict: VERDICTS[module.verdict] })),
+      };
+    },
 
-  async status(
-    { votes }: StatusRequest,
-    { caller }: CallContext,
-  ): Promise<MessageInitShape<typeof StatusResponseSchema>> {
-    const service = this.#service();
-    const { problem, commit, certified, ...status } = service.networkStatus();
-    const { missingParts = [], problems = [] } = service.status();
-    const whole = votes && readsAll(caller) ? service.status() : undefined;
-    return {
-      ...status,
-      problem: problem ?? '',
-      commit: BigInt(commit),
-      certified: BigInt(certified),
-      votes: whole?.memberVotes.map(memberVotesOf) ?? [],
-      forests: (whole?.forests ?? []).map((each) => ({
-        ...each,
-        judged: BigInt(each.judged),
-        stoppedAlone: BigInt(each.stoppedAlone),
-      })),
-      missingParts: [...missingParts],
-      problems: readsAll(caller) ? [...problems] : [],
-      onlyKinds: service.onlyKinds.filter((kind) => hasKind(caller, kind)),
-      vetoKinds: service.vetoKinds.filter((kind) => hasKind(caller, kind)),
-      pooledKinds: Object.keys(service.rules).filter(
-        (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),
-      ),
-    };
-  }
+    async showWindows({ kind, data = {}, time }) {
+      const { windows, freshness } = serviceNow();
+      if (kind === '') return { sets: setMessagesOf(windows.sets) };
+      await freshness.catchUp();
+      const isCutOff = freshness.require('this list is whole') !== undefined;
+      const warning = isCutOff ? 'This node is cut off from the others, so its windows may count too little.' : '';
+      return { windows: windowMessagesOf(windows.show(kind, data, expiryOf(time))), warning };
+    },
 
-  async report(
-    request: ReportRequest,
-    { caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ReportResponseSchema>> {
-    const { id, label, publish, record, salt, expireTime } = request;
-    const given = record && { record: recordOf(record), salt, expiryMs: expiryOf(expireTime) ?? 0 };
-    const options = { by: caller.client ?? '', publish, visibility: this.#visibilityOf(caller) };
-    const { models, published } = await this.#service().labels.report(id, isReject(label), options, given);
-    return { models: [...models], published: [...published] };
-  }
+    async importWindows({ kind, rows, run, table }, { caller }) {
+      const service = serviceNow();
+      if (kind === '' && rows.length === 0) return { sets: setMessagesOf(service.windows.sets), takesTable: true };
+      if (rows.length > MAX_BATCH)
+        throw new PqError('RECORD_MANY', `A call may have ${MAX_BATCH} records: split it.`, { limit: MAX_BATCH });
+      const records = rows.map(({ record, time, label }) => ({
+        record: { ...(record ? recordOf(record) : { data: {} }), kind },
+        ...{ timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
+      }));
+      const span = table && spanOf(table, run, rows.length);
+      const by = caller.client ?? '';
+      const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), by, span);
+      const {
+        'partly known': partlyKnown,
+        variant: variants,
+        'reused key': reusedKeys,
+        known,
+        'no time': skipped,
+      } = imported;
+      return {
+        counted: imported.new + partlyKnown + variants + reusedKeys,
+        partlyKnown,
+        variants,
+        reusedKeys,
+        known,
+        skipped,
+      };
+    },
 
-  async reportMany(
-    { labels, publish, sample, anyMember }: ReportManyRequest,
-    { caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ReportManyResponseSchema>> {
-    const service = this.#service();
-    const results = await service.labels.reportMany(
-      labels.map(namedLabelOf),
-      {
-        by: caller.client ?? '',
-        publish,
-        anyMember: anyMember || this.#reportAnyMember,
-        visibility: this.#visibilityOf(caller),
-      },
-      sample,
-    );
-    const kinds = service.namedKinds().filter((kind) => hasKind(caller, kind));
-    return { results: results.map(labelResultOf), kinds, ownKeys: true };
-  }
+    async listReviews({ unanswered, limit, after }, { caller }) {
+      const query = { unanswered, limit: limit || undefined, after: after || undefined };
+      const { cases, kinds, waitingKinds, ...page } = serviceNow().reviews.list(query, visibilityOf(caller));
+      return {
+        ...page,
+        cases: cases.map((each) => caseFor(caller, each)),
+        kinds: [...kinds],
+        waitingKinds: [...waitingKinds],
+      };
+    },
 
-  async explain(
-    { id }: ExplainRequest,
-    { caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ExplainResponseSchema>> {
-    const visibility = this.#visibilityOf(caller);
-    // Reasons quote the record. Without the role `read`, a reviewer sees only the records that have a case.
-    if (!caller.roles.includes('read')) await this.#service().reviews.show(id.toLowerCase(), false, visibility);
-    const {
-      verdict,
-      vote,
-      changed,
-      p,
-      thresholds,
-      models,
-      modules,
-      fields,
-      contributions,
-      notes,
-      period,
-      windows,
-      forests,
-      unrecorded = false,
-    } = await this.#service().reasons.explain(id, visibility);
-    const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
-    return {
-      ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
-      unrecorded,
-      contributions: [...contributions],
-      ...(windows && { windows: windowMessagesOf(windows) }),
-      ...(forests && { forests: { ...forests, members: [...forests.members] } }),
-      ...(period && { policy: policyMessageOf(period) }),
-      ...(vote !== null && { vote: VERDICTS[vote] }),
-      ...(p !== null && { p }),
-      models: models.map(({ p, name, sha256 }) => ({ name: fileNameOf(name), sha256, ...(p !== null && { p }) })),
-      modules: modules.map((module) => ({ ...module, verdict: VERDICTS[module.verdict] })),
-    };
-  }
+    async getReview({ id }, { caller }) {
+      return caseFor(caller, await serviceNow().reviews.show(id, true, visibilityOf(caller)));
+    },
 
-  async showWindows({
-    kind,
-    data = {},
-    time,
-  }: ShowWindowsRequest): Promise<MessageInitShape<typeof ShowWindowsResponseSchema>> {
-    const { windows, freshness } = this.#service();
-    if (kind === '') return { sets: setMessagesOf(windows.sets) };
-    await freshness.catchUp();
-    const isCutOff = freshness.require('this list is whole') !== undefined;
-    const warning = isCutOff ? 'This node is cut off from the others, so its windows may count too little.' : '';
-    return { windows: windowMessagesOf(windows.show(kind, data, expiryOf(time))), warning };
-  }
+    async answerReview({ id, answer, note }, { caller }) {
+      // The queue refuses any other answer than these two.
+      const name = Object.entries(Review_Answer).find(([, value]) => value === answer)?.[0] as ReviewAnswer;
+      return caseFor(caller, await serviceNow().reviews.answer(id, name, caller.client, note, visibilityOf(caller)));
+    },
 
-  async importWindows(
-    { kind, rows, run, table }: ImportWindowsRequest,
-    { caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ImportWindowsResponseSchema>> {
-    const service = this.#service();
-    if (kind === '' && rows.length === 0) return { sets: setMessagesOf(service.windows.sets), takesTable: true };
-    if (rows.length > MAX_BATCH)
-      throw new PqError('RECORD_MANY', `A call may have ${MAX_BATCH} records: split it.`, { limit: MAX_BATCH });
-    const records = rows.map(({ record, time, label }) => ({
-      record: { ...(record ? recordOf(record) : { data: {} }), kind },
-      ...{ timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
-    }));
-    const span = table && spanOf(table, run, rows.length);
-    const by = caller.client ?? '';
-    const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), by, span);
-    const {
-      'partly known': partlyKnown,
-      variant: variants,
-      'reused key': reusedKeys,
-      known,
-      'no time': skipped,
-    } = imported;
-    return {
-      counted: imported.new + partlyKnown + variants + reusedKeys,
-      partlyKnown,
-      variants,
-      reusedKeys,
-      known,
-      skipped,
-    };
-  }
+    async sharedModel({ model, commit }) {
+      return { proof: serviceNow().learning.modelProof(model, Number(commit)) };
+    },
 
-  async listReviews(
-    { unanswered, limit, after }: ListReviewsRequest,
-    { caller }: CallContext,
-  ): Promise<MessageInitShape<typeof ListReviewsResponseSchema>> {
-    const query = { unanswered, limit: limit || undefined, after: after || undefined };
-    const { cases, kinds, waitingKinds, ...page } = this.#service().reviews.list(query, this.#visibilityOf(caller));
-    return {
-      ...page,
-      cases: cases.map((each) => caseFor(caller, each)),
-      kinds: [...kinds],
-      waitingKinds: [...waitingKinds],
-    };
-  }
+    async epochs({ epoch }) {
+      return { chain: serviceNow().epochs.chainFrom(epoch) };
+    },
 
-  async getReview({ id }: GetReviewRequest, { caller }: CallContext): Promise<MessageInitShape<typeof CaseSchema>> {
-    return caseFor(caller, await this.#service().reviews.show(id, true, this.#visibilityOf(caller)));
-  }
-
-  async answerReview(
-    { id, answer, note }: AnswerReviewRequest,
-    { caller }: CallContext,
-  ): Promise<MessageInitShape<typeof CaseSchema>> {
-    // The queue refuses any other answer than these two.
-    const name = Object.entries(Review_Answer).find(([, value]) => value === answer)?.[0] as ReviewAnswer;
-    return caseFor(
-      caller,
-      await this.#service().reviews.answer(id, name, caller.client, note, this.#visibilityOf(caller)),
-    );
-  }
-
-  async sharedModel({
-    model,
-    commit,
-  }: SharedModelRequest): Promise<MessageInitShape<typeof SharedModelResponseSchema>> {
-    return { proof: this.#service().learning.modelProof(model, Number(commit)) };
-  }
-
-  async epochs({ epoch }: EpochsRequest): Promise<MessageInitShape<typeof EpochsResponseSchema>> {
-    return { chain: this.#service().epochs.chainFrom(epoch) };
-  }
-
-  async checkpoint({ range }: CheckpointRequest): Promise<MessageInitShape<typeof CheckpointResponseSchema>> {
-    const service = this.#service();
-    return {
-      checkpoint: (await service.checkpoints.of(range)) as unknown as JsonObject,
-      epoch: service.status().epoch,
-    };
-  }
-
-  #visibilityOf(caller: Caller): Visibility | undefined {
-    return this.#service().visibilityOf(caller);
-  }
+    async checkpoint({ range }) {
+      const service = serviceNow();
+      return {
+        checkpoint: (await service.checkpoints.of(range)) as unknown as JsonObject,
+        epoch: service.status().epoch,
+      };
+    },
+  };
 }
 
 function waitOf(wait: Duration | undefined, signal: AbortSignal): WaitOptions {
