@@ -1,12 +1,27 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { weightsOf } from '../../app/learning/model-spec.ts';
+import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
+import { toHex } from '../../bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import type { ModelState } from '../../protocol/proofs/model-state.ts';
+import type { LearnData } from '../../member/learning/progress-log.ts';
+import { decodeState, type ModelState, stateHash } from '../../protocol/proofs/model-state.ts';
 import type { Testbed } from '../devnet/testbed.ts';
 import { type Detail, LearningPrinter } from '../ui/learning.ts';
 import type { Terminal } from '../ui/terminal.ts';
 import { compare } from './comparison.ts';
 import { Evaluation } from './evaluation.ts';
-import { type Point, StateCollector } from './state-collector.ts';
+import type { StateReport } from './member.ts';
 import type { LearningTask } from './task.ts';
+
+const POLL_MS = 50;
+/** Longest wait for the decision on the last state that may come into force. Milliseconds. */
+const ADOPTION_MS = 60_000;
+
+/** One point of the learning curve. */
+export interface Point {
+  readonly round: number;
+  readonly auc: number;
+}
 
 /** The figures of a learning run. Qualities are AUC on items that nobody learned from. */
 export interface LearningReport {
@@ -26,18 +41,28 @@ export interface LearningReport {
 
 export interface LearningResult {
   readonly report: LearningReport;
+  /** From the first round on; a round that no node reported is left out. */
   readonly curve: readonly Point[];
   readonly state: ModelState;
 }
 
 /** Runs the learning on a testbed whose nodes were started as members. Create it right after they are started, so that it misses no state. */
 export class LearningRun {
+  readonly #testbed: Testbed;
   readonly #task: LearningTask;
-  readonly #states: StateCollector;
+  /** The newest state of each node. */
+  readonly #newest: (ModelState | null)[];
+  readonly #fresh: ModelState[] = [];
+  #round = 0;
+  /** The newest learned state in force, and the newest round that the members have refused. */
+  #inForce: ModelState | null = null;
+  #refused = 0;
 
   constructor(testbed: Testbed, task: LearningTask) {
+    this.#testbed = testbed;
     this.#task = task;
-    this.#states = new StateCollector(loadKernels(), testbed, task);
+    this.#newest = testbed.endpoints.map(() => null);
+    testbed.listen((node, message) => this.#take(node, message as StateReport | LearnData));
   }
 
   /** Prints the curve while the members learn, then the comparison. Throws `NODE_EXITED`, and the reason of `signal`. */
@@ -46,11 +71,20 @@ export class LearningRun {
     const kernels = loadKernels();
     const evaluation = new Evaluation(kernels, task.spec, task.heldOut);
     const printer = new LearningPrinter(terminal, task, detail);
-    const { curve, auc, hashes, state } = await this.#states.finished(
-      evaluation,
-      (point) => printer.add(point),
-      signal,
-    );
+    const curve: Point[] = [];
+    for (;;) {
+      for (const { round, weights } of this.#fresh.splice(0)) {
+        const point = { round, auc: evaluation.auc(weights) };
+        curve.push(point);
+        printer.add(point);
+      }
+      if (this.#newest.every((state) => state !== null && state.round >= task.rounds)) break;
+      this.#testbed.requireRunning();
+      await delay(POLL_MS, undefined, { signal });
+    }
+    const hashes = this.#newest.map((each) => toHex(stateHash(kernels, task.spec.name, each!)));
+    const state = this.#newest[0]!;
+    const auc = evaluation.auc(state.weights);
     printer.end();
     const { alone, together, average, withoutPrivacy } = await compare(kernels, task, evaluation, signal);
     const isLiedTo = task.liars > 0;
@@ -66,8 +100,32 @@ export class LearningRun {
     return { report, curve, state };
   }
 
-  /** The learned state in force; null if there is none. Call it after {@link learn}. */
-  inForce(signal: AbortSignal): Promise<ModelState | null> {
-    return this.#states.inForce(signal);
+  /** The state in force when the members have decided on their last candidate; null if none was adopted. Throws like {@link learn}. */
+  async inForce(signal: AbortSignal): Promise<ModelState | null> {
+    const last = this.#task.rounds - (this.#task.rounds % ADOPTION_ROUNDS);
+    const untilMs = performance.now() + ADOPTION_MS;
+    while (Math.max(this.#inForce?.round ?? 0, this.#refused) < last && performance.now() < untilMs) {
+      this.#testbed.requireRunning();
+      await delay(POLL_MS, undefined, { signal });
+    }
+    return this.#inForce;
+  }
+
+  #take(node: number, report: StateReport | LearnData): void {
+    const { spec } = this.#task;
+    if (report.model !== spec.name) return;
+    if ('change' in report) {
+      this.#refused = Math.max(this.#refused, report.round);
+      return;
+    }
+    const state = decodeState(Buffer.from(report.state, 'base64'), weightsOf(spec));
+    if (report.role === 'inForce') {
+      if (state.round > (this.#inForce?.round ?? 0)) this.#inForce = state;
+      return;
+    }
+    this.#newest[node] = state;
+    if (state.round <= this.#round) return;
+    this.#round = state.round;
+    this.#fresh.push(state);
   }
 }

@@ -1,7 +1,6 @@
 /** The learning of a shared model as text. */
 
-import type { LearningReport } from '../learning/learning-run.ts';
-import type { Point } from '../learning/state-collector.ts';
+import type { LearningReport, Point } from '../learning/learning-run.ts';
 import type { LearningTask } from '../learning/task.ts';
 import { plural } from './format.ts';
 import { progressBar } from './progress.ts';
