@@ -10,8 +10,8 @@ import { type Effort, medians, type OwnRowSpec, type Row } from '../../bench/har
 import type { Group } from '../../bench/wasm.ts';
 import type { Client } from '../../client/client.ts';
 import { PqError } from '../../errors.ts';
-import { type Network, networkOf } from '../network.ts';
-import { type PaymentRecord, SAMPLES } from './records.ts';
+import { networkOf } from '../network.ts';
+import { SAMPLES } from './records.ts';
 import { replay } from './replay.ts';
 import { Testbed } from './testbed.ts';
 import { TransferDesk } from './transfers.ts';
@@ -25,6 +25,13 @@ const PER_SAMPLE = 50;
 /** How proposals are submitted: each after the decision on the previous one, or all together. */
 type Load = 'one by one' | 'together';
 
+interface RunningNetwork {
+  readonly column: string;
+  readonly testbed: Testbed;
+  readonly clients: readonly Client[];
+  readonly desk: TransferDesk;
+}
+
 export const NETWORK_GROUP: Group = {
   title: 'A network of 4 validators: CPU of all four processes, without that of their models',
   rows: () => [row('one by one'), row('together')],
@@ -37,77 +44,51 @@ function row(load: Load): OwnRowSpec {
 
 async function measureNetworks(load: Load, effort: Effort): Promise<Omit<Row, 'name' | 'params'>> {
   const folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
+  const testbeds: Testbed[] = [];
   const networks: RunningNetwork[] = [];
   try {
-    for (const [column, kernels] of Object.entries(KERNELS))
-      networks.push(await RunningNetwork.start(column, kernels, join(folder, column)));
+    for (const [column, kernels] of Object.entries(KERNELS)) {
+      const network = await networkOf({ validators: VALIDATORS });
+      const environment = { PQ_KERNELS: kernels };
+      const testbed = await Testbed.start(network.committee, join(folder, column), { environment });
+      testbeds.push(testbed);
+      const clients = await testbed.ready(new AbortController().signal);
+      networks.push({ column, testbed, clients, desk: new TransferDesk(network) });
+    }
     // The first sample is not counted: code is not optimized yet, and caches are empty.
-    for (const network of networks) await network.sample(load);
+    for (const network of networks) await sample(network, load);
     const samples = networks.map((): number[] => []);
     for (let i = 0; i < effort.networkSamples; i++)
-      for (const [at, network] of networks.entries()) samples[at]!.push(await network.sample(load));
+      for (const [at, network] of networks.entries()) samples[at]!.push(await sample(network, load));
     const columns = networks.map(({ column }, at) => [column, samples[at]!] as const);
     return { unit: 'ms of CPU per finalized proposal', ...medians(columns), libraries: [], targets: {} };
   } finally {
-    await Promise.all(networks.map((network) => network.stop()));
+    await Promise.all(testbeds.map((testbed) => testbed.stop()));
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-class RunningNetwork {
-  readonly column: string;
-  readonly #testbed: Testbed;
-  readonly #clients: readonly Client[];
-  readonly #desk: TransferDesk;
-
-  private constructor(column: string, testbed: Testbed, clients: readonly Client[], network: Network) {
-    this.column = column;
-    this.#testbed = testbed;
-    this.#clients = clients;
-    this.#desk = new TransferDesk(network);
-  }
-
-  static async start(column: string, kernels: string, folder: string): Promise<RunningNetwork> {
-    const network = await networkOf({ validators: VALIDATORS });
-    const testbed = await Testbed.start(network.committee, folder, { environment: { PQ_KERNELS: kernels } });
-    try {
-      const clients = await testbed.ready(new AbortController().signal);
-      return new RunningNetwork(column, testbed, clients, network);
-    } catch (error) {
-      await testbed.stop();
-      throw error;
-    }
-  }
-
-  /** Submits proposals and waits for their certified decisions. Returns the CPU time of all nodes per proposal. Throws `BENCH_UNDECIDED`. */
-  async sample(load: Load): Promise<number> {
-    const records = Array.from({ length: PER_SAMPLE }, (_, i) => SAMPLES[i % SAMPLES.length]!);
-    const before = await this.#cpuMs();
-    if (load === 'together') await this.#decide(records);
-    else for (const record of records) await this.#decide([record]);
-    return ((await this.#cpuMs()) - before) / records.length;
-  }
-
-  async #decide(records: readonly PaymentRecord[]): Promise<void> {
-    const outcomes = await replay(this.#clients, records, {
+/** Submits proposals and waits for their certified decisions. Returns the CPU time of all nodes per proposal. Throws `BENCH_UNDECIDED`. */
+async function sample({ column, testbed, clients, desk }: RunningNetwork, load: Load): Promise<number> {
+  const records = Array.from({ length: PER_SAMPLE }, (_, i) => SAMPLES[i % SAMPLES.length]!);
+  const before = await cpuMsOf(clients);
+  for (const batch of load === 'together' ? [records] : records.map((record) => [record])) {
+    const outcomes = await replay(clients, batch, {
       rate: 0,
-      build: (record) => this.#desk.build(record),
+      build: (record) => desk.build(record),
       onOutcome: () => {},
       signal: new AbortController().signal,
     });
-    this.#testbed.requireRunning();
+    testbed.requireRunning();
     const failed = outcomes.find(({ error }) => error !== null);
-    if (failed === undefined) return;
+    if (failed === undefined) continue;
     const why = `${failed.error!.code}: ${failed.error!.message}`;
-    throw new PqError('BENCH_UNDECIDED', `A proposal has no certified decision: ${why}`, { column: this.column });
+    throw new PqError('BENCH_UNDECIDED', `A proposal has no certified decision: ${why}`, { column });
   }
+  return ((await cpuMsOf(clients)) - before) / records.length;
+}
 
-  async #cpuMs(): Promise<number> {
-    const stats = await Promise.all(this.#clients.map((client) => client.stats()));
-    return stats.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
-  }
-
-  stop(): Promise<void> {
-    return this.#testbed.stop();
-  }
+async function cpuMsOf(clients: readonly Client[]): Promise<number> {
+  const stats = await Promise.all(clients.map((client) => client.stats()));
+  return stats.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
 }
