@@ -29,6 +29,13 @@ const SYSTEM_HINTS: Readonly<Record<string, string>> = {
   EROFS: 'the disk can only be read: choose another path',
 };
 
+/** The action of a command whose function returns the exit code. */
+export function withExitCode<Args extends unknown[]>(run: (...args: Args) => Promise<ExitCode>) {
+  return async (...args: Args): Promise<void> => {
+    process.exitCode = await run(...args);
+  };
+}
+
 /** Prints `error CODE: message` to stderr and returns the exit code. `PQ_DEBUG=1` adds the stack. */
 export function reportError(error: unknown, environment: Readonly<Record<string, string | undefined>>): ExitCode {
   new Terminal(process.stderr, environment).advice(errorLine(error));

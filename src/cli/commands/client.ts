@@ -11,7 +11,7 @@ import { type PaymentRecord, readPayments, SAMPLES } from '../devnet/records.ts'
 import { type Outcome, replay } from '../devnet/replay.ts';
 import { teachSamples } from '../devnet/sample-labels.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { rate } from '../options.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
@@ -47,9 +47,7 @@ export function addClientCommand(program: Command): void {
     .option('--proof <file>', 'write the proof of the decision, for pq verify, to this file; needs a single record')
     .option('--json', 'print one JSON object')
     .addHelpText('after', EXIT_CODES)
-    .action(async (options: ClientCommandOptions) => {
-      process.exitCode = await runClient(options);
-    });
+    .action(withExitCode(runClient));
 }
 
 async function runClient(options: ClientCommandOptions): Promise<ExitCode> {

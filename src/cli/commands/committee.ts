@@ -13,7 +13,7 @@ import { decodeEvidence, type Equivocation, verifyEvidence } from '../../protoco
 import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts';
 import { openIdentity } from '../../validator/signer.ts';
 import { committeesAlong } from '../epochs.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
 import { entryOfHome } from '../operator/entry.ts';
 import { addressesFor, requireHistory } from '../operator/new-member.ts';
 import { keysOfHome, settingsOfHome } from '../operator/password.ts';
@@ -29,18 +29,14 @@ import { addProposeChange } from './committee-propose.ts';
 export function addCommitteeCommand(program: Command): void {
   const committee = program.command('committee').description('show the validators that decide, or change them');
   reaching(committee.command('show').description('show the committee of the newest epoch, proven from genesis')).action(
-    async (options: ReachOptions) => {
-      process.exitCode = await show(options);
-    },
+    withExitCode(show),
   );
   reaching(
     committee
       .command('chain')
       .description('write the chain of epochs from genesis to the newest one, for --epochs of other commands')
       .requiredOption('--out <file>', 'file to write'),
-  ).action(async (options: ReachOptions & { readonly out: string }) => {
-    process.exitCode = await chain(options);
-  });
+  ).action(withExitCode(chain));
   reaching(
     committee
       .command('evidence')
@@ -48,9 +44,7 @@ export function addCommitteeCommand(program: Command): void {
         'list the validators that signed two blocks of one round, as far as the node saw it; each case is checked here',
       )
       .option('--out <folder>', 'write each piece of evidence into a file there, for pq verify --evidence'),
-  ).action(async (options: ReachOptions & { readonly out?: string }) => {
-    process.exitCode = await evidence(options);
-  });
+  ).action(withExitCode(evidence));
   addProposeChange(committee);
   addApproveChange(committee);
   reaching(
@@ -68,9 +62,7 @@ export function addCommitteeCommand(program: Command): void {
       .requiredOption('--out <file>', 'file to write'),
     // A validator that is no member yet does not know the newest epoch, so another one must be asked.
     { withHome: false, worksOffline: true },
-  ).action(async (options: ConsentOptions) => {
-    process.exitCode = await consent(options);
-  });
+  ).action(withExitCode(consent));
 }
 
 function show(options: ReachOptions): Promise<ExitCode> {

@@ -11,7 +11,7 @@ import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
 import { integer } from '../options.ts';
 import { addClientCertificate } from '../propose/target.ts';
 import { addNodeChoice } from '../reach.ts';
@@ -46,9 +46,7 @@ export function addDecisionCommand(program: Command): void {
     )
     .option('--json', 'print one JSON object')
     .addHelpText('after', EXIT_CODES)
-    .action(async (id: Uint8Array, options: DecisionOptions) => {
-      process.exitCode = await runDecision(id, options);
-    });
+    .action(withExitCode(runDecision));
 }
 
 async function runDecision(id: Uint8Array, options: DecisionOptions): Promise<ExitCode> {

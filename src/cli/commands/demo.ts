@@ -18,7 +18,7 @@ import { type PaymentRecord, readPayments } from '../devnet/records.ts';
 import type { Outcome } from '../devnet/replay.ts';
 import { genesisIn, Testbed } from '../devnet/testbed.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
-import type { ExitCode } from '../exit.ts';
+import { type ExitCode, withExitCode } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { type LearningReport, LearningRun } from '../learning/learning-run.ts';
@@ -111,9 +111,7 @@ export function addDemoCommand(program: Command): void {
     .option('--verbose', 'also print more phases, the quality and cost of each node, and a comparison of the signers')
     .option(...JSON_OPTION)
     .option('--keep', 'leave the network running at the end, until Ctrl-C')
-    .action(async (options: DemoOptions) => {
-      process.exitCode = await runDemo(options);
-    });
+    .action(withExitCode(runDemo));
 }
 
 async function runDemo(options: DemoOptions): Promise<ExitCode> {

@@ -16,7 +16,7 @@ import { defaultRules } from '../consensus-option.ts';
 import { firstPortOption, portsFrom } from '../devnet/first-port.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { Testbed } from '../devnet/testbed.ts';
-import { UsageError } from '../exit.ts';
+import { UsageError, withExitCode } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { kindNamed } from '../kind-options.ts';
@@ -92,9 +92,7 @@ export function addLearnCommand(program: Command): void {
     .option('--svg <file>', 'write the learning curve as a picture')
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')
     .option(...JSON_OPTION)
-    .action(async (records: string, options: LearnOptions) => {
-      process.exitCode = await runLearn(records, options);
-    });
+    .action(withExitCode(runLearn));
 }
 
 function parseLayers(text: string): readonly number[] {

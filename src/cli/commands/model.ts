@@ -2,12 +2,12 @@
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { TOLERANCE } from '../../agent/score-agreement.ts';
-import { UsageError } from '../exit.ts';
+import { UsageError, withExitCode } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
 import { type CheckOptions, checkModelFile } from '../model/check.ts';
 import { CLASSES_OPTION, OR_CLASSES } from '../model/classes.ts';
 import { allowMissingOption } from '../model/columns.ts';
-import { type FeaturesOptions, printFeatures } from '../model/features.ts';
+import { printFeatures } from '../model/features.ts';
 import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';
 import { collect } from '../options.ts';
@@ -53,9 +53,7 @@ export function addModelCommand(program: Command): void {
       `compare each score with this column; exit with 1 if one is missing or off by more than ${TOLERANCE}, or has clearly other odds`,
     )
     .option('--contributions', "add each field's share in the log-odds; for the files of LightGBM and XGBoost")
-    .action(async (file: string, records: string, options: ScoreOptions) => {
-      process.exitCode = await scoreRecords(file, records, options);
-    });
+    .action(withExitCode(scoreRecords));
   addReading('calibrate', OR_CLASSES)
     .description('fit the "calibration" of a card on labelled records that the model was not trained on')
     .argument(...FILE)
@@ -82,9 +80,7 @@ export function addModelCommand(program: Command): void {
       [],
     )
     .option('--model <file>', 'take the features of this model')
-    .action(async (records: string, options: FeaturesOptions) => {
-      process.exitCode = await printFeatures(records, options);
-    });
+    .action(withExitCode(printFeatures));
 }
 
 function threshold(text: string): number {

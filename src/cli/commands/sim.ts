@@ -3,7 +3,7 @@ import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { Totals } from '../../sim/report.ts';
 import { SCENARIOS } from '../../sim/scenarios.ts';
 import { isViolation, type Outcome, outcomeOf, type SimTask, sweep } from '../../sim/sweep.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { integer } from '../options.ts';
 import { plural } from '../ui/format.ts';
@@ -47,9 +47,7 @@ export function addSimCommand(program: Command): void {
     .option('--trace', 'print what happens in a single run')
     .option('--harm', 'run each scenario that has liars once more without them, and compare')
     .option(...JSON_OPTION)
-    .action(async (options: SimCommandOptions) => {
-      process.exitCode = await runSim(options);
-    });
+    .action(withExitCode(runSim));
 }
 
 async function runSim(options: SimCommandOptions): Promise<ExitCode> {

@@ -5,7 +5,7 @@ import { readGenesis as genesisOfHome, version1Genesis } from '../../home/home.t
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
 import { readGenesis, readGenesisToRead } from '../network.ts';
 import { integer } from '../options.ts';
 import { reportLines } from '../ui/store-report.ts';
@@ -46,9 +46,7 @@ export function addStoreCommand(program: Command): void {
     .requiredOption(...HOME)
     .option(...GENESIS)
     .option('--json', 'print one JSON object')
-    .action(async (options: CheckOptions) => {
-      process.exitCode = await runCheck(options);
-    });
+    .action(withExitCode(runCheck));
   const index = (name: string) => integer(name, 1, Number.MAX_SAFE_INTEGER);
   store
     .command('export')
