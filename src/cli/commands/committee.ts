@@ -19,7 +19,6 @@ import { addressesFor, requireHistory } from '../operator/new-member.ts';
 import { keysOfHome, settingsOfHome } from '../operator/password.ts';
 import { integer } from '../options.ts';
 import { bytes } from '../ui/format.ts';
-import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { addApproveChange } from './committee-approve.ts';
 import { authorNamed } from './committee-changes.ts';
@@ -75,7 +74,7 @@ function show(options: ReachOptions): Promise<ExitCode> {
       const terminal = new Terminal(process.stdout, process.env);
       terminal.line(`epoch ${epoch}, stake ${total}, a quorum is ${quorum}`);
       const rows = members.map(({ name, stake }) => [harmless(name), String(stake)]);
-      for (const line of fittingTable(['validator', 'stake'], rows, terminal.width)) terminal.line(line);
+      terminal.table(['validator', 'stake'], rows);
       for (const [name, value] of shownParameters(parameters, true)) terminal.line(`  ${name} ${value}`);
     }
     return EXIT.OK;
@@ -127,7 +126,7 @@ function printEvidence(cases: readonly (Equivocation & { name: string; file?: st
   if (cases.length === 0) return terminal.line('this node saw no validator sign two blocks of one round');
   const rows = cases.map(({ epoch, round, name, file }) => [harmless(name), String(epoch), String(round), file ?? '']);
   const header = ['validator', 'epoch', 'round', 'evidence'];
-  for (const line of fittingTable(header, rows, terminal.width)) terminal.line(line);
+  terminal.table(header, rows);
 }
 
 /** A validator chooses its own name, so only harmless characters of it are used in a file name. */

@@ -4,7 +4,6 @@ import type { LearnedState } from '../../client/learning.ts';
 import { integer } from '../options.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
 import { percent, plural } from '../ui/format.ts';
-import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
 interface HallucinationsOptions extends NodeChoice {
@@ -58,7 +57,7 @@ function printModel(terminal: Terminal, model: string, states: readonly LearnedS
     `${harmless(model)}: learned in ${plural(states[0]!.round, 'round')}; round ${inForce?.round} is in force`,
   );
   const shown = states.filter(({ role }, i) => i < last || role !== null);
-  for (const line of fittingTable(HEADER, shown.map(cellsOf), terminal.width)) terminal.line(line);
+  terminal.table(HEADER, shown.map(cellsOf));
   if (states.every(({ heldOut }) => heldOut === null)) {
     terminal.line('This node has too few labels to say which share of them each state judges right.');
   }

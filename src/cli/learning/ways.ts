@@ -7,7 +7,6 @@ import { loadKernels } from '../../kernels/load.ts';
 import { areaUnderCurve, recallAt } from '../statistics.ts';
 import { type NamedOutcomes, showOutcomes } from '../ui/budgets.ts';
 import { percent } from '../ui/format.ts';
-import { fittingTable } from '../ui/table.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import { Evaluation, type Scored } from './evaluation.ts';
 import { dealtUnevenly } from './families.ts';
@@ -60,8 +59,7 @@ export async function compareWays(terminal: Terminal, task: LearningTask, option
       .map((ways) => ways[way as keyof typeof WAYS])
       .map(({ caught, auc }) => `${percent(caught)}, ${auc.toFixed(3)}`),
   ]);
-  for (const line of fittingTable(['members', ...all.map((ways) => ways.members)], rows, terminal.width))
-    terminal.line(line);
+  terminal.table(['members', ...all.map((ways) => ways.members)], rows);
   terminal.line(`\nDecisions by the forests, with ${falseAlarms} % false alarms and ${reviews} % reviews:`);
   const decisions = all.flatMap((ways) =>
     ways.decisions.map((row) => ({ ...row, name: `${ways.members}, ${row.name}` })),

@@ -3,7 +3,6 @@ import { VERDICT, type Verdict } from '../../agent/opinion.ts';
 import { voteOn } from '../../agent/vote.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { percent, plural } from '../ui/format.ts';
-import { fittingTable } from '../ui/table.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import { type Judged, refusalsIn } from './answers.ts';
 import { decide, type Rule } from './count.ts';
@@ -67,7 +66,6 @@ export function showCounts(terminal: Terminal, { kind, records, refused, members
     harmless(name),
     ...[approved, rejected, undecided].map(shareOf),
   ]);
-  for (const line of fittingTable(['judge', 'approved', 'rejected', 'undecided'], cells, terminal.width))
-    terminal.line(line);
+  terminal.table(['judge', 'approved', 'rejected', 'undecided'], cells);
   if (refused > 0) terminal.line(`\nRefused by a veto, before any vote: ${shareOf(refused)}.`);
 }

@@ -5,7 +5,6 @@ import { ANY_KIND } from '../../records/proposals.ts';
 import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
 import { escaped } from '../ui/svg.ts';
-import { fittingTable } from '../ui/table.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
 import { type Amounts, sumText } from './amounts.ts';
 import type { Rehearsal } from './rehearsal.ts';
@@ -47,8 +46,7 @@ function showAmounts(terminal: Terminal, heading: string, rows: readonly Row[]):
   );
   if (cells.length === 0) return;
   terminal.line();
-  for (const line of fittingTable([heading, 'caught', 'lost', 'wrongly blocked', 'undecided'], cells, terminal.width))
-    terminal.line(line);
+  terminal.table([heading, 'caught', 'lost', 'wrongly blocked', 'undecided'], cells);
 }
 
 export function showRehearsal(terminal: Terminal, figures: Rehearsal, hasModels = true): void {

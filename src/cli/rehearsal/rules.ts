@@ -1,7 +1,6 @@
 /** How often each rule fires in a rehearsal, and how often rightly. */
 import type { PolicyRule, Rulebook } from '../../records/rules/rulebook.ts';
 import { percent, plural } from '../ui/format.ts';
-import { fittingTable } from '../ui/table.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
 import type { Judged } from './answers.ts';
 
@@ -50,7 +49,7 @@ export function showRules(terminal: Terminal, rules: readonly RuleFigures[], rec
     String(failed),
   ]);
   const header = ['rule', 'verdict', 'fires', ...(rules[0]?.rightly === undefined ? [] : ['rightly']), 'fails'];
-  for (const line of fittingTable(header, cells, terminal.width)) terminal.line(line);
+  terminal.table(header, cells);
   for (const { name, failed, firstFailure: first } of rules) {
     if (first === undefined) continue;
     const text = `The rule ${name} fails on ${plural(failed, 'record')}, which no member approves. In line ${first.line}, ${first.problem}`;

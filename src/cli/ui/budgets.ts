@@ -2,7 +2,6 @@
 import type { ThresholdsByKind } from '../../agent/thresholds.ts';
 import { type AlarmBudget, letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
 import { percent } from './format.ts';
-import { fittingTable } from './table.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface NamedOutcomes extends Outcomes {
@@ -17,7 +16,7 @@ export function showOutcomes(terminal: Terminal, heading: string, rows: readonly
     name,
     ...[badRejected, badApproved, goodRejected, undecided].map(percent),
   ]);
-  for (const line of fittingTable(header, cells, terminal.width)) terminal.line(line);
+  terminal.table(header, cells);
 }
 
 /** Shows the chosen budget, which comes first, and larger ones. Warns if the chosen one lets most bad records through. */

@@ -3,6 +3,7 @@
  * strings, and nothing of nodes or sessions.
  */
 import { asCalled } from './program-name.ts';
+import { fittingTable } from './table.ts';
 import { wrapLine } from './wrap.ts';
 
 const SGR = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, blue: 34, magenta: 35, cyan: 36, grey: 90 } as const;
@@ -49,7 +50,7 @@ export class Terminal {
 
   /** Writes a text, broken between words where it is wider than the terminal. */
   line(text = ''): void {
-    this.#write(
+    this.unwrapped(
       text
         .split('\n')
         .map((line) => wrapLine(line, this.width))
@@ -62,6 +63,11 @@ export class Terminal {
     this.line(asCalled(text));
   }
 
+  /** Writes a table in the form that fits the terminal's width. */
+  table(header: readonly string[], rows: readonly (readonly string[])[]): void {
+    for (const line of fittingTable(header, rows, this.width)) this.line(line);
+  }
+
   /** Writes a command that people copy: in one piece, however long it is. */
   command(text: string): void {
     this.unwrapped(`  $ ${text.replace(/^pq \w+/, asCalled)}`);
@@ -69,10 +75,6 @@ export class Terminal {
 
   /** Writes a line in one piece, so that it can be copied. */
   unwrapped(text: string): void {
-    this.#write(text);
-  }
-
-  #write(text: string): void {
     if (this.#status === '') this.#stream.write(`${text}\n`);
     else this.#stream.write(`\r\u001b[K${text}\n${this.#status}`);
   }

@@ -5,7 +5,6 @@ import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
 import { lineOf, problemsIn } from '../../node/problem.ts';
 import type { ProcessState } from '../devnet/testnet-processes.ts';
-import { fittingTable } from './table.ts';
 import { harmless, type Terminal } from './terminal.ts';
 
 export interface MemberStatus {
@@ -31,7 +30,7 @@ export function printMembers(terminal: Terminal, members: readonly MemberStatus[
         : [status.round, status.commitIndex, status.certifiedIndex, status.peers.length].map(String);
     return [`node ${node}`, endpoint, String(api), stateText(member), String(pid ?? '–'), ...figures];
   });
-  for (const line of fittingTable(HEADER, rows, terminal.width)) terminal.line(line);
+  terminal.table(HEADER, rows);
   for (const { node, status } of members) {
     for (const problem of status ? problemsIn(status).map(lineOf) : [])
       terminal.line(harmless(`node ${node}: ${problem}`));
@@ -65,7 +64,7 @@ function printVotes(terminal: Terminal, members: readonly MemberStatus[]): void 
   const rows = most.map(({ validator, agreed, disagreed, abstained, brier }) => {
     return [harmless(validator), ...[agreed, disagreed, abstained].map(String), brier?.toFixed(3) ?? '–'];
   });
-  for (const line of fittingTable(VOTES_HEADER, rows, terminal.width)) terminal.line(line);
+  terminal.table(VOTES_HEADER, rows);
 }
 
 function stateText({ state, status }: MemberStatus): string {
