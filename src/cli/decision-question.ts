@@ -11,7 +11,7 @@ import { loadKernels } from '../kernels/load.ts';
 import { CONFIDENCE_MAX } from '../protocol/constants.ts';
 import { addressFile, runningAddress } from './operator/running.ts';
 import { findTarget, reachTarget, type TargetOptions } from './propose/target.ts';
-import { type NodeChoice, reach } from './reach.ts';
+import { type NodeChoice, withClient } from './reach.ts';
 
 const POLL_MS = 200;
 
@@ -66,15 +66,12 @@ async function askApi(id: Uint8Array, target: TargetOptions, { proof }: Question
 }
 
 async function askQzmq(id: Uint8Array, question: Question, deadlineMs: number): Promise<Told> {
-  const { client } = await reach(question);
-  try {
+  return withClient(question, async (client) => {
     const outcome = await untilFinal(async () => outcomeOf(id, await client.decision(id)), deadlineMs);
     const needsProof = question.proof !== undefined && outcome?.state === 'FINAL' && outcome.commit !== NO_COMMIT;
     const proof = needsProof ? await client.proof(id) : null;
     return { outcome: outcome && { ...outcome, ...(proof && { proof }) }, mayBeReviewed: outcome?.reason === 'SPLIT' };
-  } finally {
-    await client.close();
-  }
+  });
 }
 
 async function untilFinal(ask: () => Promise<Outcome | undefined>, deadlineMs: number): Promise<Outcome | undefined> {

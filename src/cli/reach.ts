@@ -24,11 +24,11 @@ import { shellWord } from './ui/format.ts';
 
 export interface NodeChoice {
   readonly endpoint: string;
-  readonly genesis?: string;
+  readonly genesis?: string | undefined;
   /** Chain of epochs, from `pq committee chain`. */
   readonly epochs?: string;
   /** Size of the development network; the node is asked if it is absent. */
-  readonly validators?: number;
+  readonly validators?: number | undefined;
   /** Home of a validator. Its keys are trusted, also before it is a member. */
   readonly home?: string;
   /** File with a client's token. Default: the token of `home`. */
@@ -126,6 +126,15 @@ export async function reach(choice: NodeChoice, options: Omit<ClientOptions, 'co
     throw isPqError(error, 'QZMQ_NO_ANSWER') ? notKnown(choice) : error;
   });
   return { client, network };
+}
+
+/** Runs `work` in a session with the node, and closes the session afterwards. Throws like {@link reach}. */
+export async function withClient<Result>(
+  choice: NodeChoice,
+  work: (client: Client, network: Network) => Promise<Result>,
+): Promise<Result> {
+  const { client, network } = await reach(choice);
+  return work(client, network).finally(() => client.close());
 }
 
 async function keysOf(home: string): Promise<Trusted> {

@@ -5,7 +5,7 @@ import type { Committee } from '../../protocol/committee/committee.ts';
 import { followEpochs, MAX_CHAIN_BYTES } from '../epochs.ts';
 import { readBounded } from '../files.ts';
 import { networkOf } from '../network.ts';
-import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
+import { addNodeChoice, type NodeChoice, withClient } from '../reach.ts';
 
 export interface ReachOptions extends NodeChoice {
   readonly json?: boolean;
@@ -32,13 +32,10 @@ export async function withNode<Result>(
   options: ReachOptions,
   work: (reached: Reached) => Promise<Result>,
 ): Promise<Result> {
-  const { client, network } = await reach(options);
-  try {
+  return withClient(options, async (client, network) => {
     const genesis = network.committee;
-    return await work({ client, genesis, ...(await followEpochs(client, genesis)) });
-  } finally {
-    await client.close();
-  }
+    return work({ client, genesis, ...(await followEpochs(client, genesis)) });
+  });
 }
 
 /** The newest committee that the node knows. Without a node, it is the last one in the file of `--epochs`. */

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { LearnedState } from '../../client/learning.ts';
 import { integer } from '../options.ts';
-import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
+import { addNodeChoice, type NodeChoice, withClient } from '../reach.ts';
 import { percent, plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -30,23 +30,18 @@ export function addHallucinationsCommand(program: Command): void {
 }
 
 async function showHallucinations(options: HallucinationsOptions): Promise<void> {
-  const { client } = await reach(options);
-  try {
-    const states = await client.hallucinations();
-    const terminal = new Terminal(process.stdout, process.env);
-    if (options.json === true) return terminal.line(JSON.stringify(states, null, 2));
-    if (states.length === 0)
-      return terminal.line('This network trains no shared model: its genesis document names none.');
-    for (const model of new Set(states.map((state) => state.model))) {
-      printModel(
-        terminal,
-        model,
-        states.filter((state) => state.model === model),
-        options.last,
-      );
-    }
-  } finally {
-    await client.close();
+  const states = await withClient(options, (client) => client.hallucinations());
+  const terminal = new Terminal(process.stdout, process.env);
+  if (options.json === true) return terminal.line(JSON.stringify(states, null, 2));
+  if (states.length === 0)
+    return terminal.line('This network trains no shared model: its genesis document names none.');
+  for (const model of new Set(states.map((state) => state.model))) {
+    printModel(
+      terminal,
+      model,
+      states.filter((state) => state.model === model),
+      options.last,
+    );
   }
 }
 

@@ -6,7 +6,7 @@ import type { Settings } from '../../validator/settings.ts';
 import type { Newest } from '../commands/committee-node.ts';
 import { UsageError } from '../exit.ts';
 import { readGenesis } from '../network.ts';
-import { type NodeChoice, reach } from '../reach.ts';
+import { type NodeChoice, withClient } from '../reach.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { runsAt } from './running.ts';
 
@@ -61,13 +61,8 @@ async function oldestBlocksAt(
 ): Promise<number | undefined> {
   if (endpoint === undefined) return undefined;
   try {
-    const choice = {
-      endpoint,
-      ...(genesis !== undefined && { genesis }),
-      ...(validators !== undefined && { validators }),
-    };
-    const { client } = await reach(choice);
-    return (await client.status().finally(() => client.close())).history?.blocksFrom;
+    const { history } = await withClient({ endpoint, genesis, validators }, (client) => client.status());
+    return history?.blocksFrom;
   } catch (error) {
     if (!isPqError(error)) throw error;
     return undefined;

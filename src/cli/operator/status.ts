@@ -9,7 +9,7 @@ import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { lineOf, problemsIn } from '../../node/problem.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { EXIT } from '../exit.ts';
-import { reach } from '../reach.ts';
+import { withClient } from '../reach.ts';
 import { age, bytes, percent, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { runningAddress } from './running.ts';
@@ -85,12 +85,8 @@ function notSigningLines({ notSigning = [], members }: NodeStatus): string[] {
 }
 
 async function askNode(home: string): Promise<NodeStatus> {
-  const { client } = await reach({ home, endpoint: runningAddress(home), genesis: homePaths(home).genesis });
-  try {
-    return await client.status();
-  } finally {
-    await client.close();
-  }
+  const node = { home, endpoint: runningAddress(home), genesis: homePaths(home).genesis };
+  return withClient(node, (client) => client.status());
 }
 
 const REASONS: Readonly<Record<NotSigningReason, string>> = {
