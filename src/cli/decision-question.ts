@@ -1,5 +1,4 @@
 /** Asks one node for the answer on a proposal. It uses the node's API where that is known, because QZMQ messages carry no reviews. */
-import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { receiptName } from '../app/application.ts';
 import { toHex } from '../bytes.ts';
@@ -9,7 +8,7 @@ import type { Outcome } from '../client/outcome.ts';
 import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { CONFIDENCE_MAX } from '../protocol/constants.ts';
-import { addressFile, runningAddress } from './operator/running.ts';
+import { runsAt } from './operator/running.ts';
 import { findTarget, reachTarget, type TargetOptions } from './propose/target.ts';
 import { type NodeChoice, withClient } from './reach.ts';
 
@@ -48,8 +47,7 @@ export async function askDecision(id: Uint8Array, question: Question): Promise<T
 async function apiOf({ api, endpoint, ...files }: Question): Promise<TargetOptions | undefined> {
   const { home } = files;
   if (api !== undefined) return { ...files, api: [api] };
-  if (home !== undefined)
-    return existsSync(addressFile(home)) && runningAddress(home) === endpoint ? { ...files, api: [] } : undefined;
+  if (home !== undefined) return runsAt(home, endpoint) ? { ...files, api: [] } : undefined;
   const member = (await import('./devnet/testnet-layout.ts')).apiAt(endpoint);
   return member && { genesis: member.genesis, ...files, api: [member.api] };
 }

@@ -4,6 +4,7 @@ import { fstatSync } from 'node:fs';
 import type { Command } from 'commander';
 import { BoundedMap } from '../../bounded-map.ts';
 import type { Client } from '../../client/client.ts';
+import { NO_COMMIT } from '../../client/messages.ts';
 import { isPqError, type PqError } from '../../errors.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
 import { hasFailed, jsonReport } from '../client-report.ts';
@@ -19,7 +20,7 @@ import { addFormatOptions, addLabelOptions, type TableFlags } from '../table-opt
 import { printExpiries, printOutcome, printRun } from '../ui/outcomes.ts';
 import { Progress } from '../ui/progress.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { EXIT_CODES, saveProof } from './decision.ts';
+import { EXIT_CODES, writeProof } from './decision.ts';
 
 /** Maximum number of lines about single records. With more records, only those with a problem get a line. */
 const MAX_LISTED = 200;
@@ -78,8 +79,10 @@ async function runClient(options: ClientCommandOptions): Promise<ExitCode> {
       printExpiries(terminal, outcomes, status);
       if (records === SAMPLES) await teachSamples(terminal, client, network.genesis);
     }
-    if (options.proof !== undefined && outcomes[0]?.certified != null)
-      await saveProof(terminal, client, outcomes[0].certified, options.proof);
+    if (options.proof !== undefined && outcomes[0]?.certified != null) {
+      const { id, index } = outcomes[0].certified;
+      writeProof(terminal, id, index === NO_COMMIT ? null : await client.proof(id), options.proof);
+    }
     return isWhole ? EXIT.OK : EXIT.NEGATIVE;
   } finally {
     process.removeListener('SIGINT', interrupt).removeListener('SIGTERM', interrupt);

@@ -3,9 +3,7 @@ import { type Command, Option } from 'commander';
 import { ProposalSchema } from '../../api/gen/pq/v1/pq_pb.ts';
 import { proposalOf } from '../../api/messages.ts';
 import { fromHex, toHex, utf8 } from '../../bytes.ts';
-import type { Client } from '../../client/client.ts';
 import { withoutPlain } from '../../client/http/plain-keys.ts';
-import { NO_COMMIT } from '../../client/messages.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
@@ -60,16 +58,6 @@ async function runDecision(id: Uint8Array, options: DecisionOptions): Promise<Ex
   return outcome.decision === 'APPROVED' && !outcome.accepted ? EXIT.NEGATIVE : EXIT.OK;
 }
 
-/** Writes the proof of a decision. Throws `PROOF_NONE` for a proposal that expired before it was in any commit. */
-export async function saveProof(
-  terminal: Terminal,
-  client: Client,
-  { id, index }: { readonly id: Uint8Array; readonly index: number },
-  file: string,
-): Promise<void> {
-  writeProof(terminal, id, index === NO_COMMIT ? null : await client.proof(id), file);
-}
-
 /** A binary proof shows one decision, so the proofs of a review need the whole answer. */
 function fileOf(terminal: Terminal, outcome: Outcome, file: string): Uint8Array | null {
   if (outcome.reason !== 'SPLIT' || outcome.proof === undefined) return outcome.proof ?? null;
@@ -80,7 +68,8 @@ function fileOf(terminal: Terminal, outcome: Outcome, file: string): Uint8Array 
   return outcome.proof;
 }
 
-function writeProof(terminal: Terminal, id: Uint8Array, proof: Uint8Array | null, file: string): void {
+/** Writes the proof of a decision. Throws `PROOF_NONE` for a proposal that expired before it was in any commit. */
+export function writeProof(terminal: Terminal, id: Uint8Array, proof: Uint8Array | null, file: string): void {
   if (proof === null) {
     throw new PqError(
       'PROOF_NONE',

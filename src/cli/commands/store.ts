@@ -4,7 +4,6 @@ import { type Command, Option } from 'commander';
 import { readGenesis as genesisOfHome, version1Genesis } from '../../home/home.ts';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
-import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
 import { readGenesis, readGenesisToRead } from '../network.ts';
 import { integer } from '../options.ts';
@@ -75,7 +74,7 @@ export function addStoreCommand(program: Command): void {
 
 /** Exit code 0: the store is whole; 1: it is damaged, and the report says where; 2: it cannot be read. */
 async function runCheck(options: CheckOptions): Promise<ExitCode> {
-  const genesis = await genesisOf(options);
+  const genesis = await (options.genesis === undefined ? genesisOfHome(options.home) : readGenesis(options.genesis));
   const status = new Terminal(process.stderr, process.env);
   // Shown on a terminal only. Elsewhere the status lines would stay, and mix with the report.
   const onProgress = (what: string) => (process.stderr.isTTY ? status.status(what, performance.now()) : undefined);
@@ -92,10 +91,6 @@ async function runCheck(options: CheckOptions): Promise<ExitCode> {
   if (options.json === true) terminal.line(JSON.stringify(report, null, 2));
   else for (const line of reportLines(terminal, report)) terminal.line(line);
   return code;
-}
-
-function genesisOf({ home, genesis }: HomeOptions): Promise<Genesis> {
-  return genesis === undefined ? genesisOfHome(home) : readGenesis(genesis);
 }
 
 /** Throws `USAGE_KIND`. */

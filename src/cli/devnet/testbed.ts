@@ -76,10 +76,6 @@ export class Testbed {
     return this.#nodes.map(({ endpoint }) => endpoint);
   }
 
-  get logs(): readonly string[] {
-    return this.#nodes.map(({ log }) => log);
-  }
-
   /** Calls `listener` with every message that a node (from 0) sends to this process. */
   listen(listener: (node: number, message: unknown) => void): void {
     for (const [i, { child }] of this.#nodes.entries()) child.on('message', (message) => listener(i, message));

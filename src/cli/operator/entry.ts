@@ -35,13 +35,9 @@ export async function readEntry(file: string): Promise<Entry & { readonly endpoi
   });
 }
 
-export function entryFile(home: string): string {
-  return homePaths(home).entry;
-}
-
 /** Throws `HOME_MISSING`, and the errors of {@link readEntry}. */
 export async function entryOfHome(home: string): ReturnType<typeof readEntry> {
-  const file = entryFile(home);
+  const file = homePaths(home).entry;
   if (existsSync(file)) return readEntry(file);
   const message = `There is no ${file}: name a home that pq init made, or copy this file back from the backup.`;
   throw new UsageError('HOME_MISSING', message, { home });

@@ -14,7 +14,6 @@ import { UsageError } from '../exit.ts';
 import { requireNewFolder } from '../files.ts';
 import { endpoint, integer } from '../options.ts';
 import { Terminal } from '../ui/terminal.ts';
-import { entryFile } from './entry.ts';
 import { passwordFrom } from './password.ts';
 import { configTemplate, variableOf } from './settings.ts';
 
@@ -39,10 +38,10 @@ export function addInitCommand(program: Command): void {
     .option('--password-file <file>', 'file with a password for the keystore; default: PQ_PASSWORD, or you type it');
   addSignerOptions(init).action(async ({ home, passwordFile, name, stake, address, ...signer }: InitOptions) => {
     await makeHome(home, { name, stake, endpoint: address }, { ...signer, passwordFile, config: configTemplate() });
-    const { keystore, config } = homePaths(home);
+    const { keystore, config, entry } = homePaths(home);
     const terminal = new Terminal(process.stdout, process.env);
     terminal.line(`Made ${keystore} (encrypted: keep a copy in a safe place) and ${config} (settings).`);
-    terminal.line(`Send ${entryFile(home)} to the person who makes the genesis document. It has public keys only.`);
+    terminal.line(`Send ${entry} to the person who makes the genesis document. It has public keys only.`);
   });
 }
 
@@ -84,7 +83,7 @@ export async function makeHome(home: string, details: ValidatorDetails, options:
   const password = await passwordFrom(passwordFile, { isNew: true });
   await initKeys(home, seed, password, signerKey);
   replaceFile(paths.config, withSettings(config, picked(options, 'signer', 'signerTls')), { mode: 0o600 });
-  replaceJsonFile(entryFile(home), entryOf(identity, details));
+  replaceJsonFile(paths.entry, entryOf(identity, details));
   return identity;
 }
 

@@ -15,13 +15,9 @@ const WRITE_MS = 1_000;
 /** An older file comes from a validator that was killed. */
 const FRESH_MS = 3 * WRITE_MS;
 
-function statusFile(home: string): string {
-  return homePaths(home).status;
-}
-
 /** Keeps the file current while the signer is down, until the node has stopped. */
 export function keepStatusFile(home: string, node: Pick<Node, 'status' | 'stats' | 'exited'>, log: Log): void {
-  const file = statusFile(home);
+  const file = homePaths(home).status;
   let hasFailed = false;
   const update = (status: NodeStatus | undefined): void => {
     try {
@@ -45,7 +41,7 @@ export function keepStatusFile(home: string, node: Pick<Node, 'status' | 'stats'
 
 /** The status in the file. Undefined unless the validator runs and its signer is down. */
 export function statusInFile(home: string): NodeStatus | undefined {
-  const file = statusFile(home);
+  const file = homePaths(home).status;
   try {
     // The disk may have another clock. Only a file of release 0.2.0 lacks its time.
     const { writtenMs = statSync(file).mtimeMs, ...status } = parseJson(readFileSync(file, 'utf8')) as NodeStatus & {

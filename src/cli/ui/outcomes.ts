@@ -22,9 +22,9 @@ export function printOutcome(terminal: Terminal, outcome: Outcome): void {
   if (certified !== null) {
     const { decision, index, certifiedMs } = certified;
     const took = duration(certifiedMs - submittedMs).padStart(8);
-    return terminal.line(
-      `${verdictText(terminal, decision.decision, recordConfidence)}  ${took}  ${origin}  ${notesText(terminal, decision, index)}`,
-    );
+    const execution = hasFailed(decision) ? receiptName(decision.receipt) : 'OK';
+    const notes = notesOf(terminal, decision.reason, index, execution);
+    return terminal.line(`${verdictText(terminal, decision.decision, recordConfidence)}  ${took}  ${origin}  ${notes}`);
   }
   const { code, message, isRefusal } = error!;
   const reason = code === 'CLIENT_CLOSED' ? 'interrupted before its decision came' : harmless(`${code}: ${message}`);
@@ -39,18 +39,14 @@ function verdictText(terminal: Terminal, decision: DecidedProposal['decision'], 
   return `${word} ${sure.padStart(7)}`;
 }
 
-/** The other facts about a decision: its reason if it is not a quorum, its execution if that failed, and its commit. */
-export function notesText(terminal: Terminal, decided: DecidedProposal, index: number): string {
-  return notesOf(terminal, decided.reason, index, hasFailed(decided) ? receiptName(decided.receipt) : 'OK');
-}
-
-/** {@link verdictText} and {@link notesText} of a final answer. */
+/** {@link verdictText} and {@link notesOf} of a final answer. */
 export function decisionText(terminal: Terminal, answer: Answer): string {
   const { decision = 'EXPIRED', reason = 'QUORUM', commit = NO_COMMIT, execution = 'OK' } = answer;
   const verdict = verdictText(terminal, decision, answer.recordConfidence ?? answer.confidence);
   return `${verdict}  ${notesOf(terminal, harmless(reason), commit, harmless(execution))}`;
 }
 
+/** The other facts about a decision: its reason if it is not a quorum, its execution if that failed, and its commit. */
 function notesOf(terminal: Terminal, reason: string, index: number, execution: string): string {
   const notes = [
     ...(reason === 'QUORUM' ? [] : [reason.toLowerCase()]),
