@@ -22,7 +22,6 @@ export interface ClientReport {
 
 /** `records`: number of records that should have been submitted. */
 export function jsonReport(outcomes: readonly Outcome[], records: number): ClientReport {
-  const latencies = latenciesOf(outcomes);
   return {
     records,
     decisions: countDecisions(outcomes),
@@ -30,7 +29,7 @@ export function jsonReport(outcomes: readonly Outcome[], records: number): Clien
     refused: outcomes.filter(({ error }) => error?.isRefusal === true).length,
     unknown: outcomes.filter(({ error }) => error?.isRefusal === false).length,
     unsubmitted: records - outcomes.length,
-    finalityMs: latencies.length === 0 ? null : percentiles(latencies),
+    finalityMs: finalityOf(outcomes),
     outcomes: outcomes.map(outcomeJson),
   };
 }
@@ -92,4 +91,9 @@ function outcomeJson({ record, id, certified, error, submittedMs, recordConfiden
     decidedMs: certified.decidedMs - submittedMs,
     certifiedMs: certified.certifiedMs - submittedMs,
   };
+}
+
+export function finalityOf(outcomes: readonly Outcome[]): Percentiles | null {
+  const latencies = latenciesOf(outcomes);
+  return latencies.length === 0 ? null : percentiles(latencies);
 }

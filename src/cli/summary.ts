@@ -2,16 +2,9 @@
 import { cpus, totalmem } from 'node:os';
 import type { NodeStats, ProposalOpinion } from '../client/events.ts';
 import type { DecisionName } from '../protocol/types.ts';
+import { countDecisions, finalityOf } from './client-report.ts';
 import type { Outcome } from './devnet/replay.ts';
-import {
-  falseAlarmRate,
-  type Judgement,
-  type Percentiles,
-  percentiles,
-  type Quality,
-  qualityOf,
-  recallAt,
-} from './statistics.ts';
+import { falseAlarmRate, type Judgement, type Percentiles, type Quality, qualityOf, recallAt } from './statistics.ts';
 
 /** The machine that figures were measured on. */
 export interface Machine {
@@ -108,8 +101,6 @@ export function summarize({ outcomes, paced = outcomes, lightLoad, opinions, bef
   const seconds = spanSeconds(paced);
   const network = outcomes.flatMap(networkJudgement);
   const nodes = opinions.map((byId) => nodeJudgements(outcomes, byId));
-  const decisions: Record<DecisionName, number> = { APPROVED: 0, REJECTED: 0, CONFLICT: 0, EXPIRED: 0 };
-  for (const { decision } of decided) decisions[decision.decision] += 1;
   return {
     machine: thisMachine(),
     validators: after.length,
@@ -117,7 +108,7 @@ export function summarize({ outcomes, paced = outcomes, lightLoad, opinions, bef
     finalityMs: finalityOf(outcomes),
     lightLoad: lightLoadOf(lightLoad),
     proposalsPerSecond: seconds === 0 ? 0 : paced.filter(({ certified }) => certified !== null).length / seconds,
-    decisions,
+    decisions: countDecisions(outcomes),
     failedReceipts: decided.filter(({ decision }) => decision.receipt !== 0).length,
     undelivered: undeliveredOf(outcomes),
     labels: {
@@ -135,13 +126,6 @@ export function summarize({ outcomes, paced = outcomes, lightLoad, opinions, bef
 
 export function lightLoadOf({ perSecond, outcomes, otherPrograms }: LightRun): LightLoad {
   return { perSecond, records: outcomes.length, finalityMs: finalityOf(outcomes), otherPrograms };
-}
-
-function finalityOf(outcomes: readonly Outcome[]): Percentiles | null {
-  const latencies = outcomes.flatMap(({ certified, submittedMs }) =>
-    certified === null ? [] : [certified.certifiedMs - submittedMs],
-  );
-  return latencies.length === 0 ? null : percentiles(latencies);
 }
 
 export function thisMachine(): Machine {

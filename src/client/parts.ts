@@ -1,7 +1,7 @@
 /** Cuts answers that are longer than one message into parts, and joins the parts again, within a bound. */
 
 import { PqError } from '../errors.ts';
-import { parseJson } from '../json.ts';
+import { isJsonObject, parseJson } from '../json.ts';
 import { MAX_BLOCK_BYTES } from '../protocol/constants.ts';
 import { decodeText, type MessageReader, MessageWriter } from './codec.ts';
 
@@ -70,10 +70,10 @@ export function decodeJson(bytes: Uint8Array): Readonly<Record<string, unknown>>
   } catch (cause) {
     throw new PqError('CLIENT_JSON', 'An answer is not JSON.', {}, cause);
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+  if (!isJsonObject(value)) {
     throw new PqError('CLIENT_JSON', 'An answer is not a JSON object.');
   }
-  return value as Readonly<Record<string, unknown>>;
+  return value;
 }
 
 function requireAnswerFits(length: number): void {

@@ -1,4 +1,6 @@
 /** Merkle roots of a payload, the path of one of its leaves, and the root computed from a leaf and its path. */
+
+import { concatBytes } from '../../bytes.ts';
 import type { Kernels, TreeKernel } from '../../kernels/kernels.ts';
 import { TwinTree } from '../../kernels/twin/tree.ts';
 import { type Column, checksum, type RowSpec } from '../harness.ts';
@@ -8,10 +10,11 @@ import { bytesOf, KERNELS, perKernel } from './kernels.ts';
 
 /** All levels of a tree, from the leaves up, by RFC 6962 with the hash of a library. */
 function levelsOf(hash: Hash, leaves: readonly Uint8Array[]): Uint8Array[][] {
-  const levels = [leaves.map((leaf) => hash(concat(Uint8Array.of(0), leaf)))];
+  const levels = [leaves.map((leaf) => hash(concatBytes(Uint8Array.of(0), leaf)))];
   for (let level = levels[0]!; level.length > 1; level = levels.at(-1)!) {
     const next: Uint8Array[] = [];
-    for (let i = 0; i + 1 < level.length; i += 2) next.push(hash(concat(Uint8Array.of(1), level[i]!, level[i + 1]!)));
+    for (let i = 0; i + 1 < level.length; i += 2)
+      next.push(hash(concatBytes(Uint8Array.of(1), level[i]!, level[i + 1]!)));
     if (level.length % 2 === 1) next.push(level.at(-1)!);
     levels.push(next);
   }
@@ -21,17 +24,7 @@ function levelsOf(hash: Hash, leaves: readonly Uint8Array[]): Uint8Array[][] {
 function rootOf(hash: Hash, count: number, top: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, count, true);
-  return hash(concat(Uint8Array.of(2), bytes, top));
-}
-
-function concat(...parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
+  return hash(concatBytes(Uint8Array.of(2), bytes, top));
 }
 
 function siblingsOf(hash: Hash, leaves: readonly Uint8Array[], position: number): Uint8Array[] {
@@ -50,9 +43,11 @@ function climb(
   const top = siblings.reduce(
     (node, sibling, height) => {
       const isRight = ((position >> height) & 1) === 1;
-      return hash(isRight ? concat(Uint8Array.of(1), sibling, node) : concat(Uint8Array.of(1), node, sibling));
+      return hash(
+        isRight ? concatBytes(Uint8Array.of(1), sibling, node) : concatBytes(Uint8Array.of(1), node, sibling),
+      );
     },
-    hash(concat(Uint8Array.of(0), leaf)),
+    hash(concatBytes(Uint8Array.of(0), leaf)),
   );
   return rootOf(hash, count, top);
 }
@@ -118,7 +113,7 @@ function updateRow(leaves: number, changed: number): RowSpec {
     operations: changed,
     operation: 'leaf',
     columns: perKernel((kernels) => setup(kernels.createTree())),
-    libraries: perLibrary(SHA3, (hash) => () => setup(new TwinTree((...parts) => hash(concat(...parts))))),
+    libraries: perLibrary(SHA3, (hash) => () => setup(new TwinTree((...parts) => hash(concatBytes(...parts))))),
     targets: {},
   };
 }

@@ -6,6 +6,7 @@ import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { namesOf, stakeOf } from '../../node/disaster/plan.ts';
 import { type Committee, committeeAfter } from '../../protocol/committee/committee.ts';
 import type { Members, Validator } from '../../protocol/committee/members.ts';
 import { UsageError } from '../exit.ts';
@@ -92,12 +93,4 @@ export function shortfallOf(
       : `${text} To accept the pause, propose with --allow-pause.`;
   const error = new UsageError('COMMITTEE_PAUSE', message, { missing: namesOf(missing) });
   return { error, mayPropose: message === text ? 'yes' : 'with flag' };
-}
-
-function stakeOf(validators: readonly Validator[]): number {
-  return validators.reduce((sum, { stake }) => sum + stake, 0);
-}
-
-function namesOf(validators: readonly Validator[]): string {
-  return validators.map(({ name }) => name).join(', ');
 }

@@ -2,7 +2,7 @@
 
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { DecisionName } from '../../protocol/types.ts';
-import { latenciesOf } from '../client-report.ts';
+import { countDecisions, latenciesOf } from '../client-report.ts';
 import type { OfflineCheck } from '../devnet/offline-check.ts';
 import type { Outcome } from '../devnet/replay.ts';
 import type { LearningTask } from '../learning/task.ts';
@@ -69,21 +69,20 @@ export class DemoStory {
 
   /** Prints the decisions by label, and the time to finality. */
   decisions(outcomes: readonly Outcome[]): void {
-    const count = (among: readonly Outcome[], name: DecisionName): number =>
-      among.filter(({ certified }) => certified?.decision.decision === name).length;
+    const all = countDecisions(outcomes);
     const names: DecisionName[] = ['APPROVED', 'REJECTED', 'EXPIRED'];
-    if (count(outcomes, 'CONFLICT') > 0) names.push('CONFLICT');
+    if (all.CONFLICT > 0) names.push('CONFLICT');
     const rows = LABELS.flatMap(([label, positive]) => {
       const among = outcomes.filter(({ record }) => record.positive === positive);
       const size = String(among.length).padStart(String(outcomes.length).length);
-      return among.length === 0 ? [] : [[`${size} ${label}`, ...names.map((name) => `${count(among, name)}`)]];
+      return among.length === 0 ? [] : [[`${size} ${label}`, ...names.map((name) => `${countDecisions(among)[name]}`)]];
     });
     const [header, ...lines] = table(['', ...names], rows);
     const paint = (name: string): string => this.#terminal.paint(DECISION_STYLES[name as DecisionName], name);
     this.#terminal.line();
     for (const line of [header!.replace(/\w+/g, paint), ...lines]) this.#say(line);
     this.#terminal.line();
-    if (count(outcomes, 'EXPIRED') > 0) this.#say('A payment expires if the models are unsure, disagree or are late.');
+    if (all.EXPIRED > 0) this.#say('A payment expires if the models are unsure, disagree or are late.');
     const latencies = latenciesOf(outcomes);
     if (latencies.length === 0) return;
     const { p50, p99 } = percentiles(latencies);
