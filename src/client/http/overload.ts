@@ -2,21 +2,14 @@
 
 import { isRetried } from '../../codes.ts';
 import { isPqError } from '../../errors.ts';
+import { pauseMs, REAL_CLOCK, within } from './reader-clock.ts';
 
 /** A call goes on trying for this time at least, also if it does not wait for a decision. Milliseconds. */
 export const TRY_MS = 10_000;
-/** Pause before a call is repeated. It doubles up to the second value. Milliseconds. */
-const PAUSE_MIN_MS = 100;
-const PAUSE_MAX_MS = 2_000;
 
 /** True if a node has refused a record because of load. The record was not taken, and may be sent again. */
 export function isOverload(error: unknown): boolean {
   return isPqError(error) && isRetried(error.code, 'load');
-}
-
-/** Milliseconds before repetition number `repeated`, from 0. `random`, from 0 to 1, keeps refused calls from coming back together. */
-export function pauseMs(repeated: number, random: number): number {
-  return Math.min(PAUSE_MIN_MS * 2 ** repeated, PAUSE_MAX_MS) * (1 - random / 2);
 }
 
 const jitters = new WeakMap<object, number>();
@@ -31,14 +24,7 @@ export function jitterOf(error: unknown): number {
 /** Waits for {@link pauseMs}. */
 export function pause(repeated: number, signal: AbortSignal | undefined, random = Math.random()): Promise<void> {
   signal?.throwIfAborted();
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const timer = setTimeout(resolve, Math.round(pauseMs(repeated, random)));
-  const onAbort = (): void => reject(signal?.reason);
-  signal?.addEventListener('abort', onAbort);
-  return promise.finally(() => {
-    clearTimeout(timer);
-    signal?.removeEventListener('abort', onAbort);
-  });
+  return within<void>(REAL_CLOCK, Math.round(pauseMs(repeated, random)), signal);
 }
 
 /** Repeats `call` while it is refused because of load, for `timeoutMs` and at least {@link TRY_MS}. It gets the rest of `timeoutMs`. */

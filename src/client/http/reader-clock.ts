@@ -1,5 +1,8 @@
-/** Time for `follow` and `list`. A simulator gives them a clock of its own. */
-import { pauseMs } from './overload.ts';
+/** Time for calls that wait or repeat. A simulator gives `follow` and `list` a clock of its own. */
+
+/** Pause before a call is repeated. It doubles up to the second value. Milliseconds. */
+const PAUSE_MIN_MS = 100;
+const PAUSE_MAX_MS = 2_000;
 
 export interface ReaderClock {
   /** Milliseconds that never go back. */
@@ -36,6 +39,11 @@ export function within<Result>(
     cancel();
     signal?.removeEventListener('abort', onAbort);
   });
+}
+
+/** Milliseconds before repetition number `repeated`, from 0. `random`, from 0 to 1, keeps refused calls from coming back together. */
+export function pauseMs(repeated: number, random: number): number {
+  return Math.min(PAUSE_MIN_MS * 2 ** repeated, PAUSE_MAX_MS) * (1 - random / 2);
 }
 
 /** Waits before repetition number `repeated`, from 0. Throws the reason of `signal`. */
