@@ -11,7 +11,7 @@ import { reportLines } from '../ui/store-report.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { exportArchive } from './archive-export.ts';
 import { addGiveUpCommand } from './give-up.ts';
-import { EXPORT_KINDS, type ExportKind, exportStore } from './store-export.ts';
+import { EXPORT_KINDS, type ExportKind, type ExportOptions, exportStore } from './store-export.ts';
 
 interface HomeOptions {
   readonly home: string;
@@ -22,12 +22,8 @@ interface CheckOptions extends HomeOptions {
   readonly json?: boolean;
 }
 
-interface ExportOptions extends HomeOptions {
-  readonly from?: number;
-  readonly to?: number;
-  readonly only: readonly ExportKind[];
+interface ExportFlags extends HomeOptions, Omit<ExportOptions, 'genesis'> {
   readonly archive?: boolean;
-  readonly out?: string;
 }
 
 const HOME = ['--home <folder>', 'home of the validator, e.g. .pq/testnet/node-1'] as const;
@@ -62,7 +58,7 @@ export function addStoreCommand(program: Command): void {
       ).conflicts('only'),
     )
     .option('--out <file>', 'file to write; default: standard output')
-    .action(async (options: ExportOptions) => {
+    .action(async (options: ExportFlags) => {
       if (options.archive === true)
         return exportArchive(options, (text) => new Terminal(process.stderr, process.env).line(text));
       const file = options.genesis ?? version1Genesis(options.home);

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { isMaskedKind } from '../../app/masked-format.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
+import type { Refusal } from '../../client/messages.ts';
 import { isPqError } from '../../errors.ts';
 import { ProblemSummary, quoted, type RowProblem } from '../../tables/problem.ts';
 import { keyOf, type TableRow, valueIn, without } from '../../tables/row.ts';
@@ -11,7 +12,7 @@ import { UsageError } from '../exit.ts';
 import { Absences } from '../model/rule-columns.ts';
 import { unusableAmong } from '../windows/sources.ts';
 import type { KindTerms } from './readings.ts';
-import { type Refusal, Timeline } from './timeline.ts';
+import { Timeline } from './timeline.ts';
 
 /** A network remembers 2^20 keys. With more rows, a second run could approve the first rows again. */
 export const MAX_ROWS = 1_000_000;

@@ -1,6 +1,7 @@
 /** The times of a table's records. Windows count records as they come, so a table is sent in the order of time. */
 
 import type { JsonRecord } from '../../app/record-format.ts';
+import type { Refusal } from '../../client/messages.ts';
 import { Column } from '../../records/column.ts';
 import { RecordReader } from '../../records/reader.ts';
 import { MAX_AHEAD_MS } from '../../records/time.ts';
@@ -10,11 +11,6 @@ import type { KindTerms } from './readings.ts';
 
 /** Rows wait in memory until their turn. So a row may move by so many places, and by so many bytes of the largest record. */
 const [MAX_MOVED_ROWS, MAX_MOVED_BYTES] = [100_000, 128 * 1024 * 1024];
-
-export interface Refusal {
-  readonly code: string;
-  readonly message: string;
-}
 
 interface TimedKind {
   readonly column: Column<'time'>;

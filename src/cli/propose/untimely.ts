@@ -1,11 +1,11 @@
 /** Keeps back rows whose times the node's windows do not accept. A row that was sent in time still gets its answer in a later run. */
 import type { HttpNode } from '../../client/http/http-node.ts';
+import type { Refusal } from '../../client/messages.ts';
 import { isPqError } from '../../errors.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
 import type { Cells } from './output.ts';
 import { willNotTell } from './readings.ts';
 import { type KeyedRecord, lineProblem, refuseRows, type TableRecords } from './records.ts';
-import type { Refusal } from './timeline.ts';
 
 /** After so many rows that no node knows, the others count as new too. */
 const MAX_UNKNOWN_ROWS = 100;

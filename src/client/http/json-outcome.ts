@@ -3,38 +3,24 @@ import type { Act, Evidence, Outcome, OutcomeVote } from '../outcome.ts';
 import type { Review, RulingEvidence } from '../review.ts';
 
 /** `Proposal` of the API's schema in its JSON form, which leaves out zeros and empty texts. */
-export interface JsonProposal {
-  readonly id: string;
-  readonly state: Outcome['state'];
+export type JsonProposal = JsonFields &
+  Omit<Outcome, keyof JsonFields | 'decidedMs' | 'expiryMs' | 'verified' | 'unchecked'>;
+
+/** The fields that an outcome lacks, or has in another form. */
+interface JsonFields {
   readonly act?: Act;
   readonly accepted?: boolean;
-  readonly problem?: NonNullable<Outcome['problem']>;
-  readonly decision?: NonNullable<Outcome['decision']>;
-  readonly reason?: NonNullable<Outcome['reason']>;
-  readonly confidence?: number;
-  readonly recordConfidence?: number;
-  readonly execution?: string;
   readonly commit?: string;
-  readonly winner?: string;
-  readonly copyOf?: string;
   readonly votes?: readonly Partial<OutcomeVote>[];
   readonly proof?: string;
-  readonly record?: JsonRecord;
   readonly outvoted?: boolean;
-  readonly plainKey?: string;
   readonly plain?: { readonly record: JsonRecord; readonly salt?: string };
   readonly salt?: string;
   readonly expireTime?: string;
-  readonly kind?: string;
-  readonly key?: string;
   readonly decideTime?: string;
-  readonly cursor?: string;
-  readonly proposer?: string;
-  readonly client?: string;
   readonly review?: JsonReview;
   readonly evidence?: JsonEvidence;
   readonly signedVotes?: string;
-  readonly signedVotesProblem?: NonNullable<Outcome['signedVotesProblem']>;
 }
 
 interface JsonReview extends Pick<Review, 'state' | 'answer' | 'ruling' | 'case' | 'cause' | 'earlier'> {
