@@ -4,19 +4,12 @@ import {
   type AttributeProto,
   AttributeProto_AttributeType,
   AttributeProtoSchema,
-  GraphProtoSchema,
   ModelProtoSchema,
   type NodeProto,
   NodeProtoSchema,
-  OperatorSetIdProtoSchema,
-  StringStringEntryProtoSchema,
   type TensorProto,
   TensorProto_DataType,
   TensorProtoSchema,
-  TensorShapeProto_DimensionSchema,
-  TensorShapeProtoSchema,
-  TypeProto_TensorSchema,
-  TypeProtoSchema,
   type ValueInfoProto,
   ValueInfoProtoSchema,
 } from 'onnx-buf';
@@ -32,19 +25,14 @@ type ElementType = keyof typeof DATA_TYPES;
 
 /** An input or output; a string is the name of a size that varies. */
 export function valueInfo(name: string, type: ElementType, dims: readonly (number | string)[]): ValueInfoProto {
-  const dim = dims.map((size) =>
-    create(TensorShapeProto_DimensionSchema, {
-      value: typeof size === 'string' ? { case: 'dimParam', value: size } : { case: 'dimValue', value: BigInt(size) },
-    }),
-  );
-  const tensor = create(TypeProto_TensorSchema, {
-    elemType: DATA_TYPES[type],
-    shape: create(TensorShapeProtoSchema, { dim }),
-  });
-  return create(ValueInfoProtoSchema, {
-    name,
-    type: create(TypeProtoSchema, { value: { case: 'tensorType', value: tensor } }),
-  });
+  const dim = dims.map((size) => ({
+    value:
+      typeof size === 'string'
+        ? { case: 'dimParam' as const, value: size }
+        : { case: 'dimValue' as const, value: BigInt(size) },
+  }));
+  const tensor = { elemType: DATA_TYPES[type], shape: { dim } };
+  return create(ValueInfoProtoSchema, { name, type: { value: { case: 'tensorType', value: tensor } } });
 }
 
 /** A constant. Data is stored as it is in memory. That is little-endian on every supported machine, as ONNX requires. */
@@ -127,19 +115,15 @@ export function writeModel({
   opsets = { '': 18 },
   metadata = {},
 }: ModelParts): Uint8Array {
-  const graph = create(GraphProtoSchema, {
+  const graph = {
     name: 'model',
     node: [...nodes],
     input: [...inputs],
     output: [...outputs],
     initializer: [...constants],
-  });
-  const opsetImport = Object.entries(opsets).map(([domain, version]) =>
-    create(OperatorSetIdProtoSchema, { domain, version: BigInt(version) }),
-  );
-  const metadataProps = Object.entries(metadata).map(([key, value]) =>
-    create(StringStringEntryProtoSchema, { key, value }),
-  );
+  };
+  const opsetImport = Object.entries(opsets).map(([domain, version]) => ({ domain, version: BigInt(version) }));
+  const metadataProps = Object.entries(metadata).map(([key, value]) => ({ key, value }));
   return toBinary(
     ModelProtoSchema,
     create(ModelProtoSchema, { irVersion: 10n, producerName: 'photon-quasar', opsetImport, metadataProps, graph }),
