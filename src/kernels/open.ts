@@ -1,6 +1,5 @@
 /** Opens the kernels anywhere: in a browser, in Deno or Bun, in Node. */
 import { PqError } from '../errors.ts';
-import { compose, FASTEST } from './fastest.ts';
 import type { Kernels } from './kernels.ts';
 import { createWasmKernels } from './wasm/create.ts';
 import { wasm } from './wasm/webassembly.ts';
@@ -25,18 +24,13 @@ export interface OpenOptions {
  */
 export async function openKernels(options: OpenOptions = {}): Promise<Kernels> {
   const core = await read(options.core ?? new URL('../core.wasm', import.meta.url));
-  if (wasm.validate(core)) return fastest(createWasmKernels(await wasm.compile(core), 'wasm'));
+  if (wasm.validate(core)) return createWasmKernels(await wasm.compile(core), 'wasm');
   const scalar = await read(options.scalar ?? new URL('../core.scalar.wasm', import.meta.url));
-  if (wasm.validate(scalar)) return fastest(createWasmKernels(await wasm.compile(scalar), 'wasm-scalar'));
+  if (wasm.validate(scalar)) return createWasmKernels(await wasm.compile(scalar), 'wasm-scalar');
   throw new PqError(
     'WASM_INVALID',
     'The engine accepts neither core: pass the bytes of core.wasm and core.scalar.wasm.',
   );
-}
-
-/** Uses the choice for browsers everywhere, because this file must not depend on Node. */
-function fastest(core: Kernels): Kernels {
-  return compose(FASTEST.browser, { core });
 }
 
 async function read(source: WasmSource): Promise<Uint8Array<ArrayBuffer>> {

@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { compose, FASTEST, LONG_MESSAGE_BYTES } from '../../src/kernels/fastest.ts';
+import { fastestWith, LONG_MESSAGE_BYTES } from '../../src/kernels/fastest.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { openKernels } from '../../src/kernels/open.ts';
 import { hashing } from '../support/hashing.ts';
@@ -33,7 +33,7 @@ describe('the fastest of each', () => {
     }
   });
 
-  test('is put together as the table says', () => {
+  test('leaves only long messages to OpenSSL', () => {
     const called: string[] = [];
     const [core, native] = (['core', 'native'] as const).map((name) => ({
       ...cores[0]!,
@@ -42,12 +42,10 @@ describe('the fastest of each', () => {
         return cores[0]!.sha3_256(...parts);
       },
     }));
-    for (const choice of [FASTEST.node, FASTEST.browser]) {
-      const kernels = compose(choice, { core: core!, native: native! });
-      kernels.sha3_256(new Uint8Array(LONG_MESSAGE_BYTES - 1));
-      kernels.sha3_256(new Uint8Array(LONG_MESSAGE_BYTES - 1), new Uint8Array(1));
-    }
-    expect(called).toEqual(['core', 'native', 'core', 'core']);
+    const kernels = fastestWith(core!, native!.sha3_256);
+    kernels.sha3_256(new Uint8Array(LONG_MESSAGE_BYTES - 1));
+    kernels.sha3_256(new Uint8Array(LONG_MESSAGE_BYTES - 1), new Uint8Array(1));
+    expect(called).toEqual(['core', 'native']);
   });
 
   test('an engine without WebAssembly has OpenSSL for hashes and signatures, and twins for the rest', async () => {
