@@ -1,6 +1,6 @@
 /** Hashed character n-grams of one text, as numbers for models that are trained by this project. */
+import { ngramPlaces } from '../../app/learning/agreed-features.ts';
 import { PqError } from '../../errors.ts';
-import { hashEnd, hashStart, hashStep } from '../../protocol/text-hash.ts';
 import type { Extractor } from './extractor.ts';
 import { partialIf } from './long-text.ts';
 
@@ -39,22 +39,14 @@ export function ngramParametersOf(parameters: unknown): NgramParameters {
  */
 export function textNgrams(parameters: unknown): Extractor {
   const { field, size, lengths } = ngramParametersOf(parameters);
-  const [shortest, longest] = lengths;
+  const [shortest] = lengths;
   const read = { path: field, wants: 'text', isOptional: false } as const;
   return {
     fields: [read],
     tensors: [{ type: 'float64', width: size }],
     ...partialIf((text) => text.length > MAX_TEXT, parameters),
     extract: ([text], row, out) => {
-      const marked = `<${(text as string).slice(0, MAX_TEXT)}>`;
-      const found = new Set<number>();
-      for (let from = 0; from < marked.length; from += 1) {
-        let state = hashStart(0);
-        for (let i = from; i < Math.min(marked.length, from + longest); i += 1) {
-          state = hashStep(state, marked.charCodeAt(i));
-          if (i - from + 1 >= shortest) found.add(hashEnd(state) % size);
-        }
-      }
+      const found = ngramPlaces((text as string).slice(0, MAX_TEXT), size, lengths);
       const target = out[0] as Float64Array;
       for (const id of found) target[row * size + id] = 1 / Math.sqrt(found.size);
       return found.size > 0;

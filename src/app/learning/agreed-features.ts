@@ -198,12 +198,8 @@ function binValue(value: number, from: number, to: number, bin: number, bins: nu
   return (2 * (stepsBelow(value, from, to) - mean)) / STEPS;
 }
 
-function writeNgrams(
-  { size, lengths: [shortest, longest] }: NgramFeatures,
-  text: string,
-  out: Float32Array,
-  at: number,
-): void {
+/** The places of a text's n-grams in a row of `size` numbers. */
+export function ngramPlaces(text: string, size: number, [shortest, longest]: NgramFeatures['lengths']): Set<number> {
   const marked = `<${text}>`;
   const found = new Set<number>();
   for (let from = 0; from < marked.length; from++) {
@@ -213,6 +209,11 @@ function writeNgrams(
       if (i - from + 1 >= shortest) found.add(hashEnd(state) % size);
     }
   }
+  return found;
+}
+
+function writeNgrams({ size, lengths }: NgramFeatures, text: string, out: Float32Array, at: number): void {
+  const found = ngramPlaces(text, size, lengths);
   const value = inverseRoot(found.size) / ONE;
   for (const id of found) out[at + id] = value;
 }
