@@ -1,5 +1,6 @@
 /** Training: records with known outcomes, and the fit of the models. The result depends only on the records and a seed. */
 import { PqError } from '../../errors.ts';
+import { sortedJson } from '../../records/json-hash.ts';
 import { LazyData, type ProposalData } from '../../records/proposals.ts';
 import { ReadRecord } from '../../records/reader.ts';
 import type { LabelledItem } from '../model.ts';
@@ -41,11 +42,6 @@ export function shouldReject({ label, feedback }: { readonly label?: Label; read
 export function labelledItem(record: LabelledRecord): LabelledItem {
   if (record.input instanceof ReadRecord) return { item: record.input, reject: shouldReject(record) };
   const { kind, data } = record.input;
-  const item = new LazyData(kind, data, () => JSON.stringify({ data, kind }, withSortedNames));
+  const item = new LazyData(kind, data, () => sortedJson({ data, kind }));
   return { item, reject: shouldReject(record) };
-}
-
-function withSortedNames(_: string, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
