@@ -37,18 +37,7 @@ export const KEEP_BODIES_MS = [DAY_MS, 36_500 * DAY_MS] as const;
 const NOTHING = new Uint8Array(0);
 
 /** The keys in the executed state, for a node that remembers older ones too. */
-export interface RecordKeys {
-  /** Number of keys approved so far, including those that were replaced. */
-  readonly approved: number;
-  /** Number of keys that the state can hold. */
-  readonly limit: number;
-  /** The id of the record that was approved under a key. */
-  idOf(key: Uint8Array): Uint8Array | undefined;
-  /** Number of keys that were approved after this one. */
-  ageOf(key: Uint8Array): number | undefined;
-  /** All entries, as key ‖ id. */
-  pages(): Iterable<Uint8Array>;
-}
+export type RecordKeys = Pick<Records, 'approved' | 'limit' | 'idOf' | 'ageOf' | 'pages'>;
 
 /**
  * Records that the network judges. The state says which record was approved under each key.
@@ -56,7 +45,7 @@ export interface RecordKeys {
  * Conflict keys and execution need only the head of a proposal, never its body. Nodes delete bodies after a time, and a validator
  * that joins later must still reach the same state. Honest validators check the body when they vote.
  */
-export class Records implements Application, RecordKeys {
+export class Records implements Application {
   readonly name = 'records';
   readonly checksAtOnce = true;
   readonly #kernels: Kernels;
@@ -129,24 +118,29 @@ export class Records implements Application, RecordKeys {
     return { found: id !== undefined, value: id ?? NOTHING };
   }
 
+  /** Number of keys approved so far, including those that were replaced. */
   get approved(): number {
     return this.#approved;
   }
 
+  /** Number of keys that the state can hold. */
   get limit(): number {
     return this.#limit;
   }
 
+  /** The id of the record that was approved under a key. */
   idOf(key: Uint8Array): Uint8Array | undefined {
     const place = key.length === KEY_BYTES ? this.#keys.find(key) : -1;
     return place < 0 ? undefined : this.#keys.entryAt(place).slice(KEY_BYTES);
   }
 
+  /** Number of keys that were approved after this one. */
   ageOf(key: Uint8Array): number | undefined {
     const place = this.#keys.find(key);
     return place < 0 ? undefined : (this.#approved - 1 - place) % this.#limit;
   }
 
+  /** All entries, as key ‖ id. */
   *pages(): Generator<Uint8Array> {
     const { size } = this.#keys;
     for (let page = 0; page * PAGE_ENTRIES < size; page++) yield this.#keys.copyOfPage(page, size);

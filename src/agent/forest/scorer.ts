@@ -4,13 +4,8 @@ import { childOf } from '../../kernels/twin/leaf-sums.ts';
 import type { Row } from '../../records/fields.ts';
 import type { Ensemble } from '../trees/ensemble.ts';
 import { marginScorer, readInputs } from '../trees/margins.ts';
-import type { TrainedColumn } from '../trees/trained.ts';
+import type { TrainedTrees } from '../trees/trained.ts';
 import type { Column } from './columns.ts';
-
-interface Trees {
-  readonly ensemble: Ensemble;
-  readonly columns: readonly TrainedColumn[];
-}
 
 export class ForestScorer {
   readonly #ensemble: Ensemble;
@@ -19,7 +14,7 @@ export class ForestScorer {
   readonly #margins: (values: Float64Array) => Float64Array;
 
   /** Throws `FOREST_FIELD` if the forest reads a field that is not among the columns, or has another type there. */
-  constructor({ ensemble, columns: inputs }: Trees, columns: readonly Column[]) {
+  constructor({ ensemble, columns: inputs }: Pick<TrainedTrees, 'ensemble' | 'columns'>, columns: readonly Column[]) {
     this.#inputs = inputs.map(({ name, categories }, input) => {
       // An input that no split reads has no type.
       if (!ensemble.inputColumns.includes(input)) return { place: 0, codes: new Map() };

@@ -8,6 +8,7 @@ import { parseJson } from '../../json.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { PeerChannel } from '../../node/peer-channel.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
+import type { KindForests } from './kind-forests.ts';
 
 export const FORESTS_FEATURE = 'forests/1';
 /** Time between two requests to a peer that has told of nothing new, and the first pause after a lost one. Milliseconds. */
@@ -20,16 +21,6 @@ interface Request {
   readonly kind: string;
   readonly has: string | null;
   readonly own: string;
-}
-
-/** The forests of one kind, as the exchange sees them. */
-export interface HeldForests {
-  /** The forest that peers may have. */
-  readonly published: { readonly sha256: string; readonly published: string } | undefined;
-  /** The hash of the last forest that came from this member, even if it was refused. */
-  hashOf(member: string): string;
-  takesFrom(member: string): boolean;
-  take(member: string, bytes: Uint8Array, sha256: string): void;
 }
 
 export interface ExchangeParts {
@@ -53,11 +44,11 @@ interface Link {
 
 export class Exchange {
   readonly #parts: ExchangeParts;
-  readonly #kinds: ReadonlyMap<string, HeldForests>;
+  readonly #kinds: ReadonlyMap<string, KindForests>;
   readonly #links = new Map<PeerNumber, Map<string, Link>>();
 
   /** `kinds`: by kind. */
-  constructor(parts: ExchangeParts, kinds: ReadonlyMap<string, HeldForests>) {
+  constructor(parts: ExchangeParts, kinds: ReadonlyMap<string, KindForests>) {
     this.#parts = parts;
     this.#kinds = kinds;
     parts.channel.offer(FORESTS_FEATURE, (peer, body) => this.#answer(peer, body));

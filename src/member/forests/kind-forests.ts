@@ -17,7 +17,6 @@ import { errorText } from '../../records/budget.ts';
 import type { FieldReader } from '../../records/fields.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import type { Builders } from './builders.ts';
-import type { HeldForests } from './exchange.ts';
 import { type ForestProblem, guardProblem, labelProblems, refusalProblem, unknownMemberProblem } from './problems.ts';
 import type { ForestSetting } from './setting.ts';
 import type { StoredKind, StoredSeat } from './stored.ts';
@@ -68,7 +67,7 @@ interface Holder<Kept extends Seat = Seat> {
   problem?: string | undefined;
 }
 
-export class KindForests implements HeldForests {
+export class KindForests {
   #setting: ForestSetting;
   readonly #parts: KindParts;
   #members: Members;
@@ -153,10 +152,12 @@ export class KindForests implements HeldForests {
     if (this.#lessons.push(lesson) === LESSONS_PER_MESSAGE) this.#sendLessons();
   }
 
+  /** The forest that peers may have. */
   get published(): OwnSeat | undefined {
     return this.#parts.withholds() ? undefined : this.#own.seat;
   }
 
+  /** The hash of the last forest that came from this member, even if it was refused. */
   hashOf(member: string): string {
     const peer = this.#peers.get(member);
     return peer?.received?.sha256 ?? peer?.seat?.sha256 ?? '';

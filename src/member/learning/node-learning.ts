@@ -21,15 +21,8 @@ import { RoundRecord } from './round-record.ts';
 import { type Unadopted, unadoptedOf } from './unadopted.ts';
 import { VoteBook } from './vote-book.ts';
 
-export interface NodeLearningParts
-  extends Omit<LearnerParts, 'models' | 'parameters'>,
-    Pick<LabellerParts, 'withWindows' | 'forests'> {
+export interface NodeLearningParts extends Omit<LearnerParts, 'models' | 'parameters'>, Omit<LabellerParts, 'clock'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
-  readonly agent: LabellerParts['agent'];
-  readonly uncountedVote?: NonNullable<LabellerParts['uncountedVote']>;
-  readonly audit?: LabellerParts['audit'];
-  readonly publisher: LabellerParts['publisher'];
-  readonly labelDisk: LabellerParts['labelDisk'];
   readonly certificates: Pick<Certificates, 'of' | 'newestIndex'>;
   readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;
   /** The committee at this commit time; undefined if this node does not know it any more. */
