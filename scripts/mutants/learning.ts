@@ -47,7 +47,7 @@ export const LEARNING_MUTANTS: readonly Mutant[] = [
   {
     name: 'anybody can make an account look as if it had signed two payments with one nonce',
     file: 'app/modules.ts',
-    from: ' && this.#payments!.isSigned(identified)',
+    from: ' && this.#module(Payments)!.isSigned(identified)',
     to: '',
     tests: ['app/payment-book'],
   },

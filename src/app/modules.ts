@@ -104,7 +104,7 @@ export class Modules implements Application {
             ...payment,
             isExecuted: receipts[at] === RECEIPT.OK,
             isConflict:
-              unapproved[at - approved.length]?.outcome === 'conflict' && this.#payments!.isSigned(identified),
+              unapproved[at - approved.length]?.outcome === 'conflict' && this.#module(Payments)!.isSigned(identified),
           })),
         }),
       });
@@ -121,46 +121,34 @@ export class Modules implements Application {
 
   /** The models that the members train together; none in a chain without this module. */
   get sharedModels(): readonly SharedModel[] {
-    return this.#learning?.models ?? [];
+    return this.#module(Learning)?.models ?? [];
   }
 
   /** The digests whose hash is the models' root, for proofs. */
   get modelRoots(): readonly Uint8Array[] {
-    return this.#learning?.roots ?? [];
+    return this.#module(Learning)?.roots ?? [];
   }
 
   /** The approved keys; undefined in a chain without records. */
   get recordKeys(): RecordKeys | undefined {
-    return this.#mounted.find(({ application }) => application instanceof Records)?.application as Records | undefined;
-  }
-
-  get #learning(): Learning | undefined {
-    return this.#mounted.find(({ application }) => application instanceof Learning)?.application as
-      | Learning
-      | undefined;
-  }
-
-  get #payments(): Payments | undefined {
-    return this.#mounted.find(({ application }) => application instanceof Payments)?.application as
-      | Payments
-      | undefined;
+    return this.#module(Records);
   }
 
   /** Statistics on the payments of an account, for models; undefined if there is no such account. */
   behaviourOf(accountId: Uint8Array): Readonly<Record<string, number>> | undefined {
-    const account = this.#payments?.ledger().account(accountId);
+    const account = this.#module(Payments)?.ledger().account(accountId);
     return account?.behaviour.features(account.balance);
   }
 
   /** See `Learning`. */
   paymentSources(id: Uint8Array): Readonly<Record<string, Source>> {
-    return this.#learning?.paymentSources(id) ?? {};
+    return this.#module(Learning)?.paymentSources(id) ?? {};
   }
 
   /** The payments among these proposals, with their places. None if no shared model reads how accounts behave. */
   #paymentsAmong(approved: readonly IdentifiedProposal[], unapproved: readonly Unapproved[]) {
-    const payments = this.#payments;
-    if (payments === undefined || this.#learning?.readsBehaviour !== true) return [];
+    const payments = this.#module(Payments);
+    if (payments === undefined || this.#module(Learning)?.readsBehaviour !== true) return [];
     return [...approved, ...unapproved.map(({ proposal }) => proposal)].flatMap((identified, at) => {
       const description = payments.describe(identified.proposal);
       if (description.kind !== 'transaction') return [];
@@ -216,6 +204,10 @@ export class Modules implements Application {
       throw new PqError('APP_STATE_INVALID', `application.state must be ${expected}`, { path: '', expected });
     }
     return known.map(({ name, place, make }) => ({ name, place, application: make(this.#parts) }));
+  }
+
+  #module<Module extends Application>(type: new (parts: ApplicationParts) => Module): Module | undefined {
+    return this.#mounted.find(({ application }) => application instanceof type)?.application as Module | undefined;
   }
 
   #of({ kind }: Proposal): Application | undefined {
