@@ -3,6 +3,7 @@ import type { Kernels, TreeKernel } from '../kernels/kernels.ts';
 import { PUBLIC_KEY_BYTES } from '../protocol/constants.ts';
 import { IdMap } from '../protocol/id-map.ts';
 import { putU64 } from '../protocol/ssz.ts';
+import { uint } from '../protocol/ssz-types.ts';
 import { type ApplicationParts, RECEIPT, type ReceiptCode, TEST_SEED } from './application.ts';
 import { AccountBehaviour, BEHAVIOUR_BYTES } from './behaviour.ts';
 import { NONCE_BITMAP_BYTES, NonceWindow } from './nonce-window.ts';
@@ -131,8 +132,7 @@ export class Ledger {
   snapshot(head: (accounts: number, state: Uint8Array) => Uint8Array): StateSnapshot {
     const accounts = this.#accounts.values();
     accounts.next();
-    const state = new Uint8Array(8);
-    putU64(new DataView(state.buffer), 0, this.#accounts[0]!.balance);
+    const state = uint(64).encode(this.#accounts[0]!.balance);
     const others = this.size - 1;
     return this.#views.open(head(others, state), new StateView(accounts, others, encodeRecord));
   }

@@ -1,6 +1,7 @@
 import { PqError } from '../errors.ts';
 import type { Kernels, TreeKernel } from '../kernels/kernels.ts';
 import { isRecordKind } from '../protocol/constants.ts';
+import { uint } from '../protocol/ssz-types.ts';
 import type { DecisionRules, IdentifiedProposal, Proposal, ProposalKeys } from '../protocol/types.ts';
 import {
   type Application,
@@ -153,8 +154,7 @@ export class Records implements Application {
   }
 
   snapshot(): StateSnapshot {
-    const approved = new Uint8Array(8);
-    new DataView(approved.buffer).setBigUint64(0, BigInt(this.#approved), true);
+    const approved = uint(64).encode(this.#approved);
     const keys = this.#keys;
     const { size } = keys;
     const pages = Array.from({ length: Math.ceil(size / PAGE_ENTRIES) }, (_, page) => page);

@@ -1,6 +1,7 @@
 import { toHex, utf8 } from '../../bytes.ts';
 import { parseJson } from '../../json.ts';
 import type { Kernels, TreeKernel } from '../../kernels/kernels.ts';
+import { uint } from '../../protocol/ssz-types.ts';
 import type { DecidedPayment } from '../application.ts';
 import { PAYMENT_DATA } from '../payments-format.ts';
 import { refuseSnapshot } from '../snapshot-error.ts';
@@ -11,6 +12,7 @@ import type { SharedModelSpec } from './model-spec.ts';
 
 /** Maximum number of payments that are remembered. After that, a new one replaces the oldest. */
 export const MAX_PAYMENTS = 1 << 15;
+const COUNT = uint(64);
 const COUNT_BYTES = 8;
 
 /** All ids in hex. */
@@ -73,13 +75,13 @@ export class PaymentBook {
 
   /** The number of payments is part of it, because it decides which one is replaced next. */
   root(): Uint8Array {
-    return this.#kernels.sha3_256(this.#encodedCount(), this.#tree.root());
+    return this.#kernels.sha3_256(COUNT.encode(this.#count), this.#tree.root());
   }
 
   /** The number of payments so far, then those that are remembered. */
   snapshot(): StateSnapshot {
     const view = new StateView(this.#entries.values(), this.#entries.length, (each) => frames([each]));
-    return this.#views.open(this.#encodedCount(), view);
+    return this.#views.open(COUNT.encode(this.#count), view);
   }
 
   /** Fills an empty book with the pieces of a {@link snapshot}. Throws `APP_SNAPSHOT_INVALID`; then it must not be used. */
@@ -95,12 +97,6 @@ export class PaymentBook {
     }
     for (let i = count - entries.length; i < count; i++) this.#index(read[i % this.#limit]!, i % this.#limit);
     this.#count = count;
-  }
-
-  #encodedCount(): Uint8Array {
-    const count = new Uint8Array(COUNT_BYTES);
-    new DataView(count.buffer).setBigUint64(0, BigInt(this.#count), true);
-    return count;
   }
 
   #put(entry: Entry): void {
