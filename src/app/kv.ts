@@ -20,7 +20,7 @@ import {
 import { PairTable } from './pair-table.ts';
 import { Progress } from './progress.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
-import { type StateSnapshot, StateView, StateViews } from './state-view.ts';
+import { type StateSnapshot, StateViews } from './state-view.ts';
 
 /** Kinds of proposals of `kv`. */
 export const SET_KIND = 16;
@@ -125,8 +125,8 @@ export class KeyValue implements Application {
 
   snapshot(): StateSnapshot {
     const { size } = this.#pairs;
-    const view = new StateView(this.#pairs.values(), size, encodeEntry);
-    return this.#views.open(this.#progress.head(this.name, this.#chainId, size), view);
+    const head = this.#progress.head(this.name, this.#chainId, size);
+    return this.#views.open(head, this.#pairs.values(), size, encodeEntry);
   }
 
   restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {

@@ -10,7 +10,7 @@ import { NONCE_BITMAP_BYTES, NonceWindow } from './nonce-window.ts';
 import { ACCOUNT_ID_BYTES, accountId, type Transfer } from './payments-format.ts';
 import type { SnapshotHead } from './progress.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
-import { type StateSnapshot, StateView, StateViews } from './state-view.ts';
+import { type StateSnapshot, StateViews } from './state-view.ts';
 
 /**
  * The account that fees go to. No key hashes to this id, so nobody can ever spend from it. The fees are burned, but stay visible,
@@ -134,7 +134,7 @@ export class Ledger {
     accounts.next();
     const state = uint(64).encode(this.#accounts[0]!.balance);
     const others = this.size - 1;
-    return this.#views.open(head(others, state), new StateView(accounts, others, encodeRecord));
+    return this.#views.open(head(others, state), accounts, others, encodeRecord);
   }
 
   /** Restores a ledger from a {@link snapshot}: `state` of its head, and the other pieces. Throws `APP_SNAPSHOT_INVALID`. */

@@ -22,7 +22,7 @@ import { ENTRY_BYTES, KEY_BYTES, KeyTable, PAGE_ENTRIES } from './key-table.ts';
 import { Progress } from './progress.ts';
 import { checkedKindOf, readRecord } from './record-format.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
-import { type StateSnapshot, StateView, StateViews } from './state-view.ts';
+import { type StateSnapshot, StateViews } from './state-view.ts';
 
 /**
  * Maximum number of keys that are remembered. After that, a newly approved key replaces the oldest, so the state is bounded and
@@ -158,8 +158,8 @@ export class Records implements Application {
     const keys = this.#keys;
     const { size } = keys;
     const pages = Array.from({ length: Math.ceil(size / PAGE_ENTRIES) }, (_, page) => page);
-    const view = new StateView(pages.values(), pages.length, (page) => keys.copyOfPage(page, size));
-    return this.#views.open(this.#progress.head(this.name, this.#chainId, size, approved), view);
+    const head = this.#progress.head(this.name, this.#chainId, size, approved);
+    return this.#views.open(head, pages.values(), pages.length, (page) => keys.copyOfPage(page, size));
   }
 
   restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {

@@ -5,7 +5,7 @@ import { uint } from '../../protocol/ssz-types.ts';
 import type { DecidedPayment } from '../application.ts';
 import { PAYMENT_DATA } from '../payments-format.ts';
 import { refuseSnapshot } from '../snapshot-error.ts';
-import { type StateSnapshot, StateView, StateViews } from '../state-view.ts';
+import { type StateSnapshot, StateViews } from '../state-view.ts';
 import { type FeatureSpec, numericFields, type Source, sourceOf } from './agreed-features.ts';
 import { frames, unframe } from './frames.ts';
 import type { SharedModelSpec } from './model-spec.ts';
@@ -80,8 +80,8 @@ export class PaymentBook {
 
   /** The number of payments so far, then those that are remembered. */
   snapshot(): StateSnapshot {
-    const view = new StateView(this.#entries.values(), this.#entries.length, (each) => frames([each]));
-    return this.#views.open(COUNT.encode(this.#count), view);
+    const head = COUNT.encode(this.#count);
+    return this.#views.open(head, this.#entries.values(), this.#entries.length, (each) => frames([each]));
   }
 
   /** Fills an empty book with the pieces of a {@link snapshot}. Throws `APP_SNAPSHOT_INVALID`; then it must not be used. */
