@@ -112,10 +112,6 @@ export class KindForests {
     this.#seatPanel();
   }
 
-  get setting(): ForestSetting {
-    return this.#setting;
-  }
-
   /** Fields that need not be kept of a reported record. */
   get leftOut(): readonly string[] {
     return [...this.#setting.ignore, ...this.#freeTexts];
