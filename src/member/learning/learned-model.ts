@@ -54,7 +54,7 @@ export class LearnedModel implements Model {
     this.sha256 = hash('sha256', bytes);
     this.source = { file: () => bytes };
     this.#scorer = new SharedScorer(loadKernels(), spec);
-    this.reader = this.#scorer.reader;
+    this.reader = this.#scorer.sources.reader;
     this.#spec = spec;
     this.#weights = firstWeights(spec);
   }
@@ -77,7 +77,7 @@ export class LearnedModel implements Model {
 
   /** @internal */
   isPartial(item: ProposalData): boolean {
-    return this.#scorer.isPartial(item);
+    return this.#scorer.sources.isPartial(item);
   }
 
   problem(): string | null {
