@@ -104,17 +104,9 @@ export interface FinalizedBlock {
 }
 
 export interface ApplicationInfo {
-  readonly name: string;
-  readonly version: number;
-  /** Index of the last commit executed and committed; 0 after genesis. */
+  /** Index of the last commit executed; 0 after genesis. */
   readonly lastIndex: number;
   readonly stateRoot: Uint8Array;
-}
-
-export interface QueryAnswer {
-  readonly found: boolean;
-  /** Empty when nothing was found. */
-  readonly value: Uint8Array;
 }
 
 /** The content of a transfer, as plain data. */
@@ -184,10 +176,6 @@ export interface Application {
   readonly checksAtOnce: boolean;
   /** Executes a commit. Never throws because of a proposal; throws `APP_INDEX_ORDER` for an index that is not higher. */
   finalizeBlock(block: BlockToFinalize): FinalizedBlock;
-  /** Marks the last execution as agreed. From now on, {@link info} reports it. */
-  commit(): void;
-  /** Reads the executed state. Paths: see the application. Throws `APP_QUERY_UNKNOWN`. */
-  query(path: string, data: Uint8Array): QueryAnswer;
   describe(proposal: Proposal): ProposalDescription;
   /** The whole executed state, canonical: equal states give equal pieces. */
   snapshot(): StateSnapshot;
@@ -195,5 +183,5 @@ export interface Application {
    * Replaces the state by that of a snapshot, given as its pieces. With `expected`, the snapshot must have this commit index and
    * this root. If it throws `APP_SNAPSHOT_INVALID`, nothing has changed.
    */
-  restore(pieces: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void;
+  restore(pieces: Iterable<Uint8Array>, expected?: ApplicationInfo): void;
 }

@@ -12,7 +12,6 @@ import {
   type FinalizedBlock,
   PROPOSAL_VERSION,
   type ProposalDescription,
-  type QueryAnswer,
   RECEIPT,
   type ReceiptCode,
   TEST_SEED,
@@ -28,7 +27,6 @@ export const CREATE_KIND = 17;
 /** Maximum number of keys. */
 export const MAX_ENTRIES = 1_000_000;
 const CREATE_PREFIX = utf8('pq/kv/create/1');
-const NOTHING = new Uint8Array(0);
 
 const NO_CLAIMS: ProposalKeys = { wellFormed: true, keys: [] };
 const ACCEPTED: CheckResult = { ok: true };
@@ -44,7 +42,7 @@ export function encodePair(key: Uint8Array, value: Uint8Array): Uint8Array {
 /**
  * Keys and values that anybody may write. SET has no conflicts: the last one in decision order wins. CREATE claims its key, so of
  * two conflicting ones only the first is approved. It fails if the key exists. Genesis state: an array of [key, value], both
- * text. Query: `/get` (data: the key).
+ * text.
  */
 export class KeyValue implements Application {
   readonly name = 'kv';
@@ -69,16 +67,16 @@ export class KeyValue implements Application {
   }
 
   info(): ApplicationInfo {
-    return { name: this.name, version: 1, ...this.#progress.committed };
+    return this.#progress.last;
   }
 
   initChain(appState: unknown): Uint8Array {
-    if (this.#pairs.size > 0 || this.#progress.executedIndex > 0) {
+    if (this.#pairs.size > 0 || this.#progress.last.lastIndex > 0) {
       throw new PqError('APP_INITIALISED', 'This application has a state already: start with a fresh one');
     }
     for (const [key, value] of parseGenesis(appState)) this.#put(encodePair(utf8(key), utf8(value)));
     this.#progress = new Progress(this.#tree.root());
-    return this.#progress.committed.stateRoot;
+    return this.#progress.last.stateRoot;
   }
 
   readonly keys = (proposal: Proposal): ProposalKeys => {
@@ -109,16 +107,6 @@ export class KeyValue implements Application {
     return { receipts, stateRoot };
   }
 
-  commit(): void {
-    this.#progress.commit();
-  }
-
-  query(path: string, data: Uint8Array): QueryAnswer {
-    if (path !== '/get') throw new PqError('APP_QUERY_UNKNOWN', 'The only path is /get', { path });
-    const pair = isKeyLength(data.length) ? this.#pairs.get(this.#pairs.find(encodePair(data, NOTHING))) : undefined;
-    return { found: pair !== undefined, value: pair ? pair.slice(1 + pair[0]!) : NOTHING };
-  }
-
   describe(proposal: Proposal): ProposalDescription {
     return { kind: 'other', body: proposal.body };
   }
@@ -129,7 +117,7 @@ export class KeyValue implements Application {
     return this.#views.open(head, this.#pairs.values(), size, encodeEntry);
   }
 
-  restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {
+  restore(snapshot: Iterable<Uint8Array>, expected?: ApplicationInfo): void {
     const pieces = snapshot[Symbol.iterator]();
     const { index, elements } = Progress.open(this.name, this.#chainId, pieces);
     const restored = new KeyValue(this.#parts);

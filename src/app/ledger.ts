@@ -1,4 +1,3 @@
-import { toHex } from '../bytes.ts';
 import type { Kernels, TreeKernel } from '../kernels/kernels.ts';
 import { PUBLIC_KEY_BYTES } from '../protocol/constants.ts';
 import { IdMap } from '../protocol/id-map.ts';
@@ -117,15 +116,6 @@ export class Ledger {
     for (const account of this.#changed) this.#tree.set(account.position, leafOf(account));
     this.#changed.clear();
     return this.#tree.root();
-  }
-
-  /** The proof of an account's leaf against the root: position, number of leaves, and siblings upwards, in hex. */
-  proof(id: Uint8Array): { position: number; count: number; leaf: string; path: string[] } | undefined {
-    const entry = this.#find(id);
-    if (!entry) return undefined;
-    this.root();
-    const path = this.#tree.path(entry.position).map(toHex);
-    return { position: entry.position, count: this.#tree.size, leaf: toHex(leafOf(entry)), path };
   }
 
   /** The whole ledger as it is now. `head` gets the balance of the fee account; the records of the other accounts follow. */

@@ -9,7 +9,6 @@ import {
   type CheckResult,
   type FinalizedBlock,
   type ProposalDescription,
-  type QueryAnswer,
   RECEIPT,
   type Unapproved,
   type VotingContext,
@@ -60,7 +59,7 @@ export class Modules implements Application {
 
   info(): ApplicationInfo {
     const lastIndex = this.#mounted[0]?.application.info().lastIndex ?? 0;
-    return { name: this.name, version: 1, lastIndex, stateRoot: this.#root() };
+    return { lastIndex, stateRoot: this.#root() };
   }
 
   initChain(appState: unknown): Uint8Array {
@@ -111,12 +110,7 @@ export class Modules implements Application {
       modelRoot = answer.modelRoot ?? modelRoot;
       for (const [at, i] of own.entries()) receipts[i] = answer.receipts[at]!;
     }
-    this.commit();
     return { receipts, stateRoot: this.#root(), modelRoot };
-  }
-
-  commit(): void {
-    for (const { application } of this.#mounted) application.commit();
   }
 
   /** The models that the members train together; none in a chain without this module. */
@@ -159,15 +153,6 @@ export class Modules implements Application {
     });
   }
 
-  /** Paths have the form `/MODULE/PATH`. */
-  query(path: string, data: Uint8Array): QueryAnswer {
-    const [, name, ...rest] = path.split('/');
-    const module = this.#mounted.find((each) => each.name === name);
-    if (module !== undefined) return module.application.query(`/${rest.join('/')}`, data);
-    const names = this.#mounted.map((each) => each.name).join(', ');
-    throw new PqError('APP_QUERY_UNKNOWN', `Begin the path with a module: ${names}`, { path });
-  }
-
   describe(proposal: Proposal): ProposalDescription {
     return this.#of(proposal)?.describe(proposal) ?? { kind: 'other', body: proposal.body };
   }
@@ -178,7 +163,7 @@ export class Modules implements Application {
     return { pieces: placed(open), close: () => open.forEach(({ snapshot }) => void snapshot.close()) };
   }
 
-  restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {
+  restore(snapshot: Iterable<Uint8Array>, expected?: ApplicationInfo): void {
     const pieces = snapshot[Symbol.iterator]();
     let next = pieces.next();
     function* piecesOf(place: number): Generator<Uint8Array> {

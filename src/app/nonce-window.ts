@@ -45,13 +45,6 @@ export class NonceWindow {
     this.#bits[bitByte(nonce)]! |= bitMask(nonce);
   }
 
-  /** The lowest unused nonce of the window, or the first nonce after it. A client may use it next. */
-  next(): number {
-    let nonce = this.#low;
-    while (nonce < this.#low + NONCE_WINDOW && this.#has(nonce)) nonce++;
-    return nonce;
-  }
-
   #has(nonce: number): boolean {
     return (this.#bits[bitByte(nonce)]! & bitMask(nonce)) !== 0;
   }

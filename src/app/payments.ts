@@ -14,14 +14,12 @@ import {
   type CheckResult,
   type FinalizedBlock,
   type ProposalDescription,
-  type QueryAnswer,
   RECEIPT,
   type ReceiptCode,
   TEST_SEED,
 } from './application.ts';
 import { Ledger } from './ledger.ts';
 import {
-  ACCOUNT_ID_BYTES,
   conflictKey,
   type Payment,
   REGISTER_CONTEXT,
@@ -35,7 +33,6 @@ import { Progress } from './progress.ts';
 import type { StateSnapshot } from './state-view.ts';
 import { VerifiedCache } from './verified-cache.ts';
 
-const NOTHING = new Uint8Array(0);
 const ACCEPTED: CheckResult = { ok: true };
 const CONTEXTS = { [REGISTER_KIND]: utf8(REGISTER_CONTEXT), [TRANSFER_KIND]: utf8(TRANSFER_CONTEXT) } as const;
 /** Number of accounts whose expanded key is kept, which takes 10 MB at most. Checks with other keys are still faster than with OpenSSL. */
@@ -53,7 +50,6 @@ export interface GenesisAccount {
 
 /**
  * Accounts with one ML-DSA-65 key each, and transfers between them. Genesis state: an array of {@link GenesisAccount}.
- * Queries: `/account` (data: 32 bytes id; answer: JSON), `/supply` (JSON), `/proof` (id; leaf position and Merkle path, JSON).
  */
 export class Payments implements Application {
   readonly name = 'payments';
@@ -83,11 +79,11 @@ export class Payments implements Application {
   }
 
   info(): ApplicationInfo {
-    return { name: this.name, version: 1, ...this.#progress.committed };
+    return this.#progress.last;
   }
 
   initChain(appState: unknown): Uint8Array {
-    if (this.#ledger.size > 1 || this.#progress.executedIndex > 0) {
+    if (this.#ledger.size > 1 || this.#progress.last.lastIndex > 0) {
       throw new PqError('APP_INITIALISED', 'This application has a state already: start with a fresh one');
     }
     const ledger = new Ledger(this.#parts);
@@ -100,7 +96,7 @@ export class Payments implements Application {
     }
     this.#ledger = ledger;
     this.#progress = new Progress(ledger.root());
-    return this.#progress.committed.stateRoot;
+    return this.#progress.last.stateRoot;
   }
 
   readonly keys = (proposal: Proposal): ProposalKeys => {
@@ -146,28 +142,6 @@ export class Payments implements Application {
     return { receipts, stateRoot };
   }
 
-  commit(): void {
-    this.#progress.commit();
-  }
-
-  query(path: string, data: Uint8Array): QueryAnswer {
-    if (path === '/supply') return json({ supply: this.#supply(), accounts: this.#ledger.size - 1 });
-    if (path !== '/account' && path !== '/proof') {
-      throw new PqError('APP_QUERY_UNKNOWN', 'Known paths are /account, /proof and /supply', { path });
-    }
-    const account = data.length === ACCOUNT_ID_BYTES ? this.#ledger.account(data) : undefined;
-    if (!account) return { found: false, value: NOTHING };
-    if (path === '/proof') return json(this.#ledger.proof(data));
-    const { id, balance, nonces, publicKey } = account;
-    return json({
-      id: toHex(id),
-      balance,
-      nextNonce: nonces.next(),
-      lowestNonce: nonces.low,
-      publicKey: toHex(publicKey),
-    });
-  }
-
   describe(proposal: Proposal): ProposalDescription {
     const payment = readPayment(this.#kernels, proposal);
     if (!payment || payment.kind === REGISTER_KIND) return { kind: 'other', body: proposal.body };
@@ -187,7 +161,7 @@ export class Payments implements Application {
     return this.#ledger.snapshot((accounts, state) => this.#progress.head(this.name, this.#chainId, accounts, state));
   }
 
-  restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {
+  restore(snapshot: Iterable<Uint8Array>, expected?: ApplicationInfo): void {
     const pieces = snapshot[Symbol.iterator]();
     const head = Progress.open(this.name, this.#chainId, pieces);
     const ledger = Ledger.restore(this.#parts, head, pieces);
@@ -235,14 +209,6 @@ export class Payments implements Application {
     const context = CONTEXTS[proposal.kind === REGISTER_KIND ? REGISTER_KIND : TRANSFER_KIND];
     return [signingDigest(this.#kernels, this.#chainId, proposal), context, proposal.signature];
   }
-
-  #supply(): number {
-    return this.#ledger.accounts().reduce((sum, account) => sum + account.balance, 0);
-  }
-}
-
-function json(value: unknown): QueryAnswer {
-  return { found: true, value: utf8(JSON.stringify(value)) };
 }
 
 function parseGenesis(appState: unknown): readonly GenesisAccount[] {

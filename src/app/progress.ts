@@ -1,5 +1,6 @@
 import { equalBytes, utf8 } from '../bytes.ts';
 import { PqError } from '../errors.ts';
+import type { ApplicationInfo } from './application.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
 
 const MAGIC = utf8('pq/app/1');
@@ -16,22 +17,16 @@ export interface SnapshotHead {
   readonly state: Uint8Array;
 }
 
-/** The progress of an application: its last executed commit, and the last one that is committed. */
+/** The progress of an application: its last executed commit. */
 export class Progress {
-  #committed: { readonly lastIndex: number; readonly stateRoot: Uint8Array };
-  #executed: { readonly lastIndex: number; readonly stateRoot: Uint8Array };
+  #executed: ApplicationInfo;
 
   constructor(stateRoot: Uint8Array, lastIndex = 0) {
-    this.#committed = { lastIndex, stateRoot };
-    this.#executed = this.#committed;
+    this.#executed = { lastIndex, stateRoot };
   }
 
-  get committed(): { readonly lastIndex: number; readonly stateRoot: Uint8Array } {
-    return this.#committed;
-  }
-
-  get executedIndex(): number {
-    return this.#executed.lastIndex;
+  get last(): ApplicationInfo {
+    return this.#executed;
   }
 
   /** Throws `APP_INDEX_ORDER` unless `index` is higher than what was executed before. */
@@ -46,10 +41,6 @@ export class Progress {
     this.#executed = { lastIndex, stateRoot };
   }
 
-  commit(): void {
-    this.#committed = this.#executed;
-  }
-
   /**
    * The first piece of a snapshot: magic ‖ application's name, padded ‖ chain id ‖ index of the last executed commit u64 ‖ number
    * of elements in the other pieces u64 ‖ `state`.
@@ -60,7 +51,7 @@ export class Progress {
     bytes.set(utf8(name), MAGIC.length);
     bytes.set(chainId, MAGIC.length + NAME_BYTES);
     const view = new DataView(bytes.buffer);
-    view.setBigUint64(INDEX_AT, BigInt(this.executedIndex), true);
+    view.setBigUint64(INDEX_AT, BigInt(this.#executed.lastIndex), true);
     view.setBigUint64(ELEMENTS_AT, BigInt(elements), true);
     bytes.set(state, STATE_AT);
     return bytes;
@@ -82,9 +73,9 @@ export class Progress {
   }
 
   /** Throws `APP_SNAPSHOT_INVALID` unless the snapshot has the expected commit index and root. */
-  require(expected: { readonly lastIndex: number; readonly stateRoot: Uint8Array } | undefined): void {
+  require(expected: ApplicationInfo | undefined): void {
     if (expected === undefined) return;
-    if (this.executedIndex !== expected.lastIndex) refuseSnapshot('commit');
+    if (this.#executed.lastIndex !== expected.lastIndex) refuseSnapshot('commit');
     if (!equalBytes(this.#executed.stateRoot, expected.stateRoot)) refuseSnapshot('root');
   }
 }

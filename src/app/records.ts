@@ -12,7 +12,6 @@ import {
   type FinalizedBlock,
   PROPOSAL_VERSION,
   type ProposalDescription,
-  type QueryAnswer,
   RECEIPT,
   type ReceiptCode,
   TEST_SEED,
@@ -35,7 +34,6 @@ const DAY_MS = 24 * 60 * 60_000;
  * Until it is decided, validators that restart need its body to vote.
  */
 export const KEEP_BODIES_MS = [DAY_MS, 36_500 * DAY_MS] as const;
-const NOTHING = new Uint8Array(0);
 
 /** The keys in the executed state, for a node that remembers older ones too. */
 export type RecordKeys = Pick<Records, 'approved' | 'limit' | 'idOf' | 'ageOf' | 'pages'>;
@@ -74,13 +72,13 @@ export class Records implements Application {
   }
 
   info(): ApplicationInfo {
-    return { name: this.name, version: 1, ...this.#progress.committed };
+    return this.#progress.last;
   }
 
   /** The state is empty at first. `appState`: see {@link keepBodiesMsOf}. */
   initChain(appState: unknown): Uint8Array {
     keepBodiesMsOf(appState);
-    return this.#progress.committed.stateRoot;
+    return this.#progress.last.stateRoot;
   }
 
   readonly keys = ({ version, kind, sender, signature }: Proposal): ProposalKeys => {
@@ -106,17 +104,6 @@ export class Records implements Application {
     const stateRoot = this.#tree.root();
     this.#progress.executed(index, stateRoot);
     return { receipts, stateRoot };
-  }
-
-  commit(): void {
-    this.#progress.commit();
-  }
-
-  /** `/key`: the id of the record that was approved under a key. `data` is the result of `recordKey`. */
-  query(path: string, data: Uint8Array): QueryAnswer {
-    if (path !== '/key') throw new PqError('APP_QUERY_UNKNOWN', 'The only path is /key', { path });
-    const id = this.idOf(data);
-    return { found: id !== undefined, value: id ?? NOTHING };
   }
 
   /** Number of keys approved so far, including those that were replaced. */
@@ -162,7 +149,7 @@ export class Records implements Application {
     return this.#views.open(head, pages.values(), pages.length, (page) => keys.copyOfPage(page, size));
   }
 
-  restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {
+  restore(snapshot: Iterable<Uint8Array>, expected?: ApplicationInfo): void {
     const pieces = snapshot[Symbol.iterator]();
     const { index, elements, state } = Progress.open(this.name, this.#chainId, pieces);
     if (state.length !== 8) refuseSnapshot('length');

@@ -17,8 +17,14 @@ function proposal(kind: number, body: Uint8Array, version = 1): IdentifiedPropos
 const put = (kind: number, key: string, value: string) => proposal(kind, encodePair(utf8(key), utf8(value)));
 const fresh = () => new KeyValue({ kernels, chainId: CHAIN_ID });
 const get = (app: KeyValue, key: string) => {
-  const { found, value } = app.query('/get', utf8(key));
-  return found ? Buffer.from(value).toString() : undefined;
+  // After its head, a snapshot has entries: length of the value u32 ‖ length of the key u8 ‖ key ‖ value.
+  const entries = Buffer.concat([...app.snapshot().pieces].slice(1));
+  for (let at = 0, end = 0; at < entries.length; at = end) {
+    const valueAt = at + 5 + entries[at + 4];
+    end = valueAt + entries.readUInt32LE(at);
+    if (entries.subarray(at + 5, valueAt).equals(utf8(key))) return entries.toString('utf8', valueAt, end);
+  }
+  return undefined;
 };
 
 test('set overwrites, create does not, and only create claims its key', () => {
@@ -59,7 +65,6 @@ test('malformed bodies are malformed everywhere, and never an exception', async 
   expect(await app.checkTx(proposal(SET_KIND, utf8('\x01a')))).toEqual({ ok: true });
   expect(() => encodePair(NOTHING, NOTHING)).toThrow(expect.objectContaining({ code: 'KV_KEY_LENGTH' }));
   expect(() => encodePair(new Uint8Array(256), NOTHING)).toThrow(expect.objectContaining({ code: 'KV_KEY_LENGTH' }));
-  expect(() => app.query('/x', NOTHING)).toThrow(expect.objectContaining({ code: 'APP_QUERY_UNKNOWN' }));
 });
 
 test('genesis is checked', () => {
@@ -95,7 +100,6 @@ test('any history equals a map; the root is that of all entries at once; a snaps
       for (const [at, writes] of commits.entries()) {
         const approved = writes.map(({ kind, key, value }) => put(kind, key, value));
         const { receipts, stateRoot } = app.finalizeBlock({ index: at + 1, timestampMs: 0, approved });
-        app.commit();
         const expected = writes.map(({ kind, key, value }) => {
           if (kind === CREATE_KIND && model.has(key)) return 'KEY_EXISTS';
           model.set(key, value);
@@ -156,7 +160,6 @@ test('a snapshot is the state when it was taken, whatever is written while it is
     index++;
     const approved = [0, 700, 1400, 1999, 5000 + index].map((at) => put(SET_KIND, `key ${at}`, `changed ${index}`));
     app.finalizeBlock({ index, timestampMs: 0, approved });
-    app.commit();
   };
   change();
   for (const piece of snapshot.pieces) {
@@ -171,16 +174,6 @@ test('a snapshot is the state when it was taken, whatever is written while it is
   const abandoned = app.snapshot();
   abandoned.close();
   expect([...abandoned.pieces]).toHaveLength(1);
-});
-
-test('an answer does not change with later writes, also when the state came from a snapshot in buffers', () => {
-  const before = fresh();
-  before.initChain([['a', 'old']]);
-  const app = fresh();
-  app.restore(Array.from(before.snapshot().pieces, (piece) => Buffer.from(piece)));
-  const { value } = app.query('/get', utf8('a'));
-  app.finalizeBlock({ index: 1, timestampMs: 0, approved: [put(SET_KIND, 'a', 'new')] });
-  expect(Buffer.from(value).toString()).toBe('old');
 });
 
 test('a payload is opaque exactly if every proposal passes the check', () => {

@@ -84,7 +84,6 @@ function run(
 ): number[] {
   index += 1;
   const { receipts } = learning.finalizeBlock({ index, timestampMs, approved, members });
-  learning.commit();
   return receipts;
 }
 
@@ -310,7 +309,6 @@ test('a snapshot can be restored whatever the members are called', () => {
   // Decoders drop U+FEFF at the beginning of a text unless they are told not to.
   const members = ['alice', 'bob', '\ufeffcarol'].map((name) => ({ name, stake: 1 }));
   learning.finalizeBlock({ index: 1, timestampMs: 1, approved: [], members });
-  learning.commit();
   restored.restore(learning.snapshot().pieces, learning.info());
   expect(restored.info()).toEqual(learning.info());
 });
@@ -341,7 +339,6 @@ test('a snapshot brings back the whole state, and learning goes on to the same w
   const same = { timestampMs: 100, approved: [ahead], members: MEMBERS };
   restored.finalizeBlock({ ...same, index });
   learning.finalizeBlock({ ...same, index, approved: [] });
-  for (const each of [restored, learning]) each.commit();
   expect(restored.info()).toEqual(learning.info());
   const next = await Promise.all([0, 2].map((author) => propose(gradientOf(learning, author), author)));
   index += 1;

@@ -38,13 +38,7 @@ test('each proposal goes to the module of its kind, and one root certifies the s
   const { receipts, stateRoot } = modules.finalizeBlock({ index: 1, timestampMs: 0, approved });
   expect(receipts).toEqual([RECEIPT.MALFORMED, RECEIPT.OK, RECEIPT.MALFORMED, RECEIPT.KEY_EXISTS]);
   expect(toHex(stateRoot)).not.toBe(toHex(before));
-  expect(modules.query('/records/key', recordKey(kernels, 'loan', 'a'))).toEqual({ found: true, value: record.id });
-  expect(
-    JSON.parse(new TextDecoder().decode(modules.query('/payments/supply', new Uint8Array(0)).value)),
-  ).toMatchObject({ accounts: 64 });
-  expect(() => modules.query('/other/x', new Uint8Array(0))).toThrow(
-    expect.objectContaining({ code: 'APP_QUERY_UNKNOWN' }),
-  );
+  expect(modules.recordKeys.idOf(recordKey(kernels, 'loan', 'a'))).toEqual(record.id);
 });
 
 test('a snapshot brings back the state of every module', () => {

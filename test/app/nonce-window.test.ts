@@ -17,7 +17,6 @@ test('behaves like the set of all used nonces and the highest of them', () => {
         used.add(each);
         high = Math.max(high, each);
         expect(window.low).toBe(high - 1023);
-        expect(window.check(window.next())).toBe('OK');
       }
     }),
     { numRuns: 300 },
@@ -28,7 +27,7 @@ test('1 024 nonces out of order are all usable once, the next moves the window b
   const window = new NonceWindow();
   for (let at = 0; at < 1024; at++) window.use((at * 37) % 1024);
   for (let at = 0; at < 1024; at++) expect(window.check(at)).toBe('NONCE_USED');
-  expect(window.next()).toBe(1024);
+  expect(window.check(1024)).toBe('OK');
   window.use(1024);
   expect([window.low, window.check(0), window.check(1), window.check(1024), window.check(1025)]).toEqual([
     1,

@@ -119,7 +119,6 @@ test('the root and the snapshot depend on the history alone: not on commits, che
         resumed.restore(snapshot);
       }
       const answers = [straight, checked, resumed].map((app) => app.finalizeBlock(block));
-      for (const app of [straight, checked, resumed]) app.commit();
       expect(answers[1]).toEqual(answers[0]);
       expect(answers[2]).toEqual(answers[0]);
     }

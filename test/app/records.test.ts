@@ -124,10 +124,8 @@ test('of two records with one key, the first that is approved has the key', () =
   };
   expect(approve(1, first, second)).toEqual([RECEIPT.OK, RECEIPT.KEY_EXISTS]);
   expect(approve(2, second)).toEqual([RECEIPT.KEY_EXISTS]);
-  const query = (key: string) => app.query('/key', recordKey(kernels, 'loan', key));
-  expect(query('loan-17')).toEqual({ found: true, value: first.id });
-  expect(query('loan-18').found).toBe(false);
-  expect(codeOf(() => app.query('/', SALT))).toBe('APP_QUERY_UNKNOWN');
+  expect(app.idOf(recordKey(kernels, 'loan', 'loan-17'))).toEqual(first.id);
+  expect(app.idOf(recordKey(kernels, 'loan', 'loan-18'))).toBeUndefined();
 });
 
 test('conflict keys and state follow from the head of a proposal alone', () => {
@@ -160,10 +158,9 @@ test('the oldest key makes room for a new one, and a snapshot taken before shows
   const app = new Records(parts, 3);
   const record = (i: number) => propose({ kind: 'loan', key: `${i}`, data: {} });
   const has = (records: Records) =>
-    [0, 1, 2, 3, 4].map((i) => records.query('/key', recordKey(kernels, 'loan', `${i}`)).found);
+    [0, 1, 2, 3, 4].map((i) => records.idOf(recordKey(kernels, 'loan', `${i}`)) !== undefined);
   const run = (index: number, numbers: readonly number[]) => {
     app.finalizeBlock({ index, timestampMs: 0, approved: numbers.map(record) });
-    app.commit();
     return app.info();
   };
   const before = run(1, [0, 1, 2]);

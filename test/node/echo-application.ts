@@ -25,9 +25,6 @@ export class EchoApplication implements NodeApplication {
   summary({ id }: IdentifiedProposal) {
     return `echo ${toHex(id).slice(0, 8)}`;
   }
-  query() {
-    return { found: false, value: new Uint8Array(0) };
-  }
   paymentSources() {
     return {};
   }

@@ -1,6 +1,6 @@
 import { fromHex, utf8 } from '../../bytes.ts';
 import { kernelCheck, verifySync } from '../../crypto/verify.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { modelRootOf } from '../../protocol/proofs/model-proof.ts';
@@ -14,7 +14,6 @@ import {
   type DecidedPayment,
   type FinalizedBlock,
   type ProposalDescription,
-  type QueryAnswer,
   RECEIPT,
   type ReceiptCode,
   type VotingContext,
@@ -101,7 +100,7 @@ export class Learning implements Application {
   }
 
   info(): ApplicationInfo {
-    return { name: this.name, version: 1, ...this.#progress.committed };
+    return this.#progress.last;
   }
 
   initChain(appState: unknown): Uint8Array {
@@ -109,7 +108,7 @@ export class Learning implements Application {
     this.#models = this.#specs.map((spec) => new SharedModel(this.#kernels, spec));
     this.#payments = this.#specs.some(readsBehaviour) ? new PaymentBook(this.#kernels, this.#specs) : null;
     this.#progress = new Progress(this.#root());
-    return this.#progress.committed.stateRoot;
+    return this.#progress.last.stateRoot;
   }
 
   readonly keys = (proposal: Proposal): ProposalKeys => {
@@ -155,14 +154,6 @@ export class Learning implements Application {
     return { receipts, stateRoot, modelRoot: stateRoot };
   }
 
-  commit(): void {
-    this.#progress.commit();
-  }
-
-  query(path: string): QueryAnswer {
-    throw new PqError('APP_QUERY_UNKNOWN', 'The learning module answers no queries; read its models', { path });
-  }
-
   describe(proposal: Proposal): ProposalDescription {
     const body = this.#read(proposal);
     if (body === null) return { kind: 'other', body: proposal.body };
@@ -177,7 +168,7 @@ export class Learning implements Application {
     return { pieces: piecesOf(head, models, payments?.pieces ?? []), close: () => payments?.close() };
   }
 
-  restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {
+  restore(snapshot: Iterable<Uint8Array>, expected?: ApplicationInfo): void {
     const [first, ...pieces] = snapshot;
     const { index, elements, state } = Progress.open(this.name, this.#chainId, [first ?? new Uint8Array(0)].values());
     const count = this.#specs.length * PARTS.length;

@@ -1,4 +1,4 @@
-import type { QueryAnswer, VotingContext } from '../../app/application.ts';
+import type { VotingContext } from '../../app/application.ts';
 import type { Source } from '../../app/learning/agreed-features.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
 import type { RecordKeys } from '../../app/records.ts';
@@ -38,8 +38,6 @@ export interface NodeApplication {
   modelRoots(): readonly Uint8Array[];
   /** Describes a proposal in one line, for logs and events. */
   summary(proposal: IdentifiedProposal): string;
-  /** Reads the executed state. Throws `APP_QUERY_UNKNOWN`. */
-  query(path: string, data: Uint8Array): QueryAnswer;
   /** A snapshot of the executed state. Later commits do not change it. */
   snapshot(): StateSnapshot;
   /**

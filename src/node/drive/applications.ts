@@ -39,7 +39,6 @@ export function createApplication(genesis: Genesis, kernels: Kernels, recordKeys
     },
     areOpaque: (payload) => application.areOpaque?.(payload) ?? false,
     describe: ({ proposal }) => proposalData(application.describe(proposal), behaviourOf),
-    query: (path, data) => application.query(path, data),
     sharedModels: () => (application instanceof Modules ? application.sharedModels : []),
     paymentSources: (id) => (application instanceof Modules ? application.paymentSources(id) : {}),
     modelRoots: () => (application instanceof Modules ? application.modelRoots : []),
@@ -84,7 +83,6 @@ function executeOn(application: Application, { decisions, proposals, ...commit }
     else unapproved.push({ proposal, outcome });
   }
   const { receipts, stateRoot, modelRoot } = application.finalizeBlock({ ...commit, approved, unapproved });
-  application.commit();
   const all = new Uint32Array(decisions.length);
   for (let i = 0, next = 0; i < all.length; i++) {
     if (decisions.decisionOf(i) === 'APPROVED') all[i] = receipts[next++] ?? 0;

@@ -67,7 +67,6 @@ export function withUpgrades(
       if (!isUpgrade(proposal)) return application.summary(proposal);
       return `${isGate(proposal) ? 'gate of: ' : ''}${describeUpgrade(proposal, committee()).value}`;
     },
-    query: (path, data) => application.query(path, data),
     sharedModels: () => application.sharedModels(),
     paymentSources: (id) => application.paymentSources(id),
     modelRoots: () => application.modelRoots(),

@@ -212,7 +212,6 @@ export class Member {
   #execute(index: number): DecidedRows {
     const rows = rowsOf(index);
     this.records.finalizeBlock({ index, timestampMs: 0, approved: rows.proposals.slice(0, 1) });
-    this.records.commit();
     return rows;
   }
 

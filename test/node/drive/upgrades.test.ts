@@ -87,7 +87,6 @@ describe('an application', () => {
       check: () => echo.check(),
       describe: (proposal) => echo.describe(proposal),
       summary: () => 'own',
-      query: () => echo.query(),
       sharedModels: () => [],
       paymentSources: () => ({}),
       modelRoots: () => [],
