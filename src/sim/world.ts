@@ -23,134 +23,80 @@ const BALANCE = 1_000_000;
 const SHARED_BYTES_MIN = 256;
 
 /** Everything that a run counts. */
-export interface Counters {
+const ZERO_COUNTERS = {
   /** Calls of `propose` and `get`. */
-  calls: number;
+  calls: 0,
   /** Findings of people, proposals of a member that lies in reviews, and rows that the follower got. */
-  findings: number;
-  reviewLies: number;
-  followed: number;
+  findings: 0,
+  reviewLies: 0,
+  followed: 0,
   /** Labels whose publication a node has confirmed, and values of windows other than 0 that were checked. */
-  labels: number;
-  windowValues: number;
+  labels: 0,
+  windowValues: 0,
   /** Opinions in which the rule `alone`, or the guard, kept a liar's forest from rejecting a good order. */
-  doubtedOrders: number;
-  guardedOrders: number;
-  messages: number;
-  bytes: number;
+  doubtedOrders: 0,
+  guardedOrders: 0,
+  messages: 0,
+  bytes: 0,
   /** Keys and values that validators wrote to their logs. */
-  logBytes: number;
-  verifications: number;
-  blocks: number;
-  signatures: number;
-  lost: number;
-  duplicated: number;
-  reordered: number;
-  partitions: number;
-  outages: number;
-  crashes: number;
-  powerCuts: number;
-  restarts: number;
-  freezes: number;
-  diskFailures: number;
-  framesLost: number;
-  tornWrites: number;
-  lateOpinions: number;
-  failedOpinions: number;
+  logBytes: 0,
+  verifications: 0,
+  blocks: 0,
+  signatures: 0,
+  lost: 0,
+  duplicated: 0,
+  reordered: 0,
+  partitions: 0,
+  outages: 0,
+  crashes: 0,
+  powerCuts: 0,
+  restarts: 0,
+  freezes: 0,
+  diskFailures: 0,
+  framesLost: 0,
+  tornWrites: 0,
+  lateOpinions: 0,
+  failedOpinions: 0,
   /** Messages of liars to honest validators. */
-  whispers: number;
-  junk: number;
+  whispers: 0,
+  junk: 0,
   /** Equivocations and refused messages that honest validators reported. */
-  equivocations: number;
-  refused: number;
+  equivocations: 0,
+  refused: 0,
   /** Ranges of commits that nodes far behind took over. */
-  synced: number;
+  synced: 0,
   /** Old copies of a disk that their validator noticed. */
-  restoresFound: number;
+  restoresFound: 0,
   /** Starts from a snapshot; removals of old history; answers that something was removed. */
-  snapshotStarts: number;
-  prunings: number;
-  pruned: number;
+  snapshotStarts: 0,
+  prunings: 0,
+  pruned: 0,
   /** Snapshots from peers that were installed, and peers that were given up for a wrong answer about one. */
-  snapshotInstalls: number;
-  snapshotWrongAnswers: number;
+  snapshotInstalls: 0,
+  snapshotWrongAnswers: 0,
   /** Times that a validator deleted bodies of records. */
-  bodyDeletions: number;
+  bodyDeletions: 0,
   /** Files of archives in which a bit was changed. */
-  damagedFiles: number;
+  damagedFiles: 0,
   /** Times that an operator confirmed a clock. */
-  clockConfirmations: number;
+  clockConfirmations: 0,
   /** Newcomers that signed something. */
-  newcomers: number;
+  newcomers: 0,
   /** Epochs that ended. */
-  epochs: number;
+  epochs: 0,
   /** Epochs that began with other consensus rules, and 1 if there is any. */
-  switches: number;
-  runsWithSwitch: number;
+  switches: 0,
+  runsWithSwitch: 0,
   /** Switches without an approved gate that liars were given for their blocks. */
-  forcedSwitches: number;
+  forcedSwitches: 0,
   /** Epochs that operators ended offline, and those in which a lost member had the newest certificate. */
-  recoveries: number;
-  lostCertificates: number;
+  recoveries: 0,
+  lostCertificates: 0,
   /** Rounds in which the members have trained their model. */
-  learningRounds: number;
-}
+  learningRounds: 0,
+};
+export type Counters = typeof ZERO_COUNTERS;
 export type CounterName = keyof Counters;
-
-function zeroCounters(): Counters {
-  return {
-    calls: 0,
-    findings: 0,
-    reviewLies: 0,
-    followed: 0,
-    labels: 0,
-    windowValues: 0,
-    doubtedOrders: 0,
-    guardedOrders: 0,
-    messages: 0,
-    bytes: 0,
-    logBytes: 0,
-    verifications: 0,
-    blocks: 0,
-    signatures: 0,
-    lost: 0,
-    duplicated: 0,
-    reordered: 0,
-    partitions: 0,
-    outages: 0,
-    crashes: 0,
-    powerCuts: 0,
-    restarts: 0,
-    freezes: 0,
-    diskFailures: 0,
-    framesLost: 0,
-    tornWrites: 0,
-    lateOpinions: 0,
-    failedOpinions: 0,
-    whispers: 0,
-    junk: 0,
-    equivocations: 0,
-    refused: 0,
-    synced: 0,
-    restoresFound: 0,
-    snapshotStarts: 0,
-    prunings: 0,
-    pruned: 0,
-    snapshotInstalls: 0,
-    snapshotWrongAnswers: 0,
-    bodyDeletions: 0,
-    damagedFiles: 0,
-    clockConfirmations: 0,
-    newcomers: 0,
-    epochs: 0,
-    switches: 0,
-    runsWithSwitch: 0,
-    forcedSwitches: 0,
-    recoveries: 0,
-    lostCertificates: 0,
-    learningRounds: 0,
-  };
-}
 
 export class SimWorld {
   readonly clock = new VirtualClock(START_MS);
@@ -162,23 +108,9 @@ export class SimWorld {
   readonly accounts: readonly AccountSigner[];
   /** Keys of every process: first the validators of genesis, then the newcomers. */
   readonly seats: readonly Keys[];
-  readonly counters: Counters = zeroCounters();
+  readonly counters: Counters = { ...ZERO_COUNTERS };
   /** One random generator for each purpose. Draws from one of them do not change the others. */
-  readonly streams: Readonly<
-    Record<
-      | 'network'
-      | 'channel'
-      | 'disk'
-      | 'faults'
-      | 'clients'
-      | 'callers'
-      | 'models'
-      | 'byzantine'
-      | 'learning'
-      | 'switches',
-      SeededRandom
-    >
-  >;
+  readonly streams: ReturnType<typeof streamsOf>;
   /** Writes a line to the trace of the run. */
   readonly note: (what: string) => void;
   /** Encoded proposals for liars to put into their blocks. */
@@ -188,24 +120,12 @@ export class SimWorld {
   readonly #shared = new Map<string, Uint8Array>();
 
   constructor(kernels: Kernels, seed: number, settings: Settings, note: (line: string) => void = () => undefined) {
-    const chance = new SeededRandom(seed);
     this.settings = settings;
     this.kernels = withCheapSignatures(kernels, () => {
       this.counters.verifications += 1;
     });
     this.readBlock = sharedBlocks(this.kernels);
-    this.streams = {
-      network: chance.fork('network'),
-      channel: chance.fork('channel'),
-      disk: chance.fork('disk'),
-      faults: chance.fork('faults'),
-      clients: chance.fork('clients'),
-      callers: chance.fork('callers'),
-      models: chance.fork('models'),
-      byzantine: chance.fork('byzantine'),
-      learning: chance.fork('learning'),
-      switches: chance.fork('switches'),
-    };
+    this.streams = streamsOf(new SeededRandom(seed));
     this.note = (what) => note(`${this.elapsedMs.toFixed(1).padStart(9)} ms  ${what}`);
     this.accounts = Array.from({ length: ACCOUNTS }, (_, i) =>
       cheapSigner(kernels, publicKeyOf(kernels, `account ${i}`)),
@@ -270,4 +190,19 @@ function seatKeys(kernels: Kernels, index: number): Keys {
     ed25519Key: kernels.sha3_256(utf8(`ed25519 ${index}`)),
     gateKey: kernels.sha3_256(utf8(`gate ${index}`)),
   };
+}
+
+function streamsOf(chance: SeededRandom) {
+  return {
+    network: chance.fork('network'),
+    channel: chance.fork('channel'),
+    disk: chance.fork('disk'),
+    faults: chance.fork('faults'),
+    clients: chance.fork('clients'),
+    callers: chance.fork('callers'),
+    models: chance.fork('models'),
+    byzantine: chance.fork('byzantine'),
+    learning: chance.fork('learning'),
+    switches: chance.fork('switches'),
+  } as const;
 }
