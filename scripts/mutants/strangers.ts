@@ -232,7 +232,7 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'connections take all descriptors',
-    file: 'qzmq/wire/zmq-wire.ts',
+    file: 'qzmq/wire/wire.ts',
     from: 'connectionsAllowed(CONNECTIONS_MAX, CONNECTIONS_SHARE)',
     to: 'CONNECTIONS_MAX',
     tests: ['qzmq/strangers.system'],

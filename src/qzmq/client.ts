@@ -20,8 +20,7 @@ import { Link } from './session/link.ts';
 import { ownBytes } from './session/received.ts';
 import { KEY_LIMITS } from './session/records.ts';
 import { Switchboard } from './switchboard.ts';
-import type { SendResult, Wire } from './wire/wire.ts';
-import { openZmqWire } from './wire/zmq-wire.ts';
+import { openZmqWire, type SendResult, type Wire } from './wire/wire.ts';
 
 export interface ClientOptions {
   /** host:port. */
@@ -42,16 +41,6 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
 }
 
-export interface ClientSession {
-  /** Committee index of the validator at the other end. */
-  readonly responder: number;
-  /** As `Transport.send`. Throws `QZMQ_MESSAGE_SIZE`. */
-  send(bytes: Uint8Array): SendResult;
-  stats(): TransportStats;
-  /** Ends the session. Queued messages are dropped. */
-  close(): Promise<void>;
-}
-
 /** Opens a session. Throws `QZMQ_BAD_ADDRESS`, `QZMQ_UNKNOWN_PEER`, `QZMQ_NO_ANSWER`, `QZMQ_OTHER_VERSION`, `QZMQ_MEMBERS_ONLY`. */
 export async function connectClient(options: ClientOptions): Promise<ClientSession> {
   requireEndpoint(options.endpoint);
@@ -64,7 +53,7 @@ export async function connectClient(options: ClientOptions): Promise<ClientSessi
       responder: options.responder,
     });
   }
-  const client = new DialedClient(options, responders, await openZmqWire({}));
+  const client = new ClientSession(options, responders, await openZmqWire({}));
   try {
     await client.opened;
   } catch (error) {
@@ -74,7 +63,7 @@ export async function connectClient(options: ClientOptions): Promise<ClientSessi
   return client;
 }
 
-class DialedClient implements ClientSession {
+export class ClientSession {
   readonly opened: Promise<void>;
   readonly #options: ClientOptions;
   readonly #wire: Wire;
@@ -130,10 +119,12 @@ class DialedClient implements ClientSession {
     this.#timer = setInterval(() => this.#tick(deadlineMs, reject), TICK_MS);
   }
 
+  /** Committee index of the validator at the other end. */
   get responder(): number {
     return this.#responder;
   }
 
+  /** As `Transport.send`. Throws `QZMQ_MESSAGE_SIZE`. */
   send(bytes: Uint8Array): SendResult {
     checkSize(bytes, MESSAGE_BYTES_MAX);
     return this.#link.up ? this.#link.outbox.push({ channel: CHANNEL.CLIENT, bytes }) : 'gone';
@@ -143,6 +134,7 @@ class DialedClient implements ClientSession {
     return this.#counters.snapshot();
   }
 
+  /** Ends the session. Queued messages are dropped. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;

@@ -5,7 +5,7 @@ import { HANDSHAKE_TIMEOUT_MS } from './constants.ts';
 import { membersOnly, otherVersion } from './handshake/handshake.ts';
 import { Initiator } from './handshake/initiator.ts';
 import type { ConnectionId } from './wire/wire.ts';
-import { openZmqWire } from './wire/zmq-wire.ts';
+import { openZmqWire } from './wire/wire.ts';
 
 /** How long a listening node may take to accept a connection. Milliseconds. */
 const CONNECT_TIMEOUT_MS = 2_000;

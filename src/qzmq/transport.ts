@@ -12,7 +12,7 @@ import { type Member, othersOf } from './handshake/handshake.ts';
 import { Hub } from './hub.ts';
 import { KEY_LIMITS, type KeyLimits } from './session/records.ts';
 import type { SendResult } from './wire/wire.ts';
-import { openZmqWire } from './wire/zmq-wire.ts';
+import { openZmqWire } from './wire/wire.ts';
 
 /** The purpose of a message. Validators with different committees exchange only `sync` messages. */
 export type MessageKind = 'consensus' | 'sync';

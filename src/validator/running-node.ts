@@ -24,14 +24,14 @@ import { encodeEpochChain, encodeEpochLink } from '../protocol/proofs/epoch-chai
 import type { AuthorIndex } from '../protocol/types.ts';
 import type { CommitteeChange, Transport, TransportHandlers } from '../qzmq/transport.ts';
 import { NodeService } from '../service/service.ts';
-import type { Node } from './node.ts';
 
 /** How long waiting calls may delay a stop, and the time between two looks at them. Milliseconds. */
 const DRAIN_MS = 5_000;
 const DRAIN_LOOK_MS = 20;
 
 /** The life of a node: its core, its features and its service. Call {@link recover}, then {@link attach}. The node runs until {@link stop} or a fatal error. */
-export class RunningNode implements Node {
+export class RunningNode {
+  /** Answers the calls of clients and programs. */
   readonly service: NodeService;
   readonly #parts: NodeParts;
   readonly #core: NodeCore<Features, NodeParts>;
@@ -88,6 +88,7 @@ export class RunningNode implements Node {
     });
   }
 
+  /** This node's index in the current committee; null while it is not a member. */
   get index(): AuthorIndex | null {
     return this.#core.consensus.self;
   }
@@ -97,18 +98,22 @@ export class RunningNode implements Node {
     return this.#core.consensus.committee.parameters.openMs;
   }
 
+  /** Address that the node listens at, HOST:PORT. */
   get address(): string {
     return this.#core.sessions.address;
   }
 
+  /** Address for clients, HOST:PORT. It is {@link address}, unless they have one of their own. */
   get clientAddress(): string {
     return this.#core.sessions.clientAddress;
   }
 
+  /** Resolves with the exit code when the node has stopped: 0 after {@link stop}, 1 after a fatal error or if a part failed to close. */
   get exited(): Promise<0 | 1> {
     return this.#exit.promise;
   }
 
+  /** Resolves when the node begins to stop. */
   get stopping(): Promise<void> {
     return this.#stopBegun.promise;
   }
@@ -213,6 +218,10 @@ export class RunningNode implements Node {
     return !this.#core.driver.stopped && !this.#isDraining;
   }
 
+  /**
+   * Prepares a stop: the node is not ready, and takes no more proposals. Resolves when its proposals are decided and no call waits, but
+   * after five seconds at the latest.
+   */
   async drain(): Promise<void> {
     const { clock } = this.#parts;
     this.#isDraining = true;
@@ -226,6 +235,7 @@ export class RunningNode implements Node {
     }
   }
 
+  /** Stops the node: ends signing, sends the notifications that are due, writes all data to disk, and closes. Resolves when all this is done. */
   stop({ keepsAgent = false } = {}): Promise<void> {
     return this.#stop(0, keepsAgent);
   }

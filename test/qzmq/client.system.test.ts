@@ -3,7 +3,7 @@ import { type ClientOptions, type ClientSession, connectClient } from '../../src
 import { SILENT_SESSION_MS } from '../../src/qzmq/constants.ts';
 import { findNetwork } from '../../src/qzmq/find-network.ts';
 import { decodeHello, encodeVersion } from '../../src/qzmq/handshake/frames.ts';
-import { openZmqWire } from '../../src/qzmq/wire/zmq-wire.ts';
+import { openZmqWire } from '../../src/qzmq/wire/wire.ts';
 import { exchange, portOf, startNode, stopNodes, until } from './network.ts';
 import { CHAIN, identity, MEMBERS } from './parties.ts';
 

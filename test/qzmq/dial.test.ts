@@ -3,7 +3,7 @@ import type { PqError } from '../../src/errors.ts';
 import { RETRY_MAX_MS } from '../../src/qzmq/constants.ts';
 import { Dial, type DialEnvironment } from '../../src/qzmq/dial.ts';
 import { parseEndpoint } from '../../src/qzmq/endpoint.ts';
-import { openZmqWire } from '../../src/qzmq/wire/zmq-wire.ts';
+import { openZmqWire } from '../../src/qzmq/wire/wire.ts';
 
 it('an address that cannot be dialed is reported and tried again later, and ends nothing', () => {
   let nowMs = 0;

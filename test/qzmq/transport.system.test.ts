@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { PEER_MESSAGE_BYTES_MAX, SEND_QUEUE_BYTES_MAX } from '../../src/qzmq/constants.ts';
 import { decodeVersion } from '../../src/qzmq/handshake/frames.ts';
 import { createTransport } from '../../src/qzmq/transport.ts';
-import { openZmqWire } from '../../src/qzmq/wire/zmq-wire.ts';
+import { openZmqWire } from '../../src/qzmq/wire/wire.ts';
 import { exchange, type Node, pause, portOf, startNode, stopNodes, until } from './network.ts';
 import { CHAIN, identity, initiatorOf, MEMBERS, member } from './parties.ts';
 
