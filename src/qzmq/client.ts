@@ -98,15 +98,13 @@ export class ClientSession {
       {
         ...environment,
         local: localParty(options),
-        attach: (dial, connection) => switchboard.attach(dial, connection),
-        detach: (connection) => switchboard.detach(connection),
+        switchboard,
         open: (established, dial) => {
           const { peer } = established;
           if (peer.kind !== 'member' || dial.connection === undefined) return undefined;
           this.#responder = peer.index;
           return switchboard.open(established, dial.connection, this.#link);
         },
-        discard: (session) => switchboard.discard(session),
         // Failed attempts are repeated until the deadline. An attempt that would fail every time is reported at once.
         onFailed: (_, error) => {
           if (error.code === 'QZMQ_OTHER_VERSION' || error.code === 'QZMQ_MEMBERS_ONLY') reject(error);

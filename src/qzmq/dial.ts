@@ -6,6 +6,7 @@ import type { Counters } from './counters.ts';
 import { type Established, type LocalParty, membersOnly, otherVersion, signerFailed } from './handshake/handshake.ts';
 import { Initiator, type InitiatorTarget } from './handshake/initiator.ts';
 import type { Session } from './session/session.ts';
+import type { Switchboard } from './switchboard.ts';
 import type { ConnectionId, Wire } from './wire/wire.ts';
 
 export interface DialEnvironment {
@@ -13,13 +14,10 @@ export interface DialEnvironment {
   readonly clock: Clock;
   readonly counters: Counters;
   readonly local: LocalParty;
-  /** Registers the connection so that its frames come here. */
-  attach(dial: Dial, connection: ConnectionId): void;
-  detach(connection: ConnectionId): void;
+  /** Routes the connection's frames here, and drops a session that was never confirmed. */
+  readonly switchboard: Pick<Switchboard, 'attach' | 'detach' | 'discard'>;
   /** Makes the session of a finished handshake. Returns undefined if no session with this peer is wanted. */
   open(established: Established, dial: Dial): Session | undefined;
-  /** Drops a session that was never confirmed. */
-  discard(session: Session): void;
   onFailed(dial: Dial, error: PqError): void;
 }
 
@@ -140,7 +138,7 @@ export class Dial {
       return this.#backOff(clock.monotonicMs(), error);
     }
     this.#connected = false;
-    this.#environment.attach(this, this.#connection);
+    this.#environment.switchboard.attach(this, this.#connection);
   }
 
   /**
@@ -182,7 +180,7 @@ export class Dial {
     this.#initiator = undefined;
     if (this.#session?.confirmed === false) {
       this.#session.erase();
-      this.#environment.discard(this.#session);
+      this.#environment.switchboard.discard(this.#session);
     }
     this.#session = undefined;
   }
@@ -190,7 +188,7 @@ export class Dial {
   #hangUp(): void {
     if (this.#connection === undefined) return;
     this.#environment.wire.hangUp(this.#connection);
-    this.#environment.detach(this.#connection);
+    this.#environment.switchboard.detach(this.#connection);
     this.#connection = undefined;
     this.#connected = false;
   }

@@ -96,7 +96,15 @@ export class Hub implements Transport {
         peer.kind === 'member' ? this.#seats.get(peer.index)?.link : this.#clients.accept(peer.nodeId, connection),
       onFailed: (error) => this.#notice(error.code, error),
     });
-    this.#dialEnvironment = this.#makeDialEnvironment();
+    this.#dialEnvironment = {
+      wire,
+      clock,
+      counters,
+      local,
+      switchboard: this.#switchboard,
+      open: (established, dial) => this.#openDialed(established, dial),
+      onFailed: (dial, error) => this.#onDialFailed(dial, error),
+    };
     this.#reseat(members);
   }
 
@@ -226,35 +234,18 @@ export class Hub implements Transport {
   }
 
   #makeSeat(candidate: Candidate): Seat {
-    const { local, clock, handlers } = this.#options;
+    const { local, handlers } = this.#options;
     const { member } = candidate;
     return new Seat({
       candidate,
       dialEnvironment: this.#dialEnvironment,
-      clock,
       dialsFirst: Buffer.compare(local.identity.nodeId, member.nodeId) < 0,
       onUp: () => this.#onUp(member.index),
       onDown: () => {
         if (!this.#closed) handlers.onPeerDown(member.index);
       },
       onItems: (items, session) => this.#onItems(member.index, items, session),
-      onDiscarded: (session) => this.#switchboard.discard(session),
     });
-  }
-
-  #makeDialEnvironment(): DialEnvironment {
-    const { wire, clock, local } = this.#options;
-    return {
-      wire,
-      clock,
-      counters: this.#counters,
-      local,
-      attach: (dial, connection) => this.#switchboard.attach(dial, connection),
-      detach: (connection) => this.#switchboard.detach(connection),
-      open: (established, dial) => this.#openDialed(established, dial),
-      discard: (session) => this.#switchboard.discard(session),
-      onFailed: (dial, error) => this.#onDialFailed(dial, error),
-    };
   }
 
   /** A member that has answered before has the right genesis document, so its silence needs other advice than a stranger's. */

@@ -1,24 +1,16 @@
 /** The seat of one other member: the link to it, its address, and this node's dial to it. */
-import type { Clock } from './clock.ts';
 import { SEND_QUEUE_BYTES_MAX } from './constants.ts';
 import { Dial, type DialEnvironment } from './dial.ts';
 import { sameCommitteeId } from './handshake/frames.ts';
 import type { Member } from './handshake/handshake.ts';
 import type { Candidate } from './handshake/initiator.ts';
-import type { Item } from './session/batch.ts';
-import { Link } from './session/link.ts';
-import type { Session } from './session/session.ts';
+import { Link, type LinkHandlers } from './session/link.ts';
 
-export interface SeatOptions {
+export interface SeatOptions extends Pick<LinkHandlers, 'onUp' | 'onDown' | 'onItems'> {
   readonly candidate: Candidate;
   readonly dialEnvironment: DialEnvironment;
-  readonly clock: Clock;
   /** True if this node has the smaller nodeId. Then its dial is kept, and the other member waits before it dials. */
   readonly dialsFirst: boolean;
-  onUp(session: Session): void;
-  onDown(): void;
-  onItems(items: readonly Item[], session: Session): void;
-  onDiscarded(session: Session): void;
 }
 
 export class Seat {
@@ -34,22 +26,20 @@ export class Seat {
   /** An earlier dial, whose session may still carry records. */
   #replaced: Dial | undefined;
 
-  constructor(options: SeatOptions) {
-    this.candidate = options.candidate;
-    this.dialsFirst = options.dialsFirst;
-    this.#dialEnvironment = options.dialEnvironment;
-    const { clock, dialsFirst } = options;
+  constructor({ candidate, dialsFirst, dialEnvironment, ...handlers }: SeatOptions) {
+    this.candidate = candidate;
+    this.dialsFirst = dialsFirst;
+    this.#dialEnvironment = dialEnvironment;
+    const { clock, switchboard } = dialEnvironment;
     this.link = new Link(
       {
-        onUp: (session) => options.onUp(session),
-        onDown: () => options.onDown(),
-        onItems: (items, session) => options.onItems(items, session),
+        ...handlers,
         // The committee may have changed during the handshake.
         onConfirmed: (session) => {
           const { committee } = this.#dialEnvironment.local;
           if (!sameCommitteeId(session.established.committee, committee)) session.announce(committee);
         },
-        onDiscarded: (session) => options.onDiscarded(session),
+        onDiscarded: (session) => switchboard.discard(session),
         onRenewDue: () => this.#dial?.renew(),
       },
       { clock, survivingRole: dialsFirst ? 'initiator' : 'responder', queueBytesMax: SEND_QUEUE_BYTES_MAX },
