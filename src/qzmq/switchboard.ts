@@ -1,22 +1,16 @@
 /** Routes frames: records to their session, handshake frames to the responder or to the dial of the connection. */
 import type { PqError } from '../errors.ts';
-import type { Clock } from './clock.ts';
 import { FRAME_BURST_PER_CONNECTION, FRAME_RATE_PER_CONNECTION_HZ } from './constants.ts';
-import type { Counters } from './counters.ts';
 import type { Dial } from './dial.ts';
 import { FRAME, frameType } from './handshake/frames.ts';
 import { type Established, otherVersion, signerFailed } from './handshake/handshake.ts';
 import type { Responder, ResponderStep } from './handshake/responder.ts';
-import { isRecord, type KeyLimits, recordSid } from './session/records.ts';
-import { Session, type SessionOwner } from './session/session.ts';
+import { isRecord, recordSid } from './session/records.ts';
+import { Session, type SessionEnvironment, type SessionOwner } from './session/session.ts';
 import { TokenBucket } from './token-bucket.ts';
-import type { ConnectionId, Wire, WireHandlers } from './wire/wire.ts';
+import type { ConnectionId, WireHandlers } from './wire/wire.ts';
 
-export interface SwitchboardOptions {
-  readonly wire: Wire;
-  readonly clock: Clock;
-  readonly counters: Counters;
-  readonly keyLimits: KeyLimits;
+export interface SwitchboardOptions extends SessionEnvironment {
   /** Answers handshakes of peers that dial this node. Absent if nobody may dial it. */
   readonly responder?: Responder;
   /** Returns the owner of the session with a peer that dialed this node; undefined if there is no place for it. */
@@ -25,14 +19,9 @@ export interface SwitchboardOptions {
   readonly onFailed?: (error: PqError) => void;
 }
 
-interface Entry {
-  readonly session: Session;
-  readonly owner: SessionOwner;
-}
-
 export class Switchboard implements WireHandlers {
   readonly #options: SwitchboardOptions;
-  readonly #entries = new Map<string, Entry>();
+  readonly #sessions = new Map<string, Session>();
   readonly #dials = new Map<ConnectionId, Dial>();
   /** Limits for accepted connections that are not authenticated yet. */
   readonly #budgets = new Map<ConnectionId, TokenBucket>();
@@ -54,15 +43,15 @@ export class Switchboard implements WireHandlers {
   open(established: Established, connection: ConnectionId, owner: SessionOwner): Session {
     this.#options.wire.setStanding(connection, established.peer.kind);
     const session = new Session(established, connection, owner, this.#options);
-    this.#entries.set(session.name, { session, owner });
+    this.#sessions.set(session.name, session);
     return session;
   }
 
   discard(session: Session): void {
-    if (this.#entries.get(session.name)?.session !== session) return;
-    this.#entries.delete(session.name);
+    if (this.#sessions.get(session.name) !== session) return;
+    this.#sessions.delete(session.name);
     const { connection } = session;
-    if (![...this.#entries.values()].some((entry) => entry.session.connection === connection)) {
+    if (![...this.#sessions.values()].some((other) => other.connection === connection)) {
       this.#options.wire.setStanding(connection, 'stranger');
     }
   }
@@ -85,7 +74,7 @@ export class Switchboard implements WireHandlers {
     const { counters } = this.#options;
     counters.bytesIn += frame.length;
     if (isRecord(frame)) {
-      const session = this.#entries.get(recordSid(frame))?.session;
+      const session = this.#sessions.get(recordSid(frame));
       if (session !== undefined && session.connection === connection) return session.receive(frame);
     }
     const dial = this.#dials.get(connection);
@@ -152,10 +141,10 @@ export class Switchboard implements WireHandlers {
   }
 
   #closeSessions(connection: ConnectionId): void {
-    for (const { session, owner } of [...this.#entries.values()]) {
+    for (const session of [...this.#sessions.values()]) {
       if (session.connection === connection) {
         this.discard(session);
-        owner.onClosed(session);
+        session.owner.onClosed(session);
       }
     }
   }

@@ -10,6 +10,13 @@ import type { ConnectionId, SendResult, Wire } from '../wire/wire.ts';
 import { decodeBatch, type Item, isChannel } from './batch.ts';
 import { INNER, type KeyLimits, type OpenedRecord, RecordOpener, RecordSealer } from './records.ts';
 
+export interface SessionEnvironment {
+  readonly wire: Wire;
+  readonly clock: Clock;
+  readonly counters: Counters;
+  readonly keyLimits: KeyLimits;
+}
+
 /** Callbacks to the owner of a session. */
 export interface SessionOwner {
   /** READY was exchanged: both sides know that the other has the keys. */
@@ -28,7 +35,7 @@ const RESERVED_BYTES = 4_096;
 export class Session {
   readonly established: Established;
   readonly connection: ConnectionId;
-  readonly #owner: SessionOwner;
+  readonly owner: SessionOwner;
   readonly #wire: Wire;
   readonly #clock: Clock;
   readonly #counters: Counters;
@@ -54,12 +61,7 @@ export class Session {
     established: Established,
     connection: ConnectionId,
     owner: SessionOwner,
-    environment: {
-      readonly wire: Wire;
-      readonly clock: Clock;
-      readonly counters: Counters;
-      readonly keyLimits: KeyLimits;
-    },
+    environment: SessionEnvironment,
   ) {
     const { keys, suite, role, peerSid } = established;
     const { keyLimits } = environment;
@@ -68,7 +70,7 @@ export class Session {
     this.established = established;
     this.#peerCommittee = established.peerCommittee;
     this.connection = connection;
-    this.#owner = owner;
+    this.owner = owner;
     this.#wire = environment.wire;
     this.#clock = environment.clock;
     this.#counters = environment.counters;
@@ -167,14 +169,14 @@ export class Session {
       // Release 0.1.0-b drops READY on a full connection. A later record proves the same, because the keys depend on the transcript.
       this.#onConfirmed();
     }
-    this.#owner.onAlive(this);
+    this.owner.onAlive(this);
     this.#dispatch(record);
   }
 
   #awaitReady({ inner, body }: OpenedRecord): void {
     if (inner !== INNER.READY || !equalBytes(body, this.established.transcript)) {
       this.#counters.reject('unexpected');
-      return this.#owner.onClosed(this);
+      return this.owner.onClosed(this);
     }
     this.#onConfirmed();
   }
@@ -182,7 +184,7 @@ export class Session {
   #onConfirmed(): void {
     this.#confirmed = true;
     this.#counters.handshakes++;
-    this.#owner.onConfirmed(this);
+    this.owner.onConfirmed(this);
   }
 
   #onCommittee(body: Uint8Array): void {
@@ -193,16 +195,16 @@ export class Session {
 
   #dispatch({ inner, body }: OpenedRecord): void {
     const channel = inner - INNER.LONE;
-    if (isChannel(channel)) this.#owner.onItems(this, [{ channel, bytes: body }]);
+    if (isChannel(channel)) this.owner.onItems(this, [{ channel, bytes: body }]);
     else if (inner === INNER.BATCH) {
       const items = decodeBatch(body);
       if (items === undefined) this.#counters.reject('bad-batch');
-      else this.#owner.onItems(this, items);
+      else this.owner.onItems(this, items);
     } else if (inner === INNER.PING) {
       // The records that fill the connection are answer enough.
       if (!this.isFull) this.sendControl(INNER.PONG);
-    } else if (inner === INNER.RENEW) this.#owner.onRenew(this);
-    else if (inner === INNER.CLOSE) this.#owner.onClosed(this);
+    } else if (inner === INNER.RENEW) this.owner.onRenew(this);
+    else if (inner === INNER.CLOSE) this.owner.onClosed(this);
     else if (inner === INNER.COMMITTEE) this.#onCommittee(body);
     else if (inner !== INNER.PONG) this.#counters.reject('unexpected');
   }
