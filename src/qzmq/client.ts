@@ -7,14 +7,12 @@ import {
   CLIENT_QUEUE_BYTES_MAX,
   HANDSHAKE_TIMEOUT_MS,
   MESSAGE_BYTES_MAX,
-  SUITE,
   TICK_MS,
 } from './constants.ts';
 import { Counters, type TransportStats } from './counters.ts';
 import { Dial } from './dial.ts';
 import { requireEndpoint } from './endpoint.ts';
-import { systemEphemerals } from './handshake/ephemerals.ts';
-import type { LocalParty, Member } from './handshake/handshake.ts';
+import { localParty, type Member } from './handshake/handshake.ts';
 import { CHANNEL, checkSize, type Item } from './session/batch.ts';
 import { Link } from './session/link.ts';
 import { ownBytes } from './session/received.ts';
@@ -174,16 +172,4 @@ export class ClientSession {
       `and that the node speaks protocol version ${CARRIED_VERSION} too`;
     reject(new PqError('QZMQ_NO_ANSWER', message, { endpoint }));
   }
-}
-
-/** The client's side of a handshake. */
-export function localParty(options: Pick<ClientOptions, 'identity' | 'chainId'>): LocalParty {
-  return {
-    identity: options.identity,
-    chainId: Uint8Array.from(options.chainId),
-    // A client has no committee, and validators do not check this field.
-    committee: { epoch: 0, hash: new Uint8Array(32) },
-    suites: [SUITE.AES_256_GCM, SUITE.CHACHA20_POLY1305],
-    ephemerals: systemEphemerals,
-  };
 }

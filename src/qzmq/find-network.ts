@@ -1,8 +1,7 @@
 /** Asks a node which network it belongs to. */
 import { PqError } from '../errors.ts';
-import { localParty } from './client.ts';
 import { HANDSHAKE_TIMEOUT_MS } from './constants.ts';
-import { membersOnly, otherVersion } from './handshake/handshake.ts';
+import { localParty, membersOnly, otherVersion } from './handshake/handshake.ts';
 import { Initiator } from './handshake/initiator.ts';
 import type { ConnectionId } from './wire/wire.ts';
 import { openZmqWire } from './wire/wire.ts';

@@ -1,9 +1,8 @@
 /** Tries the first step of a handshake, to check a peer. It opens no session, so it does not disturb a running validator with the same keys. */
 import type { Identity } from '../crypto/identity.ts';
-import { localParty } from './client.ts';
 import { requireEndpoint } from './endpoint.ts';
 import { gateKey } from './handshake/gate.ts';
-import type { Member } from './handshake/handshake.ts';
+import { localParty, type Member } from './handshake/handshake.ts';
 import { Initiator } from './handshake/initiator.ts';
 import { DialedSocket } from './wire/dialed-socket.ts';
 

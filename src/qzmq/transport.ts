@@ -3,12 +3,10 @@ import { equalBytes } from '../crypto/bytes.ts';
 import { type Identity, nodeIdOf } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
 import { type Clock, systemClock } from './clock.ts';
-import { SUITE, type Suite } from './constants.ts';
 import type { TransportStats } from './counters.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from './endpoint.ts';
-import { type Ephemerals, systemEphemerals } from './handshake/ephemerals.ts';
 import { gatesWith, NO_GATES } from './handshake/gates.ts';
-import { type Member, othersOf } from './handshake/handshake.ts';
+import { localParty, type Member, othersOf } from './handshake/handshake.ts';
 import { Hub } from './hub.ts';
 import { KEY_LIMITS, type KeyLimits } from './session/records.ts';
 import type { SendResult } from './wire/wire.ts';
@@ -63,9 +61,6 @@ export interface TransportOptions extends CommitteeChange {
   readonly connectionsMax?: number;
   readonly handlers: TransportHandlers;
   readonly clock?: Clock;
-  /** AEADs offered and accepted, most wanted first. */
-  readonly suites?: readonly Suite[];
-  readonly ephemerals?: Ephemerals;
   readonly keyLimits?: Partial<KeyLimits>;
 }
 
@@ -105,19 +100,12 @@ export interface Transport {
   close(): Promise<void>;
 }
 
-const DEFAULT_SUITES: readonly Suite[] = [SUITE.AES_256_GCM, SUITE.CHACHA20_POLY1305];
-
 /** Listens for connections, and starts the transport. Throws `QZMQ_PORT_IN_USE`, `QZMQ_PORT_FORBIDDEN`, `QZMQ_BAD_ADDRESS`, `QZMQ_BAD_MEMBER`. */
 export async function createTransport(options: TransportOptions): Promise<Transport> {
-  const { identity, members, chainId } = options;
+  const { identity, members } = options;
   for (const member of members) requireOwnId(member);
-  const local = {
-    identity,
-    chainId: Uint8Array.from(chainId),
-    committee: { epoch: options.epoch, hash: Uint8Array.from(options.committeeHash) },
-    suites: options.suites ?? DEFAULT_SUITES,
-    ephemerals: options.ephemerals ?? systemEphemerals,
-  };
+  const committee = { epoch: options.epoch, hash: Uint8Array.from(options.committeeHash) };
+  const local = { ...localParty(options), identity, committee };
   const gates = await gatesWith(identity, othersOf(members, identity), NO_GATES, (_, error) => {
     throw error;
   });

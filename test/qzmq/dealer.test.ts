@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { Dealer } from 'zeromq';
-import { localParty } from '../../src/qzmq/client.ts';
+import { localParty } from '../../src/qzmq/handshake/handshake.ts';
 import { Initiator } from '../../src/qzmq/handshake/initiator.ts';
 import { WELCOME } from '../../src/qzmq/listener.ts';
 import { INNER, RecordOpener } from '../../src/qzmq/session/records.ts';

@@ -6,7 +6,7 @@ import { equalBytes } from '../../crypto/bytes.ts';
 import type { Identity, PublicIdentity } from '../../crypto/identity.ts';
 import { PqError } from '../../errors.ts';
 import { CARRIED_VERSION, SUITE, type Suite } from '../constants.ts';
-import type { Ephemerals } from './ephemerals.ts';
+import { type Ephemerals, systemEphemerals } from './ephemerals.ts';
 import type { CommitteeId } from './frames.ts';
 import type { TrafficKeys } from './schedule.ts';
 
@@ -99,3 +99,15 @@ export function isSuite(value: number): value is Suite {
 }
 
 export const ZERO_ID = new Uint8Array(32);
+
+/** The local side of a handshake. A validator replaces `committee` by its own. */
+export function localParty(options: { readonly identity?: Identity; readonly chainId: Uint8Array }): LocalParty {
+  return {
+    identity: options.identity,
+    chainId: Uint8Array.from(options.chainId),
+    // A client has no committee, and validators do not check this field.
+    committee: { epoch: 0, hash: new Uint8Array(32) },
+    suites: [SUITE.AES_256_GCM, SUITE.CHACHA20_POLY1305],
+    ephemerals: systemEphemerals,
+  };
+}
