@@ -9,13 +9,11 @@ export type RejectReason =
   | 'bad-record'
   | 'bad-batch'
   | 'other-committee'
-  | 'bad-endpoint'
-  | 'too-many-connections';
+  | 'bad-endpoint';
 
 export interface TransportStats {
   readonly bytesIn: number;
   readonly bytesOut: number;
-  readonly recordsIn: number;
   readonly recordsOut: number;
   /** Completed ones, both roles. */
   readonly handshakes: number;
@@ -27,7 +25,6 @@ export interface TransportStats {
 export class Counters {
   bytesIn = 0;
   bytesOut = 0;
-  recordsIn = 0;
   recordsOut = 0;
   handshakes = 0;
   readonly #rejectedBy = new Map<RejectReason, number>();
@@ -37,10 +34,10 @@ export class Counters {
   }
 
   snapshot(): TransportStats {
-    const { bytesIn, bytesOut, recordsIn, recordsOut, handshakes } = this;
+    const { bytesIn, bytesOut, recordsOut, handshakes } = this;
     let rejected = 0;
     for (const count of this.#rejectedBy.values()) rejected += count;
     const rejectedBy = Object.fromEntries(this.#rejectedBy);
-    return { bytesIn, bytesOut, recordsIn, recordsOut, handshakes, rejected, rejectedBy };
+    return { bytesIn, bytesOut, recordsOut, handshakes, rejected, rejectedBy };
   }
 }

@@ -39,7 +39,6 @@ export class Clients {
   readonly #retention: Retention;
   readonly #submissions: Submission[] = [];
   #nonce = 0;
-  #refused = 0;
 
   constructor(world: SimWorld, invariants: Invariants, retention: Retention) {
     this.#world = world;
@@ -49,9 +48,6 @@ export class Clients {
 
   get acknowledged(): number {
     return this.#submissions.filter(({ acknowledged }) => acknowledged).length;
-  }
-  get refused(): number {
-    return this.#refused;
   }
   /** Number of acknowledged proposals that are not final. Validators that lost their disk are released from their acknowledgements. */
   get waiting(): number {
@@ -175,12 +171,9 @@ export class Clients {
     life.do(() => {
       node.service.proposals.submit([bytes]).then(
         ([result]) => {
-          if (life.ended) return;
-          if (!result?.taken) this.#refused += 1;
-          else {
-            submission.acknowledged = true;
-            node.service.proposals.follow(id, this.#followerOf(submission));
-          }
+          if (life.ended || !result?.taken) return;
+          submission.acknowledged = true;
+          node.service.proposals.follow(id, this.#followerOf(submission));
         },
         () => undefined,
       );

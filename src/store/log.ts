@@ -63,7 +63,6 @@ export interface LogStats {
   /** Size of the segments in use. */
   readonly segmentBytes: number;
   readonly durableSequence: number;
-  readonly bufferedBytes: number;
   readonly writtenBytes: number;
   readonly syncs: number;
 }
@@ -133,12 +132,10 @@ export class WriteAheadLog {
   }
 
   get stats(): LogStats {
-    const bufferedBytes = this.#pending.reduce((sum, frame) => sum + frame.payloadBytes, 0);
     return {
       segments: this.#used.length,
       segmentBytes: this.#used.reduce((sum, { bytes }) => sum + bytes, 0),
       durableSequence: this.#durable,
-      bufferedBytes,
       writtenBytes: this.#writtenBytes,
       syncs: this.#syncs,
     };

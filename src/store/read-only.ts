@@ -173,7 +173,7 @@ class InMemory extends MergedView implements OrderedBytes {
   async sync(): Promise<void> {}
 
   stats(): DatabaseStats {
-    const log = { segments: 0, segmentBytes: 0, durableSequence: 0, bufferedBytes: 0, writtenBytes: 0, syncs: 0 };
+    const log = { segments: 0, segmentBytes: 0, durableSequence: 0, writtenBytes: 0, syncs: 0 };
     const overlay = { overlayOperations: this.#latest.size, overlayBytes: 0 };
     return { log, usedBytes: 0, ...overlay, flushedSequence: 0, flushes: 0, flushFailure: undefined };
   }

@@ -57,12 +57,6 @@ export interface DecisionEntry {
   readonly leaf: Uint8Array;
 }
 
-export interface StoreStats extends DatabaseStats {
-  readonly firstCommitIndex: number;
-  readonly lastCommitIndex: number;
-  readonly highestBlockRound: number;
-}
-
 /**
  * Opens the store in a directory (created if missing), brings the database up to the log, and migrates it. Throws `STORE_LOCKED`
  * (another process has it), `STORE_CORRUPT`, `STORE_FORMAT`, `STORE_DISK_FULL`, `STORE_IO_FAILED`.
@@ -347,13 +341,8 @@ export class Store {
     return this.#database.sync(isPatient);
   }
 
-  stats(): StoreStats {
-    return {
-      ...this.#database.stats(),
-      firstCommitIndex: this.#firstCommitIndex,
-      lastCommitIndex: this.#lastCommitIndex,
-      highestBlockRound: this.#highestRound,
-    };
+  stats(): DatabaseStats {
+    return this.#database.stats();
   }
 
   /** Writes everything to disk, and releases the directory. */

@@ -91,7 +91,8 @@ export class Pruner {
   #firstThatFits(): number {
     const { store, retainBytes } = this.#parts;
     if (retainBytes === 'all') return 0;
-    const { usedBytes, flushes, firstCommitIndex: first, lastCommitIndex: last } = store.stats();
+    const { usedBytes, flushes } = store.stats();
+    const { firstCommitIndex: first, lastCommitIndex: last } = store;
     if (usedBytes <= retainBytes || flushes < this.#freedAtFlush) return 0;
     return first + Math.ceil((last - first + 1) * (1 - retainBytes / usedBytes));
   }

@@ -40,7 +40,6 @@ export interface Counters {
   blocksAccepted: number;
   blocksEmitted: number;
   equivocations: number;
-  refused: number;
   readonly decided: Record<Decision['decision'], number>;
 }
 
@@ -53,7 +52,6 @@ export class Reporter {
     blocksAccepted: 0,
     blocksEmitted: 0,
     equivocations: 0,
-    refused: 0,
     decided: { APPROVED: 0, REJECTED: 0, CONFLICT: 0, EXPIRED: 0 },
   };
   readonly #hub: EventHub;
@@ -121,9 +119,6 @@ export class Reporter {
       case 'equivocation':
         this.counters.equivocations++;
         return this.#evidence(event.first.ref, event.second.ref);
-      case 'refused':
-        this.counters.refused++;
-        return;
       case 'alarm':
         return this.alarm(event.fatal, event.code, event.message, event.data);
       case 'epoch':
@@ -131,6 +126,7 @@ export class Reporter {
       case 'certified':
       case 'closing':
       case 'lapsed':
+      case 'refused':
       case 'synced':
       case 'roundsWanted':
         return;

@@ -34,10 +34,6 @@ export class Decisions {
     this.#onFailed = onFailed;
   }
 
-  get certifiedIndex(): number {
-    return this.#certifiedIndex;
-  }
-
   /** Call it when a commit was executed and handed to the store. */
   executed(index: number, decisions: DecisionList): void {
     this.#tell(index, decisions);

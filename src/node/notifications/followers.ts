@@ -80,7 +80,7 @@ export class Followers {
       this.#waiting[place] = undefined;
     }
     if (index > 0) for (const follower of notices.keys()) this.#uncertified.set(follower, index);
-    return Array.from(notices, ([follower, mine]) => ({ follower, index, decisions: decisions.pick(mine) }));
+    return Array.from(notices, ([follower, mine]) => ({ follower, decisions: decisions.pick(mine) }));
   }
 
   /** Notifies `follower` of the certificate of a decision that it learnt in another way. */
@@ -99,6 +99,5 @@ export class Followers {
 /** The notification of one follower about one commit. */
 export interface Notice {
   readonly follower: Follower;
-  readonly index: number;
   readonly decisions: DecisionList;
 }

@@ -161,7 +161,6 @@ export class Session {
   receive(frame: Buffer): void {
     const record = this.#opener.open(frame);
     if (record === undefined) return this.#counters.reject('bad-record');
-    this.#counters.recordsIn++;
     this.lastReceivedMs = this.#clock.monotonicMs();
     this.pingedMs = undefined;
     if (!this.#confirmed) {

@@ -14,7 +14,7 @@ import { OrderedMap } from './ordered-map.ts';
 
 const RECORD_PATH = 'simulated/signed-record';
 const NO_STATS = {
-  log: { segments: 0, segmentBytes: 0, durableSequence: 0, bufferedBytes: 0, writtenBytes: 0, syncs: 0 },
+  log: { segments: 0, segmentBytes: 0, durableSequence: 0, writtenBytes: 0, syncs: 0 },
   usedBytes: 0,
   overlayOperations: 0,
   overlayBytes: 0,
