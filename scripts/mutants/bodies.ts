@@ -74,14 +74,14 @@ export const BODY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'every restart begins with the oldest block again',
-    file: 'store/rewrite.ts',
-    from: 'database.get(NEXT_KEY) ?? ',
+    file: 'store/store.ts',
+    from: 'this.#database.get(REWRITTEN_KEY) ?? ',
     to: '',
     tests: ['node/history/bodies.system'],
   },
   {
     name: 'a block without records keeps the deleted bodies of its neighbours on the disk',
-    file: 'store/rewrite.ts',
+    file: 'store/store.ts',
     from: 'operations.push({ key, value: rewrite(block) });',
     to: 'const rewritten = rewrite(block);\n    if (rewritten !== block) operations.push({ key, value: rewritten });',
     tests: ['store/blocks-in-log'],

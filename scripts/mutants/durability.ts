@@ -124,7 +124,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'the blocks of a segment are not counted over restarts',
     file: 'store/database.ts',
-    from: 'this.#blocks = lmdb.segmentCounts();',
+    from: 'this.#blocks = readSegmentCounts(lmdb);',
     to: 'this.#blocks = new Map();',
     tests: ['store/blocks-in-log'],
   },

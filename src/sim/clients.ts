@@ -83,10 +83,10 @@ export class Clients {
     this.#nonce += 1;
     const account = random.below(this.#world.accounts.length);
     const bytes = await this.#transfer(account, this.#nonce, 1);
-    this.#send(first, bytes);
-    if (random.chance(settings.clients.repeats)) this.#send(second, bytes);
+    this.submit(first, bytes);
+    if (random.chance(settings.clients.repeats)) this.submit(second, bytes);
     if (random.chance(settings.clients.doubleSpends)) {
-      this.#send(second, await this.#transfer(account, this.#nonce, 2));
+      this.submit(second, await this.#transfer(account, this.#nonce, 2));
     }
   }
 
@@ -97,16 +97,11 @@ export class Clients {
     const salt = Uint8Array.from({ length: SALT_BYTES }, () => random.below(256));
     const { kernels, genesis } = this.#world;
     const proposal = recordProposal(kernels, record, salt, this.#expiryMs(), genesis.application.decide);
-    this.#send(validator, encodeProposal(proposal));
+    this.submit(validator, encodeProposal(proposal));
   }
 
   submitUpgrade(validator: SimValidator, upgrade: Upgrade): void {
-    this.#send(validator, upgradeProposal(upgrade, this.#expiryMs()));
-  }
-
-  /** Submits an encoded proposal that somebody else has made. */
-  submit(validator: SimValidator, bytes: Uint8Array): void {
-    this.#send(validator, bytes);
+    this.submit(validator, upgradeProposal(upgrade, this.#expiryMs()));
   }
 
   /** Call it when a validator is up again. Its clients ask again, and no decision that they were told may have changed. */
@@ -151,7 +146,7 @@ export class Clients {
     return Math.floor(clock.nowMs + streams.clients.between(...settings.clients.expiryMs));
   }
 
-  #send(validator: SimValidator, bytes: Uint8Array): void {
+  submit(validator: SimValidator, bytes: Uint8Array): void {
     const { node, life } = validator;
     if (!node) return;
     const { id, proposal } = identifyProposal(this.#world.kernels, bytes);

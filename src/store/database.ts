@@ -17,6 +17,7 @@ import {
   writtenOf,
 } from './operation.ts';
 import { encodePlace, isKeptInLog } from './place.ts';
+import { readSegmentCounts } from './segment-counts.ts';
 import { IndexedBytes, SegmentReads } from './segment-reads.ts';
 
 /** How long an operation waits for others before it goes to LMDB. Every batch costs LMDB two syncs, which delay those of the log. */
@@ -111,7 +112,7 @@ export class Database {
     this.#segments = segments;
     this.#view = new MergedView(new IndexedBytes(lmdb, segments), this.#latest);
     this.#flushed = readFlushed(lmdb);
-    this.#blocks = lmdb.segmentCounts();
+    this.#blocks = readSegmentCounts(lmdb);
   }
 
   /**

@@ -6,7 +6,6 @@ import { checkBeforeOpen, GuardedReads, noteNoDamage } from './lmdb-check.ts';
 import { type LmdbRoot, openLmdb } from './lmdb-open.ts';
 import type { WorkerAnswer, WorkerRequest, WorkerVerdict } from './lmdb-worker.ts';
 import { encodeOperations, type WrittenOperation } from './operation.ts';
-import { readSegmentCounts } from './segment-counts.ts';
 
 const WORKER = new URL(import.meta.url.endsWith('.ts') ? './lmdb-worker.ts' : './lmdb-worker.js', import.meta.url);
 
@@ -90,11 +89,6 @@ export class LmdbMap {
   get usedBytes(): number {
     const { pageSize, treeBranchPageCount, treeLeafPageCount, overflowPages } = this.#root.getStats() as PageCounts;
     return pageSize * (treeBranchPageCount + treeLeafPageCount + overflowPages);
-  }
-
-  /** The number of blocks in each segment of the log, for segments with blocks. */
-  segmentCounts(): Map<number, number> {
-    return readSegmentCounts(this);
   }
 
   /**

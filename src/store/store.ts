@@ -18,7 +18,6 @@ import { OwnerTable } from './owners.ts';
 import { type AcknowledgedBatch, decodeProposals, encodeProposals } from './proposals.ts';
 import { type HistoryStart, Pruning } from './prune.ts';
 import { RecentBlocks } from './recent-blocks.ts';
-import { rewriteBlocks } from './rewrite.ts';
 import { decodeSignedRecord, encodeSignedRecord } from './signed-record.ts';
 
 /** The state of a block, stored behind its slot. An unsigned block is completed when the same block is added with its signature. */
@@ -28,6 +27,8 @@ const MAX_KEY_NAME_BYTES = 200;
 const CHUNK_BYTES = LEAVES_PER_CHUNK * LEAF_BYTES;
 /** The start of the history since the last installed snapshot: commit, epoch and round, each a u64. */
 const INSTALLED_KEY = keys.metaKey('installed');
+/** Holds the key of the first block that was not rewritten yet. */
+const REWRITTEN_KEY = keys.metaKey('rewritten');
 export const LAST_SIGNED_KEY = keys.metaKey('lastSigned');
 
 export interface BlockEntry {
@@ -316,7 +317,22 @@ export class Store {
     rewrite: (block: Uint8Array) => Uint8Array,
     maxBytes: number,
   ): boolean {
-    return rewriteBlocks(this.#database, end, rewrite, maxBytes);
+    const from = this.#database.get(REWRITTEN_KEY) ?? keys.tableStart(keys.BLOCK);
+    const to = keys.blockKey(keys.encodeSlot({ ...end, round: end.round + 1, author: 0 }), new Uint8Array(0));
+    const operations: Operation[] = [];
+    let last: Buffer | undefined;
+    let left = maxBytes;
+    for (const [key, block] of this.#database.range(from, to)) {
+      // Blocks that stay as they are get a new place too. Otherwise their segments would stay, and with them the old bytes of other blocks.
+      operations.push({ key, value: rewrite(block) });
+      last = key;
+      left -= block.length;
+      if (left <= 0) break;
+    }
+    if (last === undefined) return false;
+    // The position is written together with the changes, so that a restart continues there.
+    this.#database.write([...operations, { key: REWRITTEN_KEY, value: Buffer.concat([last, Buffer.of(0)]) }]);
+    return left <= 0;
   }
 
   /** A small named value, such as the chain id. Names are at most 200 bytes. */

@@ -6,10 +6,6 @@ import { FairQueue } from '../../fair-queue.ts';
  */
 const MAX_IN_FLIGHT = 3;
 
-interface Waiting {
-  readonly start: () => void;
-}
-
 /**
  * A queue for work on the thread pool. Blocks come first, because this node's next block waits for them; then come the proposals in them.
  * Owners take turns.
@@ -18,7 +14,7 @@ interface Waiting {
  * proposals.
  */
 export class WorkQueue {
-  readonly #waiting = { blocks: new FairQueue<Waiting>(), proposals: new FairQueue<Waiting>() };
+  readonly #waiting = { blocks: new FairQueue<() => void>(), proposals: new FairQueue<() => void>() };
   #inFlight = 0;
 
   /** Number of tasks that run or wait. */
@@ -34,7 +30,7 @@ export class WorkQueue {
     if (this.#inFlight < MAX_IN_FLIGHT) return this.#start(work);
     this.#waiting[lane].charge(owner, 1);
     return new Promise((resolve, reject) => {
-      this.#waiting[lane].push(owner, { start: () => void this.#start(work).then(resolve, reject) });
+      this.#waiting[lane].push(owner, () => void this.#start(work).then(resolve, reject));
     });
   }
 
@@ -44,7 +40,7 @@ export class WorkQueue {
       return await work();
     } finally {
       this.#inFlight--;
-      (this.#waiting.blocks.shift() ?? this.#waiting.proposals.shift())?.start();
+      (this.#waiting.blocks.shift() ?? this.#waiting.proposals.shift())?.();
     }
   }
 }
