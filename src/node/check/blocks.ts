@@ -1,5 +1,5 @@
 import { equalBytes } from '../../bytes.ts';
-import { decodeOldBlock } from '../../protocol/blocks/block.ts';
+import { decodeOldBlock, HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import { isStripped } from '../../protocol/blocks/stripped-block.ts';
 import type { SignedBlock } from '../../protocol/types.ts';
 import * as keys from '../../store/keys.ts';
@@ -68,7 +68,7 @@ async function checkSignature(checked: CheckedStore, { header, ref, signature }:
     return findings.add('BLOCK_EPOCH', `${what}: the committee of its epoch is not in the store`);
   const author = committee.validators[ref.author];
   if (author === undefined) return findings.add('BLOCK_AUTHOR', `${what}: there is no such validator`);
-  const valid = await checked.signature(author.publicKey, ref.digest, signature);
+  const valid = await checked.verify(author.publicKey, ref.digest, HEADER_CONTEXT, signature);
   findings.require(valid, 'BLOCK_SIGNATURE', () => `${what}: its signature does not verify`);
 }
 

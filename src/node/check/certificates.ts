@@ -26,7 +26,7 @@ export async function committeesOf(parts: Parts, genesis: Genesis): Promise<Comm
     const what = () => `The closing certificate of epoch ${epoch}`;
     const next = await findings.attemptLater('EPOCH_LINK', what, async () => {
       const link = epochs.link(epoch);
-      return link && verifyEpochLink(kernels, committees[epoch]!, link, signatureOf(parts));
+      return link && verifyEpochLink(kernels, committees[epoch]!, link, parts.verify);
     });
     if (next === undefined) return committees;
     committees.push(next);
@@ -53,15 +53,10 @@ async function checkOne(checked: CheckedStore, index: number, bytes: Uint8Array)
   const certificate = decodeCertificate(bytes);
   const committee = committees[certificate.commits[0]?.epoch ?? 0];
   if (committee === undefined) throw new PqError('CERTIFICATE_EPOCH', 'the committee of its epoch is not in the store');
-  const certified = await verifyCertificate(kernels, committee, certificate, signatureOf(checked));
+  const certified = await verifyCertificate(kernels, committee, certificate, checked.verify);
   const value = disk.bytes.get(keys.commitKey(index));
   const commit = value && decodeCommit(value.subarray(24, 24 + keys.readU64(value, 16)));
   // A removed commit cannot be compared with its certificate.
   const isSame = commit === undefined || equalBytes(commitDigest(kernels, commit), certified.digest);
   if (certified.index !== index || !isSame) throw new PqError('CERTIFICATE_OTHER', 'it is of another commit');
-}
-
-function signatureOf({ signature }: Parts) {
-  return (publicKey: Uint8Array, digest: Uint8Array, _: Uint8Array, bytes: Uint8Array) =>
-    signature(publicKey, digest, bytes);
 }
