@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { PqError } from '../errors.ts';
-import { draftOf, isDraft, replaceFile, syncFolder } from './replace-file.ts';
+import { draftOf, isDraft, replaceFile, syncFolder, withFile } from './replace-file.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 /** A running validator may write a file while it is copied. */
@@ -85,7 +85,7 @@ export async function makeFolder<Result>(
     const result = await fill(draft);
     const names = filesIn(draft).sort((a, b) => Number(a === lastFile) - Number(b === lastFile));
     const folders = new Set(names.flatMap((name) => name.split('/').map((_, i, all) => join(...all.slice(0, i)))));
-    for (const name of names) syncFile(join(draft, name));
+    for (const name of names) withFile(fs.openSync(join(draft, name), 'r+'), fs.fsyncSync);
     if (exists) {
       for (const name of folders) fs.mkdirSync(join(folder, name), { recursive: true, mode: 0o700 });
       for (const name of names) fs.renameSync(join(draft, name), join(folder, name));
@@ -121,14 +121,5 @@ export function removeDrafts(folder: string, isLeftover: (draft: string) => bool
   } catch (error) {
     // The leftover of another user must not stop a start or a backup.
     if (!/^E(?:ACCES|PERM|ROFS|NOENT)$/.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
-  }
-}
-
-function syncFile(path: string): void {
-  const file = fs.openSync(path, 'r+');
-  try {
-    fs.fsyncSync(file);
-  } finally {
-    fs.closeSync(file);
   }
 }

@@ -124,7 +124,7 @@ function writeAll(file: number, pieces: Pieces): void {
   for (const piece of pieces) fs.writeFileSync(file, piece);
 }
 
-function withFile(file: number, use: (file: number) => void): void {
+export function withFile(file: number, use: (file: number) => void): void {
   try {
     use(file);
   } finally {

@@ -1,8 +1,8 @@
 /** The checks of the store and the archive that need no lock. `pq store check` reads all of both, and verifies their signatures too. */
 import { existsSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { homePaths } from '../disk/home-layout.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { type Depth, newestOf, pathsIn } from '../member/stored/damage.ts';
 import { Findings } from '../node/check/findings.ts';
@@ -12,7 +12,7 @@ import { checkPages, holdPages } from '../store/lmdb-check.ts';
 import type { LmdbPages } from '../store/lmdb-pages.ts';
 import { readLog, SEGMENT_NAME } from '../store/log-reader.ts';
 import { readSegmentCounts } from '../store/segment-counts.ts';
-import { segmentName } from '../store/segment-pool.ts';
+import { lostBlocks } from '../store/segment-reads.ts';
 import { SnapshotFiles } from '../store/snapshot-files.ts';
 import { readGenesis } from './home.ts';
 
@@ -40,8 +40,7 @@ function checkLog(folder: string, index: LmdbPages | undefined, depth: Depth): s
   const lastSequences = new Map(segments.map(({ number, lastSequence }) => [number, lastSequence]));
   for (const number of index ? readSegmentCounts(index).keys() : []) {
     if ((lastSequences.get(number) ?? -1) >= (number === flushed.segment ? flushed.sequence : 0)) continue;
-    const path = join(folder, segmentName(number));
-    throw new PqError('STORE_CORRUPT', `The log has lost blocks in ${path}: ${DAMAGED_STORE_ADVICE}`, { path });
+    throw lostBlocks(folder, number);
   }
   // A crash can cut off only the last write, which the index does not have yet.
   return broken

@@ -47,8 +47,7 @@ export class Operators {
       Math.max(...members.map(({ index }) => this.#invariants.certifiedAt(index)));
     if (certified(lost.map(([old]) => old)) > certified(survivors)) counters.lostCertificates += 1;
     this.#invariants.recovered(plan.committee.epoch, lastOrderedIndex(plan));
-    const placeOf = ({ index }: SimValidator): number =>
-      plan.committee.validators.findIndex(({ publicKey }) => equalBytes(publicKey, seats[index]!.publicKey));
+    const placeOf = (each: SimValidator): number => this.#authorOf(plan.committee, each);
     for (const signer of [...survivors.toSorted((a, b) => placeOf(a) - placeOf(b)), ...lost.map(([old]) => old)]) {
       const home = homes[survivors.indexOf(signer)];
       if (home === undefined && signedStake(plan) >= plan.committee.quorum) break;

@@ -4,6 +4,8 @@
  * Ids are hashes. In a tree with an entry for each id, every new decision would change another page, and a page has 4096 bytes. So the
  * decisions of a batch become one sorted list, which is merged with older lists of a similar length.
  */
+
+import { concatBytes } from '../bytes.ts';
 import * as keys from './keys.ts';
 import { idAt, LEAF_BYTES, LEAVES_PER_CHUNK } from './leaves.ts';
 import { nameOf, type SortedReads } from './merged-view.ts';
@@ -122,12 +124,7 @@ function entriesOf({ key, value }: WrittenOperation): Uint8Array {
 
 /** Entries in the order of a list, without those of commits before `firstCommit`. */
 function sort(parts: readonly Uint8Array[], firstCommit: number): Uint8Array {
-  const all = new Uint8Array(countOf(parts) * ENTRY_BYTES);
-  let end = 0;
-  for (const part of parts) {
-    all.set(part, end);
-    end += part.length;
-  }
+  const all = concatBytes(...parts);
   const view = viewOf(all);
   const order = new Float64Array(all.length / ENTRY_BYTES);
   let kept = 0;

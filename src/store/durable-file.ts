@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { syncFolderAsync } from '../disk/replace-file.ts';
+import { syncFolderAsync, withFile } from '../disk/replace-file.ts';
 import { PqError } from '../errors.ts';
 
 /**
@@ -17,13 +17,7 @@ const CREATE_CHUNK_BYTES = 256 * 1024;
 
 const openFile = promisify(fs.open);
 const closeFile = promisify(fs.close);
-const writeFile = promisify(fs.write) as (
-  fd: number,
-  bytes: Uint8Array,
-  offset: number,
-  length: number,
-  position: number,
-) => Promise<{ bytesWritten: number }>;
+const writeFile = promisify(fs.write);
 const fdatasync = promisify(fs.fdatasync);
 const fsync = promisify(fs.fsync);
 
@@ -177,13 +171,10 @@ export function rewriteFile(path: string, length: number): void {
 
 function changeFile(path: string, what: string, change: (fd: number) => void): void {
   try {
-    const fd = fs.openSync(path, 'r+');
-    try {
+    withFile(fs.openSync(path, 'r+'), (fd) => {
       change(fd);
       fs.fsyncSync(fd);
-    } finally {
-      fs.closeSync(fd);
-    }
+    });
   } catch (cause) {
     throw storageError(cause, path, what);
   }

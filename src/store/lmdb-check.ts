@@ -3,9 +3,9 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { replaceFile } from '../disk/replace-file.ts';
-import type { LmdbEntry } from './lmdb-map.ts';
 import { type LmdbRoot, openLmdb } from './lmdb-open.ts';
 import { LmdbPages } from './lmdb-pages.ts';
+import type { Entry } from './merged-view.ts';
 
 /** A larger file is checked while it is in use, so that a start stays quick. */
 const CHECK_FIRST_BYTES = 64 * 1024 * 1024;
@@ -64,7 +64,7 @@ export class GuardedReads {
     return this.#root.get(key);
   }
 
-  *getRange(range: Parameters<LmdbRoot['getRange']>[0] & { readonly start: Uint8Array }): Generator<LmdbEntry> {
+  *getRange(range: Parameters<LmdbRoot['getRange']>[0] & { readonly start: Uint8Array }): Generator<Entry> {
     this.#check(range.start);
     for (const entry of this.#root.getRange(range)) {
       yield entry;

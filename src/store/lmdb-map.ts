@@ -5,14 +5,10 @@ import { storageError } from './durable-file.ts';
 import { checkBeforeOpen, GuardedReads, noteNoDamage } from './lmdb-check.ts';
 import { type LmdbRoot, openLmdb } from './lmdb-open.ts';
 import type { WorkerAnswer, WorkerRequest, WorkerVerdict } from './lmdb-worker.ts';
+import type { Entry } from './merged-view.ts';
 import { encodeOperations, type WrittenOperation } from './operation.ts';
 
 const WORKER = new URL(import.meta.url.endsWith('.ts') ? './lmdb-worker.ts' : './lmdb-worker.js', import.meta.url);
-
-export interface LmdbEntry {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
 
 /** A part of what lmdb-js answers. Its types leave it open. */
 interface PageCounts {
@@ -76,12 +72,12 @@ export class LmdbMap {
   }
 
   /** Entries with from ≤ key < to, from the lowest up. */
-  upwards(from: Uint8Array, to: Uint8Array): Iterable<LmdbEntry> {
+  upwards(from: Uint8Array, to: Uint8Array): Iterable<Entry> {
     return this.#reads.getRange({ start: from, end: to });
   }
 
   /** Entries with key < before, from the highest down to `from`. */
-  downwards(before: Uint8Array, from: Uint8Array): Iterable<LmdbEntry> {
+  downwards(before: Uint8Array, from: Uint8Array): Iterable<Entry> {
     return this.#reads.getRange({ start: before, end: from, reverse: true, exclusiveStart: true });
   }
 

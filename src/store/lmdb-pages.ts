@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { PqError } from '../errors.ts';
 import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { CHECKSUM_KEY, checksumAt, checksumOf } from './lmdb-checksum.ts';
-import type { LmdbEntry } from './lmdb-map.ts';
+import type { Entry } from './merged-view.ts';
 
 const [PAGE_HEAD, NODE_HEAD, LARGE_BYTES] = [24, 8, 24];
 const TYPE = { branch: 1, leaf: 2, overflow: 4, header: 8 } as const;
@@ -101,7 +101,7 @@ export class LmdbPages {
   }
 
   /** Entries with from ≤ key < to, from the lowest up. */
-  *upwards(from: Uint8Array, to: Uint8Array): Generator<LmdbEntry> {
+  *upwards(from: Uint8Array, to: Uint8Array): Generator<Entry> {
     for (const entry of this.#entries(from, 1)) {
       if (Buffer.compare(entry.key, to) >= 0) return;
       if (Buffer.compare(entry.key, from) >= 0) yield entry;
@@ -109,7 +109,7 @@ export class LmdbPages {
   }
 
   /** Entries with from < key < before, from the highest down. */
-  *downwards(before: Uint8Array, from: Uint8Array): Generator<LmdbEntry> {
+  *downwards(before: Uint8Array, from: Uint8Array): Generator<Entry> {
     for (const entry of this.#entries(before, -1)) {
       if (Buffer.compare(entry.key, from) <= 0) return;
       if (Buffer.compare(entry.key, before) < 0) yield entry;
@@ -175,7 +175,7 @@ export class LmdbPages {
     return { number, height, low: tree === HEADER.main ? NO_KEY : undefined };
   }
 
-  *#entries(from: Uint8Array, step: number): Generator<LmdbEntry> {
+  *#entries(from: Uint8Array, step: number): Generator<Entry> {
     for (const page of this.#leaves(this.#root(HEADER.main), from, step)) {
       for (let i = search(page, from); i >= 0 && i < countOf(page); i += step)
         yield { key: Buffer.from(keyOf(page, i)), value: Buffer.from(this.#value(page, nodeOf(page, i))) };

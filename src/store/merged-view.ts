@@ -7,7 +7,7 @@ const NO_VALUE = new Uint8Array(0);
 
 export type Key = Uint8Array;
 
-interface Entry {
+export interface Entry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }

@@ -1,4 +1,5 @@
 import type { Slot } from './keys.ts';
+import { nameOf } from './merged-view.ts';
 
 /** Rounds whose blocks are remembered. Older blocks are searched in the index. */
 const MAX_ROUNDS = 256;
@@ -38,9 +39,4 @@ export class RecentBlocks {
 /** Rounds start again in every epoch. */
 function roundOf({ epoch, round }: Slot): number {
   return epoch * ROUNDS_PER_EPOCH + round;
-}
-
-function nameOf(digest: Uint8Array): string {
-  // The buffer of a small array is outside of the heap, and is made only when somebody asks for it. A copy is faster.
-  return Buffer.from(digest).toString('latin1');
 }

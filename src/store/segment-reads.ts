@@ -27,7 +27,7 @@ export class SegmentReads {
     let at = 0;
     for (const { segment, position, length } of ranges) {
       const done = this.#readInto(bytes.subarray(at, at + length), segment, position);
-      if (done < length) throw lost(this.directory, segment);
+      if (done < length) throw lostBlocks(this.directory, segment);
       at += length;
     }
     return bytes;
@@ -48,7 +48,7 @@ export class SegmentReads {
     try {
       return fs.readSync(this.#fd(segment), target, 0, target.length, position);
     } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw lost(this.directory, segment);
+      if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw lostBlocks(this.directory, segment);
       throw storageError(cause, join(this.directory, segmentName(segment)), 'read');
     }
   }
@@ -62,7 +62,7 @@ export class SegmentReads {
   }
 }
 
-function lost(directory: string, segment: number): PqError {
+export function lostBlocks(directory: string, segment: number): PqError {
   const path = join(directory, segmentName(segment));
   const message = `The log has lost blocks in ${path}: ${DAMAGED_STORE_ADVICE}`;
   return new PqError('STORE_CORRUPT', message, { path });

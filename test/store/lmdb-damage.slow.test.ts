@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { checkLmdb, holdPages } from '../../src/store/lmdb-check.ts';
 import { checksumOf, encodeChecksum } from '../../src/store/lmdb-checksum.ts';
-import { type LmdbEntry, LmdbMap } from '../../src/store/lmdb-map.ts';
+import { LmdbMap } from '../../src/store/lmdb-map.ts';
 import { openLmdb } from '../../src/store/lmdb-open.ts';
+import type { Entry } from '../../src/store/merged-view.ts';
 import { addNoise, NOISES } from '../support/noise.ts';
 import { type Random, seeded } from '../support/random.ts';
 import { temporaryDirectory } from './temporary.ts';
@@ -13,7 +14,7 @@ vi.setConfig({ testTimeout: 120_000 });
 const [FIRST, LAST] = [Buffer.of(100), Buffer.of(101)];
 const CORRUPT = { code: 'STORE_CORRUPT' };
 const keyOf = (random: Random) => Buffer.of(100, random.below(4), random.below(256));
-const textOf = (entries: Iterable<LmdbEntry>) =>
+const textOf = (entries: Iterable<Entry>) =>
   Buffer.concat([...entries].flatMap(({ key, value }) => [key, value])).toString('latin1');
 
 function batchOf(random: Random) {

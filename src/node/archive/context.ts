@@ -1,14 +1,12 @@
-import type { Kernels } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
-import type { PooledKinds } from '../../protocol/types.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
 import type { Certificates } from '../history/certificates.ts';
 import type { Log } from '../log.ts';
 import type { Archive } from './archive.ts';
-import { UNKNOWN_PROPOSER } from './archived-decision.ts';
+import { type DecisionSources, UNKNOWN_PROPOSER } from './archived-decision.ts';
 import type { Jobs } from './jobs.ts';
 import type { KeptCertificates } from './kept-certificates.ts';
 import type { Range } from './ranges.ts';
@@ -19,8 +17,7 @@ import { type Cursor, cursorIn, type Segment } from './segment.ts';
 const STEP_ROWS = 2048;
 
 /** The parts that the archive's jobs share. */
-export interface ArchiveContext {
-  readonly kernels: Kernels;
+export interface ArchiveContext extends DecisionSources {
   readonly clock: Clock;
   readonly log: Log;
   readonly disk: ArchiveDisk;
@@ -33,11 +30,6 @@ export interface ArchiveContext {
   readonly segmentCommits: number;
   /** Undefined for an epoch that this node has not reached. */
   readonly committeeOf: (epoch: number) => Committee | undefined;
-  readonly pooledKinds: PooledKinds;
-  /** The bodies of records that were decided up to this commit time are deleted. */
-  readonly bodiesUpToMs: () => number;
-  /** This node deletes its own bodies up to this time. It is earlier while the node's clock is behind commit time. */
-  readonly erasesUpToMs: () => number;
 }
 
 /** The segment that has an executed commit. In the newest epoch, it may still end earlier than this says. */

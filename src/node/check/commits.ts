@@ -1,5 +1,4 @@
 import { concatBytes, equalBytes } from '../../bytes.ts';
-import { decodeRef } from '../../protocol/blocks/block.ts';
 import {
   blocksRootOf,
   commitDigest,
@@ -7,10 +6,10 @@ import {
   decodeCommit,
   splitLeaves,
 } from '../../protocol/blocks/commit.ts';
-import { REF_BYTES } from '../../protocol/blocks/header.ts';
 import type { Commit } from '../../protocol/types.ts';
 import * as keys from '../../store/keys.ts';
 import { idAt, LEAVES_PER_CHUNK } from '../../store/leaves.ts';
+import { refsOf } from '../history/history-server.ts';
 import { type CheckedStore, entriesOf } from './checked-store.ts';
 
 /** leaderRound u64 ‖ decisions u64 ‖ length of the commit u64. */
@@ -108,9 +107,7 @@ class CommitWalk {
 
   #checkBlocks({ index, blocksRoot }: Commit, bytes: Buffer): void {
     const { kernels, disk, findings } = this.#checked;
-    const refs = Array.from({ length: Math.ceil(bytes.length / REF_BYTES) }, (_, i) =>
-      decodeRef(bytes.subarray(i * REF_BYTES, (i + 1) * REF_BYTES)),
-    );
+    const refs = refsOf({ refs: bytes });
     const isSame = equalBytes(blocksRootOf(kernels, refs), blocksRoot);
     findings.require(isSame, 'COMMIT_BLOCKS', () => `The blocks of commit ${index} are not those that it names`);
     for (const { digest } of refs) {

@@ -4,6 +4,7 @@ import type { SignedRecord } from '../../protocol/types.ts';
 import type { OrderedBytes } from '../../store/database.ts';
 import { type DecisionPlace, placesOf } from '../../store/decision-index.ts';
 import { blockKey, SLOT_BYTES, slotKey } from '../../store/keys.ts';
+import { nameOf } from '../../store/merged-view.ts';
 import type { Operation } from '../../store/operation.ts';
 import { decodeSignedRecord, firstSignedRecord, SignedRecordFile, signedRecordIn } from '../../store/signed-record.ts';
 import { LAST_SIGNED_KEY, Store } from '../../store/store.ts';
@@ -283,8 +284,4 @@ export class SimDisk {
     });
     return done.promise;
   }
-}
-
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }
