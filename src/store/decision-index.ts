@@ -6,6 +6,7 @@
  */
 
 import { concatBytes } from '../bytes.ts';
+import { bisect } from './bisect.ts';
 import * as keys from './keys.ts';
 import { idAt, LEAF_BYTES, LEAVES_PER_CHUNK } from './leaves.ts';
 import { nameOf, type SortedReads } from './merged-view.ts';
@@ -195,13 +196,8 @@ export function* indexedPlaces(reads: Pick<SortedReads, 'get'>, id: Uint8Array, 
 function* placesIn(bucket: Uint8Array, id: Uint8Array): Generator<DecisionPlace> {
   const [view, wanted] = [viewOf(bucket), viewOf(id)];
   const wordAt = (i: number) => view.getUint32(i * ENTRY_BYTES);
-  let [low, high] = [0, bucket.length / ENTRY_BYTES];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (wordAt(middle) > wanted.getUint32(0)) high = middle;
-    else low = middle + 1;
-  }
-  for (let i = low - 1; i >= 0 && wordAt(i) === wanted.getUint32(0); i--) {
+  const end = bisect(bucket.length / ENTRY_BYTES, (i) => wordAt(i) <= wanted.getUint32(0));
+  for (let i = end - 1; i >= 0 && wordAt(i) === wanted.getUint32(0); i--) {
     const at = i * ENTRY_BYTES;
     if (view.getUint32(at + 4) !== wanted.getUint32(4)) continue;
     yield { commitIndex: keys.readU64(bucket, at + 8), position: view.getUint32(at + 16) };

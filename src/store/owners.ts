@@ -12,6 +12,7 @@
  * So a commit costs a few writes at the ends of sorted ranges, however many decisions it has. Earlier releases ignore the table.
  */
 import { PqError } from '../errors.ts';
+import { bisect } from './bisect.ts';
 import type { OrderedBytes } from './database.ts';
 import { ownersKey as keyOf, readU64, u64 } from './keys.ts';
 import { LapsedTable } from './lapsed.ts';
@@ -117,12 +118,7 @@ export class OwnerTable {
   /** The owners of a decision, in the order in which they were added. */
   ownersAt(commit: number, position: number, id: Uint8Array): string[] {
     const entries = this.#entriesOf(commit);
-    let [low, high] = [0, entries.length / ENTRY_BYTES];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (entries.readUInt32BE(middle * ENTRY_BYTES) < position) low = middle + 1;
-      else high = middle;
-    }
+    const low = bisect(entries.length / ENTRY_BYTES, (i) => entries.readUInt32BE(i * ENTRY_BYTES) < position);
     const owners: string[] = [];
     for (let at = low * ENTRY_BYTES; at < entries.length && entries.readUInt32BE(at) === position; at += ENTRY_BYTES) {
       // After the recovery of a network, another decision may have this place.

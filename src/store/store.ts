@@ -9,6 +9,7 @@
 
 import { PqError } from '../errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';
+import { bisect } from './bisect.ts';
 import { Database, type DatabaseOptions, type DatabaseStats, type OrderedBytes } from './database.ts';
 import { FORMAT, FORMAT_KEY, migrate, requireFormat } from './format.ts';
 import * as keys from './keys.ts';
@@ -418,11 +419,5 @@ function slotOf({ epoch = 0, round, author }: BlockEntry): keys.Slot {
 
 /** The length of the shortest head of `after` without which it ends like `before`. Both have the same length. */
 function differingBytes(before: Uint8Array, after: Uint8Array): number {
-  let [low, high] = [0, after.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (Buffer.compare(before.subarray(middle), after.subarray(middle)) === 0) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return bisect(after.length, (at) => Buffer.compare(before.subarray(at), after.subarray(at)) !== 0);
 }

@@ -1,6 +1,7 @@
 import { BoundedMap } from '../../bounded-map.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
+import { bisect } from '../../store/bisect.ts';
 import { type Footer, readFooter, searchFooter } from './footer.ts';
 import type { Range } from './ranges.ts';
 import { salvageFooter } from './salvage.ts';
@@ -65,13 +66,7 @@ export class Catalog {
 
   /** The number of parts that pass the test. They must all come before those that fail it. */
   countWhile(test: (part: Part) => boolean): number {
-    let [low, high] = [0, this.#parts.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (test(this.#parts[middle]!)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(this.#parts.length, (i) => test(this.#parts[i]!));
   }
 
   /** The parts that have commits of a range. */

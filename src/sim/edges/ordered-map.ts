@@ -1,3 +1,5 @@
+import { bisect } from '../../store/bisect.ts';
+
 /** A map from byte strings (as latin1 text) to bytes that can be walked in order. Sorts when it is walked, not when it grows. */
 export class OrderedMap {
   readonly #values = new Map<string, Uint8Array>();
@@ -34,7 +36,7 @@ export class OrderedMap {
   /** The first entry with low ≤ key < high (or low < key, if `after`). */
   first(low: string, high: string, after = false): [key: string, value: Uint8Array] | undefined {
     const keys = this.#order();
-    for (let at = this.#indexOf(keys, low); at < keys.length; at++) {
+    for (let at = bisect(keys.length, (i) => keys[i]! < low); at < keys.length; at++) {
       const key = keys[at] as string;
       if (key >= high) return undefined;
       const value = this.#values.get(key);
@@ -46,7 +48,7 @@ export class OrderedMap {
   /** The last entry with low ≤ key < high. */
   last(low: string, high: string): [key: string, value: Uint8Array] | undefined {
     const keys = this.#order();
-    for (let at = this.#indexOf(keys, high) - 1; at >= 0; at--) {
+    for (let at = bisect(keys.length, (i) => keys[i]! < high) - 1; at >= 0; at--) {
       const key = keys[at] as string;
       if (key < low) return undefined;
       const value = this.#values.get(key);
@@ -60,16 +62,5 @@ export class OrderedMap {
     this.#keys = [...this.#values.keys()].sort();
     this.#isOrdered = true;
     return this.#keys;
-  }
-
-  /** Position of the first key ≥ `key`. */
-  #indexOf(keys: readonly string[], key: string): number {
-    let [low, high] = [0, keys.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((keys[middle] as string) < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
