@@ -4,11 +4,12 @@ import { MASK_FIELD } from '../app/masked-format.ts';
 import { copyFile } from '../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { PqError } from '../errors.ts';
 import { isJsonObject } from '../json.ts';
 import { changedText, type MaskDoubt, type MaskDoubts } from '../member/masks/feature.ts';
 import type { HomePart } from '../member/stored/part.ts';
 import { type KindUse, kindUsesIn } from '../node/archive/plain-kinds.ts';
+import { orUndefined } from '../node/or-undefined.ts';
 import type { Mask, Mode } from '../records/mask.ts';
 import type { Schemas } from '../records/schema.ts';
 import { findPrevious, jsonIn, previousHomesOf } from './hand-over/previous-home.ts';
@@ -148,12 +149,7 @@ function notesOf(home: string): MaskNotes | undefined {
 
 /** An earlier release may have made this home for new keys. The hand-over reports a damaged list. */
 function previousFoldersOf(home: string): string[] {
-  try {
-    return previousHomesOf(home).flatMap((previous) => findPrevious(home, previous));
-  } catch (error) {
-    if (isPqError(error)) return [];
-    throw error;
-  }
+  return orUndefined(() => previousHomesOf(home).flatMap((previous) => findPrevious(home, previous))) ?? [];
 }
 
 /** A copy lacks the records that show a plain kind. So it needs notes even if this release has never started in `from`. */

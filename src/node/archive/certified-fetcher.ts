@@ -1,10 +1,10 @@
 import { equalBytes } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
 import { commitDigest, DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { decodeEntry, writeEntry } from '../../protocol/proofs/archive-entry.ts';
 import { decodeCertificate, type VerifySignature, verifyCertificate } from '../../protocol/proofs/certificate.ts';
 import type { Certificate, Commit, PeerNumber } from '../../protocol/types.ts';
+import { orUndefined } from '../or-undefined.ts';
 import { proposalWith, UNKNOWN_PROPOSER } from './archived-decision.ts';
 import type { ArchiveContext } from './context.ts';
 import type { Row } from './messages.ts';
@@ -96,11 +96,8 @@ export class CertifiedFetcher {
   }
 
   #proposalOf({ entry, body }: Row, validators: number) {
-    try {
-      return body && proposalWith(this.#context.kernels, decodeEntry(entry, validators), body)?.proposal;
-    } catch (error) {
-      if (isPqError(error)) return undefined;
-      throw error;
-    }
+    return (
+      body && orUndefined(() => proposalWith(this.#context.kernels, decodeEntry(entry, validators), body))?.proposal
+    );
   }
 }

@@ -1,6 +1,6 @@
 import { toHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { orUndefined } from '../or-undefined.ts';
 import type { ApprovedKeys } from './approved-keys.ts';
 import type { ArchiveContext } from './context.ts';
 import { APPROVED_KEY_BYTES } from './indexes.ts';
@@ -100,12 +100,7 @@ export class KeyFetcher {
   }
 
   #knows(keyHash: Uint8Array): boolean {
-    try {
-      return this.#keys.winner(keyHash) !== undefined;
-    } catch (error) {
-      if (isPqError(error, 'ARCHIVE_DAMAGED')) return false;
-      throw error;
-    }
+    return orUndefined(() => this.#keys.winner(keyHash), 'ARCHIVE_DAMAGED') !== undefined;
   }
 
   /** The keys that at least one honest peer has sent, once these include every key that all honest peers have. */

@@ -1,6 +1,6 @@
-import { isPqError } from '../../errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
+import { orUndefined } from '../or-undefined.ts';
 import type { PeerChannel } from '../peer-channel.ts';
 import type { Jobs } from './jobs.ts';
 import { ARCHIVE_FEATURE, encodeRequest, type Request } from './messages.ts';
@@ -92,12 +92,7 @@ export class ArchivePeers {
     const bytes = await this.#jobs.until(
       this.#parts.channel.request(peer, ARCHIVE_FEATURE, encodeRequest(request), limitMs),
     );
-    try {
-      return bytes && decode(bytes);
-    } catch (error) {
-      if (isPqError(error)) return undefined;
-      throw error;
-    }
+    return bytes && orUndefined(() => decode(bytes));
   }
 
   /**

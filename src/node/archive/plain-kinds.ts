@@ -1,7 +1,7 @@
 /** Finds the kinds named `masked.…` under which an earlier release has decided plain records. */
 import { isMaskedKind, MASK_FIELD } from '../../app/masked-format.ts';
-import { isPqError } from '../../errors.ts';
 import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
+import { orUndefined } from '../or-undefined.ts';
 import { isErased, type Segment } from './segment.ts';
 import { StoredArchive } from './stored-archive.ts';
 
@@ -15,9 +15,10 @@ const BOX = new RegExp(`"${MASK_FIELD}":"[A-Za-z0-9+/]{43}=`);
 /** Only approved records count, because any member can send a plain one. One masked record among them settles its kind. */
 export function kindUsesIn(directory: string): Map<string, KindUse> {
   const found = new Map<string, KindUse[]>();
-  const archive = unlessDamaged(() => StoredArchive.open(directory));
+  // The node reports and mends damage itself. A kind that is missed here is refused, so nothing leaks.
+  const archive = orUndefined(() => StoredArchive.open(directory));
   try {
-    for (const file of archive?.files.toReversed() ?? []) unlessDamaged(() => addUses(file.open(), found));
+    for (const file of archive?.files.toReversed() ?? []) orUndefined(() => addUses(file.open(), found));
   } finally {
     archive?.disk.close();
   }
@@ -42,14 +43,4 @@ function addUses(segment: Segment, found: Map<string, KindUse[]>): void {
 function useOfBody(body: Uint8Array | undefined): KindUse {
   if (body === undefined || isErased(body)) return 'deleted';
   return BOX.test(Buffer.from(body).toString('latin1')) ? 'masked' : 'plain';
-}
-
-/** The node reports and mends the damage itself. A kind that is missed here is refused, so nothing leaks. */
-function unlessDamaged<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (isPqError(error)) return undefined;
-    throw error;
-  }
 }

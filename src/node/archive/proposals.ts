@@ -1,4 +1,3 @@
-import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { decodeOldBlock, digestKey, peekBlock } from '../../protocol/blocks/block.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
@@ -7,6 +6,7 @@ import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { TokenBucket } from '../../qzmq/token-bucket.ts';
 import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
+import { orUndefined } from '../or-undefined.ts';
 import type { ArchivedDecision } from './archived-decision.ts';
 import type { DecidedRows } from './commit-rows.ts';
 import type { ArchiveReader } from './reader.ts';
@@ -38,14 +38,9 @@ export class ArchivedProposals {
 
   /** The decided proposal that a member's label refers to; undefined if this node cannot read it now. */
   labelled(archive: Pick<ArchiveReader, 'byId'>, id: Uint8Array, member: number): IdentifiedProposal | undefined {
-    try {
-      const decision = archive.byId(id);
-      const proposal = decision && this.of(decision, member);
-      return proposal === 'busy' || proposal?.proposal.deletedBytes !== undefined ? undefined : proposal;
-    } catch (error) {
-      if (isPqError(error, 'ARCHIVE_DAMAGED')) return undefined;
-      throw error;
-    }
+    const decision = orUndefined(() => archive.byId(id), 'ARCHIVE_DAMAGED');
+    const proposal = decision && orUndefined(() => this.of(decision, member), 'ARCHIVE_DAMAGED');
+    return proposal === 'busy' || proposal?.proposal.deletedBytes !== undefined ? undefined : proposal;
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Reads every file of the archive again and again, so that damage is found while peers still have the data. */
-import { isPqError } from '../../errors.ts';
 import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
+import { orUndefined } from '../or-undefined.ts';
 import { lacksBody } from './archived-decision.ts';
 import type { Part } from './catalog.ts';
 import type { ArchiveContext } from './context.ts';
@@ -109,11 +109,7 @@ export class Scrubber {
     this.#seals.of(part);
     // A file whose damaged rows were given up may have no root, and cannot be written again.
     if (archive.wanted.deleted.overlaps(part)) return;
-    try {
-      archive.catalog.open(part).checkEnd(kernels);
-    } catch (error) {
-      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
-    }
+    orUndefined(() => archive.catalog.open(part).checkEnd(kernels), 'ARCHIVE_DAMAGED');
   }
 
   async *#certificates(commit: number): AsyncGenerator<number> {

@@ -1,4 +1,4 @@
-import { isPqError } from '../../errors.ts';
+import { orUndefined } from '../../node/or-undefined.ts';
 import { bitlistOf, buildBlock, HEADER_CONTEXT, refKey, signBlock } from '../../protocol/blocks/block.ts';
 import { Payload } from '../../protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
@@ -123,7 +123,8 @@ export class Liar {
 
   /** The correct answers to a request, from all blocks and commits that anybody holds. Empty for other messages. */
   answersTo(message: Uint8Array): Message[] {
-    const request = decoded(message);
+    // A part of a long message cannot be decoded. No request is long.
+    const request = orUndefined(() => decodeMessage(message));
     switch (request?.kind) {
       case 'fetchBlocks':
         return request.refs.flatMap((ref) => replyWith(this.#blocks.get(refKey(ref)) ?? this.#view.find(ref)));
@@ -235,16 +236,6 @@ export class Liar {
 /** True if a block has a parent of this author and round. */
 export function linksAuthor({ header }: Block, author: number, round: number): boolean {
   return header.parents.some((parent) => parent.author === author && parent.round === round);
-}
-
-/** Undefined for a part of a long message. No request is long. */
-function decoded(bytes: Uint8Array): Message | undefined {
-  try {
-    return decodeMessage(bytes);
-  } catch (error) {
-    if (!isPqError(error)) throw error;
-    return undefined;
-  }
 }
 
 function replyWith(block: Block | undefined): Message[] {

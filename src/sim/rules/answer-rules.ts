@@ -4,8 +4,8 @@ import { RECEIPT } from '../../app/application.ts';
 import { type JsonRecord, recordKey, recordText } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import type { Outcome } from '../../client/outcome.ts';
-import { isPqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
+import { orUndefined } from '../../node/or-undefined.ts';
 import type { NodeService } from '../../service/service.ts';
 import type { SimWorld } from '../world.ts';
 import type { Invariants } from './invariants.ts';
@@ -113,12 +113,7 @@ export class AnswerRules {
     const isSame = (held: JsonRecord | undefined): boolean =>
       held !== undefined && recordText(held) === recordText(record);
     const decisions = service.archive.byKey(recordKey(this.#world.kernels, record.kind, record.key));
-    try {
-      return decisions.filter((decision) => isSame(decision.record())).toArray();
-    } catch (error) {
-      if (isPqError(error, 'ARCHIVE_DAMAGED')) return [];
-      throw error;
-    }
+    return orUndefined(() => decisions.filter((each) => isSame(each.record())).toArray(), 'ARCHIVE_DAMAGED') ?? [];
   }
 
   #fail(code: string, { record, validator }: Call, said: Outcome | string | undefined): void {
