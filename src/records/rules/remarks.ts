@@ -4,21 +4,21 @@
  */
 import type { ListType } from './entry-list.ts';
 
-/** These count also in quotes and in a table's cell. `Store # 5` and `Store #T-5` have none. */
-export const CLEAR_REMARK = /\s(?:#|\/\/)\s+(?!\d+$)\S|\((?<=^[A-Z]{2}\d\d[A-Z\d ]{11,40}\()/g;
+/** These count also in quotes and in a table's cell. `Store # 5` and `ACME (UK)` have none. */
+const CLEAR_REMARK = /\s(?:#(?!\s*\d+$)|\/\/|(?:[([]|- )\p{Ll})|(?<=\d)(?:\s+#|\s*\()/gu;
 
 const AFTER_NAME = [
-  /\s[^\p{L}\p{N}&+'‘’(\s]|[[#:;–—]|\/\/|-\s/u,
+  /\s[^\p{L}\p{N}&+'‘’(\s]|[[#:;–—、]|,(?=\p{Lo})|\/\/|-\s/u,
   // Brackets, unless the name goes on after them.
   /\((?![^)]*\) \p{Lu})/u,
   // A comma, unless a given name follows.
-  /,(?! (?:\p{L}{3}|\p{L}[\p{Ll}\p{Lo}]))(?<=[\s\p{Lo}].*)/u,
+  /,(?! (?:\p{L}{3}|\p{L}[\p{Ll}\p{Lo}]))(?<=\s.*)/u,
   // A date, or last words in small letters.
   /\s(?=\d+\W\w+\W\d|\p{Ll}(?<=\p{Lu}.*)\P{Lu}*$)/u,
 ];
 const IN_PLAIN_LINE: Partial<Record<ListType, RegExp>> = {
-  urls: /[,;|]/g,
-  ids: /(?!#\d+$)[^\p{L}\p{M}\p{N}_.@+/:-]+|\/\/|:(?=\p{L})/gu,
+  urls: /[,;|(]/g,
+  ids: /(?!#\d+$)[^\p{L}\p{M}\p{N}_.@+/:-]+|\/\/|--|:(?=\p{L})/gu,
   names: new RegExp(AFTER_NAME.map(({ source }) => source).join('|'), 'gu'),
 };
 /** Card numbers and IBANs are printed in such groups. */

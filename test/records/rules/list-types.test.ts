@@ -234,15 +234,16 @@ const REMARKS = [
   '// why',
   '（盗難）',
   '，盗難',
+  '、盗難',
   ' 3 May 2024',
   ' deceased',
 ];
 
 test.each([
-  ['ids', 'T-11', 't11', [...REMARKS, '|stolen', ' Jane Doe', ' STOLEN', ' # 4711', ' 2024', ':why', '—why']],
+  ['ids', 'T-11', 't11', [...REMARKS, '|stolen', ' Jane Doe', ' STOLEN', ' # 4711', ' 2024', ':why', '--why', '—why']],
   ['ids', 'T11', 't-11', REMARKS],
   ['names', 'Jane Doe', 'DOE, Jane', [...REMARKS, ', US', ', 1 Jan 1970', ': fraud']],
-  ['urls', 'https://a.example/pay', 'https://A.example/./pay', [';spam', '|spam']],
+  ['urls', 'https://a.example/pay', 'https://A.example/./pay', [';spam', '|spam', '（盗難）']],
 ])('a list of %s stops %s before a remark', async (holds, entry, respelt, remarks) => {
   for (const remark of remarks) {
     const { list } = await open(`link\n${entry}${remark}`, { holds });
@@ -262,6 +263,14 @@ test.each([
 ])('an exact list with %j stops the id', async (content) => {
   const { list } = await open(content, { holds: 'ids', match: 'exact' });
   expect(list.has('T-11')).toBe(RESPELT);
+});
+
+test.each([
+  ...[' (Lost)', ' #stolen', ' # 2024'].map((remark) => ['ids', 'T-11', remark]),
+  ...[' (deceased)', ' - fraud', ' # Fraud'].map((remark) => ['names', 'Jane Doe', remark]),
+])('a table of %s stops %s before "%s" in its cell', async (holds, entry, remark) => {
+  const { list } = await open(`link,since\n${entry}${remark},2024`, { holds });
+  expect(list.has(entry)).toBe(RESPELT);
 });
 
 test('a remark leaves an exact list exact, and does not weaken another line', async () => {
