@@ -17,7 +17,8 @@ const AFTER_NAME = [
   /\s(?=\d+\W\w+\W\d|\p{Ll}(?<=\p{Lu}.*)\P{Lu}*$)/u,
 ];
 const IN_PLAIN_LINE: Partial<Record<ListType, RegExp>> = {
-  urls: /[,;|(]/g,
+  // Before the path, such a sign belongs to the user name, with which a link may imitate another host.
+  urls: /[,;|(](?<!^\w+:\/*[^/]*)/g,
   ids: /(?!#\d+$)[^\p{L}\p{M}\p{N}_.@+/:-]+|\/\/|--|:(?=\p{L})/gu,
   names: new RegExp(AFTER_NAME.map(({ source }) => source).join('|'), 'gu'),
 };

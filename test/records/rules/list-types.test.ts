@@ -273,6 +273,11 @@ test.each([
   expect(list.has(entry)).toBe(RESPELT);
 });
 
+test('a wide slash gives no sure match for a URL that is also listed with a remark', async () => {
+  const { list } = await open('https://a.example/@b.example\nhttps://a.example/@b.example;ours', { holds: 'urls' });
+  expect(list.has('https://a.example／@b.example')).toBe(RESPELT);
+});
+
 test('a remark leaves an exact list exact, and does not weaken another line', async () => {
   const { list } = await open('T-11 # stolen\nT-12 # stolen\nT-12', { holds: 'ids', match: 'exact' });
   expect(list.has('T-11')).toBe(RESPELT);
@@ -286,6 +291,7 @@ test.each([
   ['ids', 'link,since\nShop North,2020', 'Shop'],
   ['ids', '4111 1111 1111', '4111'],
   ['names', 'VISION (HONG KONG) TRADING', 'Vision'],
+  ['urls', 'https://good.example;@bad.example/', 'https://good.example/'],
   ['names', 'Müller + Sohn', 'Müller'],
   ['names', 'Jan Peter van Dijk', 'Jan Peter'],
   ['names', 'GARCIA LOPEZ, Juan', 'Garcia Lopez'],
