@@ -1,6 +1,7 @@
 /** The first index below `length` for which `isBefore` is false, or else `length`. It must be false for all later indexes too. */
 export function bisect(length: number, isBefore: (index: number) => boolean): number {
-  let [low, high] = [0, length];
+  let low = 0;
+  let high = length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(middle)) low = middle + 1;
