@@ -12,6 +12,8 @@ import { loadKernels } from './kernels/load.ts';
 import { encodeProposal } from './protocol/blocks/proposal.ts';
 import { committeeOf } from './protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from './protocol/committee/genesis.ts';
+import { statedRecordBytes } from './protocol/committee/record-limit.ts';
+import { DEFAULT_RECORD_BYTES } from './protocol/constants.ts';
 
 export type { Json, JsonObject, JsonRecord } from './app/record-format.ts';
 export { Client, type ClientLink, type ClientOptions, type LinkHandlers } from './client/client.ts';
@@ -80,7 +82,8 @@ export function encodeRecord(
   genesis?: Pick<Genesis, 'application'>,
 ): Uint8Array {
   kernels ??= loadKernels();
+  const maxBytes = genesis === undefined ? DEFAULT_RECORD_BYTES : statedRecordBytes(genesis);
   return encodeProposal(
-    recordProposal(kernels, record, randomBytes(SALT_BYTES), expiryMs, genesis?.application.decide),
+    recordProposal(kernels, record, randomBytes(SALT_BYTES), expiryMs, genesis?.application.decide, maxBytes),
   );
 }

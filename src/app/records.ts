@@ -196,7 +196,7 @@ export class Records implements Application {
  * `{"keepBodiesMs": 2592000000}`. Undefined for `{}`, which means for ever. Throws `APP_STATE_INVALID`.
  */
 export function keepBodiesMsOf(appState: unknown): number | undefined {
-  const { keepBodiesMs, ...rest } = Object(appState) as { readonly keepBodiesMs?: unknown };
+  const { keepBodiesMs, maxRecordBytes: _, ...rest } = Object(appState) as Readonly<Record<string, unknown>>;
   const [min, max] = KEEP_BODIES_MS;
   const isObject = typeof appState === 'object' && appState !== null && !Array.isArray(appState);
   if (isObject && Object.keys(rest).length === 0) {

@@ -417,7 +417,8 @@ class EpochConsensus implements Consensus {
     this.#previous = commit.epoch === epoch ? this.committee : null;
     const { index, timestampMs } = commit;
     const origin = { index, digest: commitDigest(kernels, commit), timestampMs };
-    this.#install(committeeAfter(kernels, commit, members, origin), this.#engine.nextToken, null);
+    const before = { ...this.committee, epoch: commit.epoch };
+    this.#install(committeeAfter(kernels, before, members, origin), this.#engine.nextToken, null);
   }
 
   #install(committee: Committee, firstToken: number, certificate: Certificate | null): void {

@@ -11,6 +11,7 @@ import {
   type Parameters,
   parseGenesis,
 } from '../protocol/committee/genesis.ts';
+import { withRecordBytes } from '../protocol/committee/record-limit.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 import { PROTOCOL_VERSION } from '../protocol/version.ts';
 
@@ -51,6 +52,8 @@ export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> &
     readonly parameters?: Partial<Parameters>;
     /** Consensus rules 3 answer sooner, and allow at most 12 validators. Default: 2. */
     readonly consensus?: 2 | 3;
+    /** The most bytes of one record's JSON, up to 1 000 000. It can never be changed. Default: 8 176. */
+    readonly maxRecordBytes?: number;
     /** Models of `SimpleModel.untrained`, which the members learn together. Default: none. */
     readonly sharedModels?: readonly UntrainedModel[];
   };
@@ -59,10 +62,11 @@ export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> &
  * The genesis document of a new network that decides on records, and deletes their bodies after 30 days. All its validators must use the
  * same document: write it down as JSON, and compare the chain ids. Throws `GENESIS_…`.
  */
-export function createGenesis({ validators, parameters, consensus, sharedModels, ...rest }: GenesisDetails): Genesis {
+export function createGenesis(details: GenesisDetails): Genesis {
+  const { validators, parameters, consensus, sharedModels, maxRecordBytes, ...rest } = details;
   const { application = { name: 'modules', state: { records: DEFAULT_RECORDS } } } = rest;
   const leadersPerRound = consensus === 3 ? ALL_LEAD : Math.min(validators.length, MAX_LEADERS_PER_ROUND);
-  const genesis = parseGenesis({
+  const parsed = parseGenesis({
     version: PROTOCOL_VERSION,
     timeMs: Date.now(),
     validators,
@@ -70,6 +74,7 @@ export function createGenesis({ validators, parameters, consensus, sharedModels,
     ...rest,
     application: sharedModels === undefined ? application : withSharedModels(application, sharedModels),
   });
+  const genesis = withRecordBytes(parsed, maxRecordBytes);
   if (consensus === undefined) return genesis;
   requireRules(consensus);
   if ((genesis.parameters.leadersPerRound === ALL_LEAD) === (consensus === 3)) return genesis;

@@ -19,10 +19,18 @@ export const MAX_EPOCH_LINKS = 1 << 16;
 
 // Proposals
 
-/** One encoded proposal. */
+/** One encoded proposal that is no large record. */
 export const MAX_PROPOSAL_BYTES = 16 * 1024;
 export const MAX_SENDER_BYTES = 64;
+/** Only a record may have a longer body, and only if genesis says so. It is then called large. */
 export const MAX_BODY_BYTES = 8 * 1024;
+/** The salt at the beginning of a record's body. Because of it, the hash of a deleted body does not reveal the record. */
+export const SALT_BYTES = 16;
+/** The canonical text of a record, unless genesis states another limit; and the highest limit that it can state. */
+export const DEFAULT_RECORD_BYTES = MAX_BODY_BYTES - SALT_BYTES;
+export const MAX_RECORD_BYTES = 1_000_000;
+/** Decoders know no network, so they take a record's body up to this length. */
+export const MAX_RECORD_BODY_BYTES = SALT_BYTES + MAX_RECORD_BYTES;
 export const MAX_PROPOSAL_SIGNATURE_BYTES = 5 * 1024;
 /**
  * The kind of records. Nodes delete the bodies of old records, and a node that takes over history without them must come to the same state.

@@ -9,10 +9,11 @@ import {
   type KeyObject,
 } from 'node:crypto';
 import { MASK_FIELD, type Plain, PSEUDONYM, withoutBox } from '../app/masked-format.ts';
-import { type Json, type JsonRecord, MAX_RECORD_BYTES, recordText } from '../app/record-format.ts';
+import { type Json, type JsonRecord, recordText } from '../app/record-format.ts';
 import { BoundedMap } from '../bounded-map.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { isJsonObject, parseJson } from '../json.ts';
+import { MAX_BODY_BYTES, MAX_RECORD_BYTES } from '../protocol/constants.ts';
 import { namedValue } from '../protocol/named-value.ts';
 import { Column } from './column.ts';
 import { looseForm } from './loose-form.ts';
@@ -183,7 +184,8 @@ export class Mask {
     const cipher = createCipheriv('aes-256-gcm', this.#mac('box', digest), NONCE).setAAD(Buffer.from(outerText));
     const box = Buffer.concat([cipher.update(padded), cipher.final(), cipher.getAuthTag()]);
     const record = { ...outer, data: { ...outer.data, [MASK_FIELD]: digest + box.toString('base64') } };
-    this.#recent.set(checkedText(record), text);
+    const masked = checkedText(record);
+    if (masked.length <= MAX_BODY_BYTES) this.#recent.set(masked, text);
     return { record, salt };
   }
 
@@ -258,7 +260,7 @@ function checkedText(record: JsonRecord): string {
     return recordText(record);
   } catch (error) {
     if (!isPqError(error, 'RECORD_BIG')) throw error;
-    const message = `A masked record has at most ${MAX_RECORD_BYTES} bytes, so about 5.8 KB of hidden data fit: keep the rest elsewhere and put its hash here.`;
+    const message = `A masked record has at most ${MAX_RECORD_BYTES} bytes, and hidden data grow by a third: keep the rest elsewhere and put its hash here.`;
     throw new PqError(error.code, message, error.data);
   }
 }

@@ -21,6 +21,7 @@ import { initHome } from '../home/home.ts';
 import { DEFAULT_RECORDS, withConsensus } from '../home/new-genesis.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import { withRecordBytes } from '../protocol/committee/record-limit.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import type { MaskFields } from '../records/mask.ts';
 import type { ProposalData } from '../records/proposals.ts';
@@ -62,6 +63,8 @@ export interface TestNetworkOptions {
   readonly decide?: DecisionRules;
   /** The voting window in milliseconds. The `timeoutPhase` of the agents may be half of it at most. Default: 2000. */
   readonly openMs?: number;
+  /** The most bytes of one record's JSON, up to 1 000 000. Default: 8 176. */
+  readonly maxRecordBytes?: number;
   /** The setting `review` of every validator, such as `{ loan: { within: '1h' } }`. The start waits until the reviews have begun. */
   readonly review?: SettingOptions['review'];
   /** The settings `rules` and `lists` of every validator. The default judge then leaves a kind to its rules, if one of them approves. */
@@ -96,7 +99,7 @@ export class TestNetwork implements Decisions {
     this.#options = options;
     const specs = options.sharedModels && sharedSpecsOf(options.sharedModels);
     const devnet = withConsensus(devnetGenesis(options.validators ?? 4, specs), options.consensus);
-    const genesis = withKeptDays(withOpenMs(devnet, options.openMs), keptDays);
+    const genesis = withRecordBytes(withKeptDays(withOpenMs(devnet, options.openMs), keptDays), options.maxRecordBytes);
     const { decide } = options;
     this.genesis = parseGenesis({ ...genesis, application: { ...genesis.application, ...(decide && { decide }) } });
     this.#nodes = this.genesis.validators.map(() => null);

@@ -30,7 +30,7 @@ function releasedText({ kind, key, data }: JsonRecord): string {
   if (typeof data !== 'object' || data === null || Array.isArray(data)) throw new Error('data');
   const named = key === undefined ? '' : `"key":${JSON.stringify(key)},`;
   const text = `{"data":${releasedValue(data, 0)},${named}"kind":${JSON.stringify(kind)}}`;
-  if (utf8(text).length > 8192 - 16) throw new Error('big');
+  if (utf8(text).length > 1_000_000) throw new Error('big');
   return text;
 }
 
@@ -102,7 +102,7 @@ test('records and damaged records are read as release 0.1.0-b reads them, and ge
   );
 });
 
-test('the edges of numbers, names, characters, depth and size are read as release 0.1.0-b reads them', () => {
+test('the edges of numbers, names, characters, depth and size are read as the plain reader reads them', () => {
   const numbers = `0 -0 00 01 - 1. .1 1.0 1.10 0.1 0.10 -0.1 0.000001 0.0000001 1e-7 1e-07 1E-7 1e2 1e+21 1e21 0e0 1e 1.5e-7 999999999999999
     9007199254740991 9007199254740992 -9007199254740992 0.30000000000000004 0.30000000000000005 1.0000000000000001 5e-324 1e-400`;
   const nested = (levels: number) => `${'['.repeat(levels)}${']'.repeat(levels)}`;
@@ -113,6 +113,8 @@ test('the edges of numbers, names, characters, depth and size are read as releas
     nested(16),
     long(8176),
     long(8177),
+    long(1_000_000),
+    long(1_000_001),
     '"\\u000a"',
     '"\\/"',
     '[1,]',

@@ -71,7 +71,7 @@ test('a record that nobody could judge is refused with a code', () => {
     ['RECORD_KIND', undefined],
     ['RECORD_VALUE', { kind: 'loan', data: { a: '\ud800' } }],
     ['RECORD_DEPTH', { kind: 'loan', data: nested(16) }],
-    ['RECORD_BIG', { kind: 'loan', data: { a: 'x'.repeat(8192) } }],
+    ['RECORD_BIG', { kind: 'loan', data: { a: 'x'.repeat(1_000_000) } }],
   ];
   for (const [code, record] of cases) expect(codeOf(() => recordText(record as JsonRecord))).toBe(code);
   expect(codeOf(() => recordText({ kind: 'loan', data: nested(15) }))).toBeUndefined();

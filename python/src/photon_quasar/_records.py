@@ -16,7 +16,7 @@ Json = dict[str, Any]
 MAX_NUMBER = 2**53 - 1
 MAX_DEPTH = 16
 # The node checks the exact limit. This one keeps a large record from failing the other records of its call.
-MAX_SENT_BYTES = 16_000
+MAX_SENT_BYTES = 2_000_000
 GAP = object()
 SORTED_JSON = json.JSONEncoder(ensure_ascii=False, allow_nan=False, sort_keys=True, separators=(",", ":"))
 # Python differs from RFC 8785 in whole floats, exponents, long integers, and the order of names beyond U+FFFF.

@@ -14,6 +14,8 @@ export interface LLMModelConfig extends Endpoint {
   readonly kind?: string;
   /** Maximum number of concurrent calls, 1 … 64; default 4. */
   readonly calls?: number;
+  /** It abstains on a record whose JSON is longer; default 8 000. The server's context must hold so many characters. */
+  readonly maxCharacters?: number;
   /** The calibration that {@link LLMModel.calibrate} fits. */
   readonly calibration?: Calibration;
   readonly thresholds?: Thresholds;
@@ -23,7 +25,7 @@ export interface LLMModelConfig extends Endpoint {
 export const DEFAULT_CALLS = 4;
 const FIELDS: readonly string[] = [
   ...['type', 'url', 'model', 'question', 'kind', 'calls', 'keyVariable', 'keyHeader', 'body', 'answer'],
-  ...['calibration', 'thresholds', 'metrics', 'answeredBy'],
+  ...['calibration', 'thresholds', 'metrics', 'answeredBy', 'maxCharacters'],
 ];
 /** Whoever wrote a model's file chose the endpoint, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_LLM_KEY\w*$/;
@@ -44,6 +46,8 @@ export function checkConfig(config: LLMModelConfig): void {
     refuse('question', 'a question that "yes" answers if a record should be rejected');
   if (!Number.isInteger(calls) || calls < 1 || calls > MAX_LLM_CALLS)
     refuse('calls', `a number of 1 to ${MAX_LLM_CALLS}`);
+  if (config.maxCharacters !== undefined && !(Number.isInteger(config.maxCharacters) && config.maxCharacters > 0))
+    refuse('maxCharacters', 'a whole number above 0');
   if (keyVariable !== undefined && !KEY_VARIABLE.test(String(keyVariable)))
     refuse('keyVariable', 'the name of an environment variable that begins with PQ_LLM_KEY');
   if (keyHeader !== undefined && (typeof keyHeader !== 'string' || !HEADER_NAME.test(keyHeader)))

@@ -45,7 +45,7 @@ export class LLMModel implements Model {
   readonly name: string;
   readonly kind: string;
   readonly thresholds: Thresholds | undefined;
-  readonly #reader = new FieldReader([RECORD_FIELD], tooLong);
+  readonly #reader = new FieldReader([RECORD_FIELD], (row) => tooLong(row, this.#config.maxCharacters));
   readonly #calls: CallQueue;
   readonly #server = new ServerWatch((signal) => this.#probe(signal));
   /** The record that each task asks about. */
@@ -95,11 +95,21 @@ export class LLMModel implements Model {
 
   /** Hash of the configuration without the address, because the same model may run elsewhere. */
   get sha256(): string {
-    const { model, question, kind, calibration, body, answer, answeredBy } = this.#config;
+    const { model, question, kind, calibration, body, answer, answeredBy, maxCharacters } = this.#config;
     const form = body === undefined && answer === undefined ? [] : [body, answer];
     const names = answeredBy === undefined ? [] : [answeredBy];
     return createHash('sha256')
-      .update(JSON.stringify([model, question, kind, calibration, ...form, ...names]))
+      .update(
+        JSON.stringify([
+          model,
+          question,
+          kind,
+          calibration,
+          ...form,
+          ...names,
+          ...(maxCharacters ? [maxCharacters] : []),
+        ]),
+      )
       .digest('hex');
   }
 
@@ -200,7 +210,8 @@ export class LLMModel implements Model {
       return Number.isFinite(output) ? [{ odds: logit(output), label: Number(reject) }] : [];
     });
     const unanswered = labelled.length - known.length;
-    const cause = this.#failure ?? `reads no record of more than ${MAX_RECORD_CHARACTERS} characters`;
+    const cause =
+      this.#failure ?? `reads no record of more than ${this.#config.maxCharacters ?? MAX_RECORD_CHARACTERS} characters`;
     const reason = unanswered === 0 ? null : `The model ${cause}.`;
     const rejected = known.filter(({ label }) => label === 1).length;
     if (Math.min(rejected, known.length - rejected) < MIN_LABELLED) {
@@ -227,10 +238,11 @@ export class LLMModel implements Model {
     score: (rows: readonly Row[]) => Promise<Float64Array | null>,
   ): Promise<Float64Array | null> {
     return this.#reader.score(items, async (rows) => {
-      const short = rows.filter((row) => tooLong(row) === null);
+      const fits = (row: Row): boolean => tooLong(row, this.#config.maxCharacters) === null;
+      const short = rows.filter(fits);
       const scores = (short.length === 0 ? new Float64Array(0) : await score(short))?.values();
       if (scores === undefined) return null;
-      return Float64Array.from(rows, (row) => (tooLong(row) === null ? scores.next().value! : Number.NaN));
+      return Float64Array.from(rows, (row) => (fits(row) ? scores.next().value! : Number.NaN));
     });
   }
 
@@ -285,9 +297,9 @@ function missedText({ failure, busy }: Outcome<number>, { limitMs }: Budget): st
   return busy === undefined ? 'did not answer every record in time' : `is busy: ${errorText(busy).replace(/\.$/, '')}`;
 }
 
-function tooLong([record]: Row): Unread | null {
-  if ((record as string).length <= MAX_RECORD_CHARACTERS) return null;
-  return { ...RECORD_FIELD, problem: `has more than ${MAX_RECORD_CHARACTERS} characters` };
+function tooLong([record]: Row, limit = MAX_RECORD_CHARACTERS): Unread | null {
+  if ((record as string).length <= limit) return null;
+  return { ...RECORD_FIELD, problem: `has more than ${limit} characters` };
 }
 
 function plattOf(known: readonly { readonly odds: number; readonly label: number }[]): { a: number; b: number } {

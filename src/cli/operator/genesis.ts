@@ -12,6 +12,7 @@ import { parseModelFile } from '../../member/learning/learned-model.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { recordBytesOf, withRecordBytes } from '../../protocol/committee/record-limit.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { duration, orAll } from '../../validator/setting-values.ts';
 import { CONSENSUS_OPTION, type ConsensusRules, defaultRules } from '../consensus-option.ts';
@@ -20,6 +21,7 @@ import { readText } from '../files.ts';
 import { POOLED_OPTION, withPooled } from '../kind-options.ts';
 import { readGenesis } from '../network.ts';
 import { collect, integer } from '../options.ts';
+import { RECORD_BYTES_OPTION } from '../record-bytes-option.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
 import { printThresholds } from '../ui/budgets.ts';
 import { table } from '../ui/table.ts';
@@ -35,6 +37,7 @@ interface CreateOptions {
   readonly consensus?: ConsensusRules;
   readonly leaders?: number;
   readonly openMs?: number;
+  readonly maxRecordBytes?: number;
   readonly sharedModel: readonly string[];
   readonly pooled: readonly string[];
   readonly keepRecords?: number | 'all';
@@ -57,6 +60,7 @@ export function addGenesisCommand(program: Command): void {
       integer('leaders', 1, MAX_LEADERS_PER_ROUND),
     )
     .option(...OPEN_MS_OPTION)
+    .option(...RECORD_BYTES_OPTION)
     .option(...POOLED_OPTION)
     .option(
       '--keep-records <time>',
@@ -99,7 +103,10 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   const records = keepRecords === 'all' ? {} : { keepBodiesMs: keepRecords };
   const application = { name: 'modules', state: { records, ...learning } } as const;
   const created = createGenesis({ chainName: chain, validators, parameters, application });
-  const genesis = withPooled(withConsensus(created, consensus), options.pooled);
+  const genesis = withPooled(
+    withConsensus(withRecordBytes(created, options.maxRecordBytes), consensus),
+    options.pooled,
+  );
   if (existsSync(out))
     throw new UsageError('FILE_EXISTS', `${out} exists: choose another name with --out.`, { file: out });
   replaceJsonFile(out, genesis);
@@ -141,6 +148,7 @@ interface Summary {
   readonly consensus: ConsensusRules;
   /** The voting window, milliseconds. */
   readonly openMs: number;
+  readonly maxRecordBytes: number;
   /** Names of the models that the members train together. */
   readonly sharedModels: readonly string[];
   /** Kinds that are decided by pooled score. */
@@ -148,7 +156,8 @@ interface Summary {
 }
 
 function summaryOf(genesis: Genesis): Summary {
-  const { chainId, total, faulty, quorum, rules } = committeeOf(loadKernels(), genesis);
+  const committee = committeeOf(loadKernels(), genesis);
+  const { chainId, total, faulty, quorum, rules } = committee;
   const { learning } = genesis.application.state as { readonly learning?: unknown };
   return {
     chainId: toHex(chainId),
@@ -159,6 +168,7 @@ function summaryOf(genesis: Genesis): Summary {
     faulty,
     consensus: rules,
     openMs: genesis.parameters.openMs,
+    maxRecordBytes: recordBytesOf(committee),
     sharedModels: learning === undefined ? [] : parseSpecs(learning).map(({ name }) => name),
     pooledKinds: Object.entries(genesis.application.decide ?? {}).flatMap(([kind, rule]) =>
       rule === 'pooled' ? [kind] : [],
@@ -177,6 +187,7 @@ function show(genesis: Genesis): void {
     faulty,
     consensus,
     openMs,
+    maxRecordBytes,
     sharedModels,
     pooledKinds,
   } = summaryOf(genesis);
@@ -192,6 +203,7 @@ function show(genesis: Genesis): void {
   if (sharedModels.length > 0) terminal.line(`The members train together: ${sharedModels.join(', ')}`);
   if (pooledKinds.length > 0) terminal.line(`Decided by pooled score: ${pooledKinds.join(', ')}`);
   terminal.line(`It begins with consensus rules ${consensus}.`);
+  terminal.line(`A record may have ${maxRecordBytes} bytes. Only a new network can allow more (--max-record-bytes).`);
   terminal.line(`The voting window is ${openMs} ms, so timeoutPhase may be ${longestTimeoutPhase(openMs)} ms at most.`);
   const all = validators.length === 1 ? 'One validator tolerates' : `${validators.length} validators tolerate`;
   terminal.line(`${all} ${tolerated}. Decisions need ${quorum} of ${total} stake.`);

@@ -5,6 +5,7 @@ import { isMaskedKind } from '../../app/masked-format.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';
 import { isPqError } from '../../errors.ts';
+import { DEFAULT_RECORD_BYTES } from '../../protocol/constants.ts';
 import { ProblemSummary, quoted, type RowProblem } from '../../tables/problem.ts';
 import { keyOf, type TableRow, valueIn, without } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
@@ -28,6 +29,7 @@ export interface RecordOptions {
   /** The column that is left out. */
   readonly label: string | undefined;
   readonly sheet: string | undefined;
+  readonly maxRecordBytes?: number | undefined;
   readonly schema?: string | undefined;
   readonly terms?: ReadonlyMap<string, KindTerms>;
   readonly allowMissing?: readonly string[] | undefined;
@@ -136,7 +138,8 @@ export class TableRecords {
       return { code: 'RECORD_KEY_TWICE', message };
     }
     try {
-      this.#largestBytes = Math.max(this.#largestBytes, Buffer.byteLength(recordText(record)));
+      const text = recordText(record, this.#options.maxRecordBytes ?? DEFAULT_RECORD_BYTES);
+      this.#largestBytes = Math.max(this.#largestBytes, Buffer.byteLength(text));
       const terms = this.#options.terms?.get(record.kind);
       const unusable = terms?.counted.length ? unusableAmong(terms.counted, terms.reader.of(record)) : undefined;
       if (unusable) return { code: 'RECORD_VALUE', message: `A window cannot use the row, because ${unusable.cause}.` };

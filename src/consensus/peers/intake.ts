@@ -13,10 +13,10 @@ import type { AuthorIndex, BlockDigest, Certificate, SignedBlock, VerifiedBlock 
 import type { EngineOptions } from '../engine-options.ts';
 import {
   BODIES_GONE_EARLY_MS,
+  honestPayloadBytes,
   LARGE_PAYLOAD_ROUNDS,
   MAX_VERIFYING_BYTES_PER_PEER,
   MAX_VERIFYING_PER_PEER,
-  OWN_PAYLOAD_BYTES,
   OWN_PROPOSALS,
   WRONG_SIGNATURE_MS,
 } from '../limits.ts';
@@ -182,7 +182,7 @@ export class Intake {
     const { ref, fields } = peekBlock(this.#kernels, bytes);
     const key = refKey(ref);
     if (this.#dag.holds(key)) return true;
-    const isLarge = fields.proposals > OWN_PROPOSALS || fields.payloadBytes > OWN_PAYLOAD_BYTES;
+    const isLarge = fields.proposals > OWN_PROPOSALS || fields.payloadBytes > honestPayloadBytes(this.#committee);
     if (!isLarge || ref.author >= this.#committee.size) return false;
     const { highestRound } = this.#dag;
     const isNeeded = this.#dag.accountFor(key, ref.author) !== undefined || this.#sync.wants(key);

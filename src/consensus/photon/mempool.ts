@@ -1,9 +1,11 @@
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
+import { MAX_BODY_BYTES } from '../../protocol/constants.ts';
 import { IdPlaces } from '../../protocol/id-places.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import {
+  LARGE_RECORD_BYTES_PER_BLOCK,
   MAX_EMISSION_RETRIES,
   MAX_MEMPOOL_BYTES,
   MAX_MEMPOOL_PROPOSALS,
@@ -46,6 +48,8 @@ export class Mempool {
   readonly #waiting = new ClientTurns<Lane>();
   readonly #emitted = new Set<number>();
   #bytes = 0;
+  /** The bytes of large records that were sent ahead of their pace. Each own block pays off a part. */
+  #largeDebt = 0;
   /** No proposal expires before this time. */
   #firstExpiryMs = Number.POSITIVE_INFINITY;
 
@@ -81,17 +85,33 @@ export class Mempool {
     }
   }
 
-  /** Takes the proposals for this node's block of `round`, of at most `maxBytes` when they are encoded. They are kept as emitted until {@link settle}. */
-  take(maxBytes: number, round: number): Taken {
+  /**
+   * Takes the proposals for this node's block of `round`, of at most `maxBytes` when they are encoded. Large records come on top, within the
+   * limits of `large`. All are kept as emitted until {@link settle}.
+   */
+  take(maxBytes: number, round: number, large = { bodyBytes: MAX_BODY_BYTES, payloadBytes: maxBytes }): Taken {
+    this.#largeDebt = Math.max(0, this.#largeDebt - LARGE_RECORD_BYTES_PER_BLOCK);
     const taken: Taken = { payloads: [], positions: [], confidences: [] };
     const rooms = this.lanes.choose();
     if (rooms.size === 0) return taken;
     const counts = new Map<Lane, number>();
     const places: number[] = [];
     let bytes = OFFSET_BYTES;
-    for (const place of this.#inOrder((lane) => (counts.get(lane) ?? 0) < (rooms.get(lane) ?? 0))) {
-      bytes += OFFSET_BYTES + this.#sizeAt(place);
-      if (places.length === OWN_PROPOSALS || bytes > maxBytes) break;
+    let room = maxBytes;
+    // A large record that must wait holds up only its own client's records of the same kind.
+    const hasRoom = (lane: Lane, place: number): boolean => {
+      if ((counts.get(lane) ?? 0) >= (rooms.get(lane) ?? 0)) return false;
+      if (this.#bodyAt(place) <= MAX_BODY_BYTES) return true;
+      const fits = bytes + OFFSET_BYTES + this.#sizeAt(place) <= large.payloadBytes;
+      return fits && this.#bodyAt(place) <= large.bodyBytes && this.#largeDebt < LARGE_RECORD_BYTES_PER_BLOCK;
+    };
+    for (const place of this.#inOrder(hasRoom)) {
+      const size = OFFSET_BYTES + this.#sizeAt(place);
+      const extra = this.#bodyAt(place) > MAX_BODY_BYTES ? size : 0;
+      bytes += size;
+      room = Math.min(room + extra, large.payloadBytes);
+      if (places.length === OWN_PROPOSALS || bytes > room) break;
+      this.#largeDebt += extra;
       const lane = this.#lanes[place]!;
       counts.set(lane, (counts.get(lane) ?? 0) + 1);
       places.push(place);
@@ -106,9 +126,11 @@ export class Mempool {
   }
 
   /** The waiting places of the lanes that have room: urgent records, and then all others. The caller emits each before it takes the next. */
-  *#inOrder(hasRoom: (lane: Lane) => boolean): Generator<number> {
+  *#inOrder(hasRoom: (lane: Lane, place: number) => boolean): Generator<number> {
     const urgentMs = this.lanes.conditions.nowMs - URGENT_AFTER_MS;
-    yield* this.#waiting.inTurns((lane, place) => lane.isRecords && this.#sinceMs[place]! <= urgentMs && hasRoom(lane));
+    yield* this.#waiting.inTurns(
+      (lane, place) => lane.isRecords && this.#sinceMs[place]! <= urgentMs && hasRoom(lane, place),
+    );
     yield* this.#waiting.inTurns(hasRoom);
   }
 
@@ -249,6 +271,10 @@ export class Mempool {
 
   #sizeAt(place: number): number {
     return this.#payloads[place]!.sizeOf(this.#positions[place]!);
+  }
+
+  #bodyAt(place: number): number {
+    return this.#payloads[place]!.bodyBytes(this.#positions[place]!);
   }
 
   #expiryAt(place: number): number {

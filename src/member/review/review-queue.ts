@@ -9,6 +9,7 @@ import type { ArchiveReader } from '../../node/archive/reader.ts';
 import { compareCursors } from '../../node/archive/segment.ts';
 import type { Audit } from '../../node/audit-log.ts';
 import type { Freshness } from '../../node/freshness.ts';
+import { MAX_BODY_BYTES, MAX_RECORD_BODY_BYTES } from '../../protocol/constants.ts';
 import { type Visibility, visibleById } from '../owners/visibility.ts';
 import { type Case, recordName } from './case-book.ts';
 import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from './limits.ts';
@@ -56,11 +57,16 @@ export class ReviewQueue {
       reviews.isOpen(open) && compareCursors(open.cursor, start) > 0 && !(unanswered && reviews.findingOn(open));
     const visible = [...reviews.book.all()].filter((open) => this.#visibleIdOf(open, visibility) !== undefined);
     const listed = visible.filter(isListed).sort((a, b) => compareCursors(a.cursor, b.cursor));
-    const last = listed.length > limit ? listed[limit - 1]!.cursor : undefined;
-    const decisions = listed.slice(0, limit).flatMap((open) => {
+    const decisions: (ArchivedDecision | undefined)[] = [];
+    let largeBytes = 0;
+    for (const open of listed.slice(0, limit)) {
       const id = this.#visibleIdOf(open, visibility)!;
-      return (id === open.id ? archive.at(open.cursor) : archive.byId(fromHex(id))) ?? [];
-    });
+      const decision = id === open.id ? archive.at(open.cursor) : archive.byId(fromHex(id));
+      if (decision && decision.bodyBytes > MAX_BODY_BYTES) largeBytes += decision.bodyBytes;
+      if (largeBytes > MAX_RECORD_BODY_BYTES) break;
+      decisions.push(decision);
+    }
+    const last = listed.length > decisions.length ? listed[decisions.length - 1]!.cursor : undefined;
     const counted = visibility && visible.filter((open) => reviews.isOpen(open));
     const figures = counted
       ? { open: counted.length, unanswered: counted.filter((open) => !reviews.findingOn(open)).length }
@@ -69,7 +75,7 @@ export class ReviewQueue {
     return {
       // While this node catches up, its archive may show the end of a case that is still in its book.
       cases: decisions
-        .map((decision) => shownCase(this.#caseOf(decision), visibility))
+        .flatMap((decision) => (decision ? shownCase(this.#caseOf(decision), visibility) : []))
         .filter(({ review }) => review.state === 'OPEN'),
       ...(last && { next: `${last.commit}.${last.position}` }),
       ...{ open: figures.open, unanswered: figures.unanswered },

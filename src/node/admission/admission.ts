@@ -1,3 +1,4 @@
+import { recordBig } from '../../app/record-format.ts';
 import type { Refusal, Submitted } from '../../client/messages.ts';
 import type { Input, Submission } from '../../consensus/io.ts';
 import { MAX_LANES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
@@ -7,7 +8,14 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { encodePayload, Payload, splitPayload } from '../../protocol/blocks/payload.ts';
 import { decodeProposal } from '../../protocol/blocks/proposal.ts';
-import { CONFIDENCE_MAX, isRecordKind, MAX_PROPOSAL_BYTES } from '../../protocol/constants.ts';
+import {
+  CONFIDENCE_MAX,
+  DEFAULT_RECORD_BYTES,
+  isRecordKind,
+  MAX_BODY_BYTES,
+  MAX_PROPOSAL_BYTES,
+  SALT_BYTES,
+} from '../../protocol/constants.ts';
 import type { IdentifiedProposal, ProposalId } from '../../protocol/types.ts';
 import { FairRate } from '../../qzmq/fair-rate.ts';
 import { type ClientName, LOCAL_CLIENT, Shares } from '../../qzmq/shares.ts';
@@ -47,6 +55,7 @@ export interface AdmissionParts {
   readonly onFailed: (error: unknown) => void;
   /** Agreed limit for the expiry of proposals, in milliseconds. The node allows half of it, because commit time may be behind its clock. */
   readonly maxExpiryMs: () => number;
+  readonly maxRecordBytes?: () => number;
   readonly maxProposalsPerSec: number;
   readonly stateOf: (lane: string) => LaneState;
   /** False while too few validators are connected. The pace of decisions then says nothing about load. */
@@ -103,6 +112,10 @@ export class Admission {
   get oldestPendingMs(): number {
     const nowMs = this.#parts.clock.now();
     return nowMs - (this.#pending.oldest?.takenMs ?? nowMs);
+  }
+
+  get maxRecordBytes(): number {
+    return this.#parts.maxRecordBytes?.() ?? DEFAULT_RECORD_BYTES;
   }
 
   isPending(id: Uint8Array): boolean {
@@ -227,7 +240,7 @@ export class Admission {
   async #submit(payload: Payload, client: ClientName): Promise<Submitted> {
     mark(() => ({ point: 'arrived', ids: payload.all().map(({ id }) => id) }));
     const refusals: Refusals = new Map();
-    const all = withinKinds(payload, client, refusals);
+    const all = this.#withinSize(payload, withinKinds(payload, client, refusals), refusals);
     // The rate comes before the checks: signatures that do not verify cost as much as those that do.
     const affordable = this.#withinRate(this.#unknown(payload, all, client, refusals), client, refusals);
     const { areOpaque, check, screening } = this.#parts;
@@ -261,6 +274,18 @@ export class Admission {
     // Known proposals need the sync too: an earlier submit of them may still be on its way to the disk.
     if (refusals.size < payload.count) await this.#sync();
     return { ids: payload.ids, refusals };
+  }
+
+  /** Refuses the proposals that would make this node's block invalid, and returns the others. */
+  #withinSize(payload: Payload, places: readonly number[], refusals: Refusals): readonly number[] {
+    const problems = places.map((i) => {
+      const bytes = payload.bodyBytes(i);
+      if (bytes <= MAX_BODY_BYTES) return null;
+      if (!isRecordKind(payload.kinds[i]!))
+        return new PqError('PROPOSAL_BIG', `The body of a proposal has at most ${MAX_BODY_BYTES} bytes.`);
+      return bytes - SALT_BYTES > this.maxRecordBytes ? recordBig(bytes - SALT_BYTES, this.maxRecordBytes) : null;
+    });
+    return withoutProblem(places, problems, refusals);
   }
 
   /** Lets records wait a short time for room in their backlog, and refuses those that find none. */
@@ -451,16 +476,14 @@ function tooFar(furthestMs: number): Refusal {
 
 /** The reason why the encoding of a proposal is not one; null if it is. */
 function unreadable(bytes: Uint8Array): Refusal | null {
-  if (bytes.length > MAX_PROPOSAL_BYTES) {
-    const message = `A proposal has at most ${MAX_PROPOSAL_BYTES} bytes; this one has ${bytes.length}.`;
-    return { code: 'PROPOSAL_BIG', message };
-  }
   try {
     decodeProposal(bytes);
     return null;
   } catch (error) {
     if (!isPqError(error)) throw error;
-    return { code: error.code, message: error.message };
+    if (bytes.length <= MAX_PROPOSAL_BYTES) return { code: error.code, message: error.message };
+    const message = `A proposal has at most ${MAX_PROPOSAL_BYTES} bytes; this one has ${bytes.length}.`;
+    return { code: 'PROPOSAL_BIG', message };
   }
 }
 

@@ -1,3 +1,4 @@
+import { MAX_BODY_BYTES } from '../../protocol/constants.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { ArchiveContext } from './context.ts';
 import { decodeRows, type Row } from './messages.ts';
@@ -46,8 +47,9 @@ export class PeerRows {
     const rows = await this.#peers.ask(this.peer, request, (bytes) => decodeRows(bytes, this.#validators));
     [this.#rows, this.#next] = [rows ?? [], 0];
     const found = this.#held(cursor);
+    const sent = this.#rows.reduce((sum, { body }) => sum + Math.max(1, (body?.length ?? 0) / MAX_BODY_BYTES), 0);
     // A fast peer cannot save up time for a later stall.
-    const earnedMs = this.#patience * FETCH_MS_PER_ROW * this.#rows.length - (clock.now() - startMs);
+    const earnedMs = this.#patience * FETCH_MS_PER_ROW * sent - (clock.now() - startMs);
     this.#leftMs = found === undefined ? 0 : Math.min(this.#patience * FETCH_MS, this.#leftMs + earnedMs);
     if (rows === undefined || (found !== undefined && this.#leftMs <= 0)) this.#peers.failed(this.peer);
     return found;

@@ -112,7 +112,8 @@ export class SegmentWriter {
     view.setUint16(at + NOTE_AT.kind, this.#placeOf(note.kind), true);
     view.setUint16(at + NOTE_AT.client, this.#placeOf(note.client), true);
     view.setUint32(at + NOTE_AT.bodyStart, this.#bodyBytes % 2 ** 32, true);
-    view.setUint16(at + NOTE_AT.bodyStart + 4, Math.floor(this.#bodyBytes / 2 ** 32), true);
+    view.setUint8(at + NOTE_AT.bodyStart + 4, Math.floor(this.#bodyBytes / 2 ** 32));
+    view.setUint8(at + NOTE_AT.bodyBytesHigh, length >>> 16);
     view.setUint16(at + NOTE_AT.bodyBytes, length, true);
     for (let i = 0; i < this.#validators; i++) {
       view.setUint16(at + NOTE_AT.votes + 4 * i, this.#placeOf(note.models[votesAt + i]!), true);
@@ -123,8 +124,11 @@ export class SegmentWriter {
     view.setUint32(crcAt, crc32(bytesIn(this.#rowBuffer, start, crcAt), this.#rows), true);
     this.#take(entry);
     if (body === undefined) return;
-    this.#bodyBuffer.set(body, this.#bodyEnd);
-    this.#bodyEnd += length;
+    if (length > BODY_BUFFER_BYTES) this.#disk.write(this.bodiesFile, this.#bodyBytes, body);
+    else {
+      this.#bodyBuffer.set(body, this.#bodyEnd);
+      this.#bodyEnd += length;
+    }
     this.#bodyBytes += length;
   }
 

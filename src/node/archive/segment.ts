@@ -3,7 +3,8 @@
  *
  *   file     row ‖ row ‖ … ‖ end, see `footer.ts`
  *   row      entry ‖ note ‖ crc32 u32
- *   note     round u32 ‖ kind u16 ‖ client u16 ‖ start of the body u48 ‖ its length u16 ‖ for each validator: model u16 ‖ logit u16
+ *   note     round u32 ‖ kind u16 ‖ client u16 ‖ start of the body u40 ‖ its length ÷ 65536 u8 ‖ the rest of its length u16 ‖
+ *            for each validator: model u16 ‖ logit u16
  *
  * Kinds, clients and models are places in the footer's list of names. The bodies of records are in a second file. A body that is too old
  * is overwritten there with its hash and zeros, until the whole file is deleted.
@@ -22,7 +23,15 @@ import { only, type Range } from './ranges.ts';
 import { commitsText, type Want } from './wanted.ts';
 
 export const SEGMENT_FORMAT = 1;
-export const NOTE_AT = { round: 0, kind: 4, client: 6, bodyStart: 8, bodyBytes: 14, votes: 16 } as const;
+export const NOTE_AT = {
+  round: 0,
+  kind: 4,
+  client: 6,
+  bodyStart: 8,
+  bodyBytesHigh: 13,
+  bodyBytes: 14,
+  votes: 16,
+} as const;
 export const CRC_BYTES = 4;
 /** Rows that are read at once when many are needed. */
 const READ_ROWS = 128;
@@ -264,7 +273,8 @@ export class Segment {
   /** The place of a row's body in the file of bodies. `length` is 0 for a row without a body. */
   bodyPlace(row: Buffer): { readonly start: number; readonly length: number } {
     const at = entryBytes(this.footer.validators);
-    return { start: row.readUIntLE(at + NOTE_AT.bodyStart, 6), length: row.readUInt16LE(at + NOTE_AT.bodyBytes) };
+    const length = (row[at + NOTE_AT.bodyBytesHigh]! << 16) + row.readUInt16LE(at + NOTE_AT.bodyBytes);
+    return { start: row.readUIntLE(at + NOTE_AT.bodyStart, 5), length };
   }
 
   /** The hash of a row's body, also if it is erased. Only the entry's id shows whether the bytes are right. */

@@ -2,6 +2,7 @@ import { BoundedMap } from '../../bounded-map.ts';
 import { compareBytes, concatBytes, equalBytes, fromHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { MAX_CHANNEL_BODY_BYTES } from '../../protocol/channel-messages.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import { encodeSeal } from '../../protocol/proofs/seal.ts';
@@ -125,8 +126,10 @@ export class ArchiveServer {
     try {
       for (const [segment, row] of rowsFrom(archive, from, last)) {
         const body = row.readUIntLE(ENTRY_AT.timeMs, 6) > erasesUpToMs() ? segment.bodyOf(row) : undefined;
-        rows.push(encodeRow({ entry: segment.entryOf(row), note: segment.noteOf(row), body }));
-        bytes += rows.at(-1)!.length;
+        const encoded = encodeRow({ entry: segment.entryOf(row), note: segment.noteOf(row), body });
+        bytes += encoded.length;
+        if (bytes > MAX_CHANNEL_BODY_BYTES) break;
+        rows.push(encoded);
         if (bytes >= ANSWER_BYTES && rows.length >= MIN_ANSWER_ROWS) break;
       }
     } catch (error) {

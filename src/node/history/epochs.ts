@@ -42,7 +42,7 @@ export class Epochs {
     if (link === undefined) return undefined;
     const { index, timestampMs } = link.certificate.commits[0]!;
     const digest = commitDigest(kernels, link.certificate.commits[0]!);
-    return committeeAfter(kernels, { epoch: epoch - 1, chainId: first.chainId }, link.members, {
+    return committeeAfter(kernels, { ...first, epoch: epoch - 1 }, link.members, {
       index,
       digest,
       timestampMs,

@@ -5,7 +5,7 @@
 import { bytesIn, concatBytes, equalBytes } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { PayloadLimits, PayloadTable } from '../../kernels/payload-table.ts';
-import { MAX_BODY_BYTES, MAX_PROPOSAL_SIGNATURE_BYTES, MAX_PROPOSALS, MAX_SENDER_BYTES } from '../constants.ts';
+import { MAX_PROPOSAL_SIGNATURE_BYTES, MAX_PROPOSALS, MAX_RECORD_BODY_BYTES, MAX_SENDER_BYTES } from '../constants.ts';
 import { OFFSET_BYTES, refuseAbove, SszReader } from '../ssz.ts';
 import type { IdentifiedProposal, Proposal, ProposalId } from '../types.ts';
 import { DIGEST_BYTES } from './header.ts';
@@ -14,7 +14,7 @@ import { attachIds, bodyEnd, bodyStart, proposalIn, readOldProposal, readProposa
 export const PROPOSAL_LIMITS: PayloadLimits = {
   proposals: MAX_PROPOSALS,
   sender: MAX_SENDER_BYTES,
-  body: MAX_BODY_BYTES,
+  body: MAX_RECORD_BODY_BYTES,
   signature: MAX_PROPOSAL_SIGNATURE_BYTES,
 };
 
@@ -198,6 +198,11 @@ export class Payload implements Iterable<IdentifiedProposal> {
   /** The position in `bytes` where the body of proposal i ends. */
   bodyEnd(i: number): number {
     return bodyEnd(this.#view, this.#table.bounds[i]!);
+  }
+
+  /** The length of the body of proposal i, also after it was deleted. */
+  bodyBytes(i: number): number {
+    return this.bodyEnd(i) - this.bodyStart(i);
   }
 
   /** Proposal i as an object, which is a new one in most payloads. */

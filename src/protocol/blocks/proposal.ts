@@ -2,7 +2,7 @@
 import { bytesIn, concatBytes } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { isRecordKind, MAX_BODY_BYTES, MAX_PROPOSAL_SIGNATURE_BYTES, MAX_SENDER_BYTES } from '../constants.ts';
+import { isRecordKind, MAX_PROPOSAL_SIGNATURE_BYTES, MAX_RECORD_BODY_BYTES, MAX_SENDER_BYTES } from '../constants.ts';
 import { OFFSET_BYTES, refuseAbove, SszReader, SszWriter } from '../ssz.ts';
 import type { IdentifiedProposal, Proposal, ProposalId } from '../types.ts';
 import { DIGEST_BYTES } from './header.ts';
@@ -30,7 +30,7 @@ export function encodeProposals(proposals: readonly Proposal[]): Uint8Array[] {
 
 function writerOf(proposal: Proposal): SszWriter {
   refuseAbove(proposal.sender.length, MAX_SENDER_BYTES);
-  refuseAbove(proposal.body.length, MAX_BODY_BYTES);
+  refuseAbove(proposal.body.length, MAX_RECORD_BODY_BYTES);
   refuseAbove(proposal.signature.length, MAX_PROPOSAL_SIGNATURE_BYTES);
   return new SszWriter(FIXED_BYTES)
     .u8(proposal.version)
@@ -64,7 +64,7 @@ export function readProposal(reader: SszReader, start: number, end: number): Pro
     kind,
     expiryMs,
     sender: reader.byteList(senderAt, bodyAt, MAX_SENDER_BYTES),
-    body: reader.byteList(bodyAt, signatureAt, MAX_BODY_BYTES),
+    body: reader.byteList(bodyAt, signatureAt, MAX_RECORD_BODY_BYTES),
     signature: reader.byteList(signatureAt, end, MAX_PROPOSAL_SIGNATURE_BYTES),
   };
 }
@@ -117,7 +117,7 @@ export function readOldProposal(reader: SszReader, start: number, end: number): 
   const senderAt = reader.offset();
   const bodyAt = reader.offset();
   const deletedBytes = reader.u32() - (bodyAt - start);
-  if (!isRecordKind(kind) || end - bodyAt !== DIGEST_BYTES || deletedBytes > MAX_BODY_BYTES) {
+  if (!isRecordKind(kind) || end - bodyAt !== DIGEST_BYTES || deletedBytes > MAX_RECORD_BODY_BYTES) {
     const message = 'Only the body of a record may be deleted, and its hash must stand in its place.';
     throw new PqError('PROPOSAL_STRIPPED', message, { kind });
   }

@@ -5,6 +5,7 @@
 import { equalBytes } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import { type Committee, StakeSet } from '../committee/committee.ts';
+import { bodyBytesOf } from '../committee/record-limit.ts';
 import { CONFIDENCE_MAX, maxPayloadBytes } from '../constants.ts';
 import type { Header, Ref, SignedBlock, Vote } from '../types.ts';
 import { requireVersion } from '../version.ts';
@@ -18,10 +19,13 @@ import { requireVersion } from '../version.ts';
  * `BLOCK_PARENT_GENESIS`, `BLOCK_PARENT_QUORUM`, `BLOCK_VOTE_CONFIDENCE`, `BLOCK_VOTE_BOTH`.
  */
 export function checkBlock(block: SignedBlock, committee: Committee): void {
-  const { header } = block;
+  const { header, payload } = block;
   checkPlace(header, committee);
   if (header.payloadBytes > maxPayloadBytes(committee.size)) {
     refuse('BLOCK_PAYLOAD_LIMIT', 'The payload is larger than its part of a round in this committee.', header);
+  }
+  if (payload.kinds.some((kind, i) => payload.bodyBytes(i) > bodyBytesOf(committee, kind))) {
+    refuse('BLOCK_PAYLOAD_LIMIT', 'A proposal is larger than this network allows.', header);
   }
   if (header.confidence > CONFIDENCE_MAX) {
     refuse('BLOCK_CONFIDENCE', 'The confidence of a header is at most 10000.', header);

@@ -44,6 +44,7 @@ function sized(count: number, bytes: number, expiryMs = 1000): Payload {
     idOf,
     kinds: new Uint16Array(count),
     sizeOf: () => bytes,
+    bodyBytes: () => 0,
     expiryOf: () => expiryMs,
   } as unknown as Payload;
 }

@@ -9,7 +9,12 @@ import {
   identifyProposal,
   identifyProposals,
 } from '../../../src/protocol/blocks/proposal.ts';
-import { MAX_BODY_BYTES, MAX_PROPOSAL_BYTES, MAX_PROPOSAL_SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
+import {
+  MAX_BODY_BYTES,
+  MAX_PROPOSAL_BYTES,
+  MAX_PROPOSAL_SIGNATURE_BYTES,
+  MAX_RECORD_BODY_BYTES,
+} from '../../../src/protocol/constants.ts';
 import type { Proposal } from '../../../src/protocol/types.ts';
 import { proposalArb } from '../../support/arbitraries.ts';
 import { hashing } from '../../support/hashing.ts';
@@ -82,7 +87,7 @@ describe('proposals', () => {
 
   it.each([
     ['sender', 65],
-    ['body', MAX_BODY_BYTES + 1],
+    ['body', MAX_RECORD_BODY_BYTES + 1],
     ['signature', MAX_PROPOSAL_SIGNATURE_BYTES + 1],
   ])('are refused with a %s of %i bytes, at both ends', (field, size) => {
     expect(codeOf(() => encodeProposal({ ...proposal, [field]: new Uint8Array(size) }))).toBe('SSZ_LIMIT');
