@@ -131,6 +131,15 @@ export function decimalOf(value: unknown): number | undefined {
   return Math.abs(number) <= Number.MAX_SAFE_INTEGER ? number : undefined;
 }
 
+const HEX = /^0x[0-9a-f]{1,64}$/i;
+const NO_NUMBER = new Unusable('must be a number, or a text such as 12.5 or 0x1f');
+
+/** A number, or the number that a decimal or hex text spells. Beyond 2^53 it is rounded to 15 or 16 digits. */
+export function numberIn(value: unknown): number | Unusable {
+  const number = typeof value === 'string' && (HEX.test(value) || DECIMAL.test(value)) ? Number(value) : value;
+  return Number.isFinite(number) ? (number as number) : NO_NUMBER;
+}
+
 function spells(text: string, value: number | boolean): boolean {
   return scalarOf(text) === value;
 }

@@ -1,6 +1,6 @@
 /** The functions that a card can apply to fields. They do not depend on the time. */
 import { isDeepStrictEqual } from 'node:util';
-import { isScalar, scalarOf, Unusable, type Wanted, wrongType } from '../../records/values.ts';
+import { isScalar, numberIn, scalarOf, Unusable, type Wanted, wrongType } from '../../records/values.ts';
 
 interface Transformation {
   /** The type of each argument. */
@@ -92,6 +92,7 @@ export const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
     gives: 'x, or a missing value if x is a',
     apply: (x: number, a: number) => (x === a ? Number.NaN : x),
   },
+  number: { takes: ['value'], gives: 'x, or the number in a text such as `12.5` or `0x1f`', apply: numberIn },
   float32: { takes: ['number'], gives: 'x, rounded to float32', apply: Math.fround },
   constant: { takes: ['constant'], gives: 'a', apply: (a: number) => a },
 };

@@ -14,7 +14,7 @@ import {
   isCelList,
   listType,
 } from '@bufbuild/cel';
-import { isAbsent, plainText, scalarOf, Unusable } from '../values.ts';
+import { isAbsent, numberIn, plainText, scalarOf, Unusable } from '../values.ts';
 import { ARITHMETIC } from './arithmetic.ts';
 import { collectionFunctions } from './collections.ts';
 import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
@@ -75,6 +75,16 @@ export function environmentOf(run: Evaluation, arithmetic = ARITHMETIC): CelEnv 
     celFunc('double', [STRING], DOUBLE, (text) => {
       const number = scalarOf(run.plain(text));
       return typeof number === 'number' ? number : Number.NaN;
+    }),
+    celFunc('number', [DYN], DOUBLE, (value) => {
+      const number = numberIn(numberOr(value));
+      if (number instanceof Unusable) throw new Error(number.problem);
+      return number;
+    }),
+    celMethod('sum', LIST, [], DOUBLE, function () {
+      const numbers = Array.from(this, numberOr);
+      if (!numbers.every((each) => typeof each === 'number')) throw new Error('an element is no number');
+      return numbers.reduce(arithmetic['_+_']!, 0);
     }),
     celFunc('@listed', [DYN, INT], BOOL, (value, number) => {
       const { list, subject, isField } = lookups[Number(number)]!;

@@ -1,9 +1,13 @@
 /** Gives the values of the reader to the CEL library. Each field is copied once for a record, however many rules read it. */
 import { type CelInput, type CelMap, celMap } from '@bufbuild/cel';
+import { MAX_BODY_BYTES } from '../../protocol/constants.ts';
 import type { Column } from '../column.ts';
 import { type DeclaredField, declaredAt } from '../declared-fields.ts';
 import type { ReadRecord, RecordReader } from '../reader.ts';
 import { type Data, isAbsent, plainText, Unusable } from '../values.ts';
+import { MAX_INPUT_PARTS, MAX_STEP_SHARES } from './limits.ts';
+
+const TOO_MANY_PARTS = new Unusable(`has more than ${MAX_INPUT_PARTS} lists and objects`);
 
 export interface Input {
   /** Undefined for an absent field. */
@@ -17,6 +21,7 @@ export class Inputs {
   readonly #record: ReadRecord;
   readonly #innerReader: RecordReader;
   readonly #fields = new Map<string, Input>();
+  #shares: number | undefined;
   /** The objects of the record, by their copies. */
   #objects:
     | Map<CelMap, { readonly data: Data; readonly declared: DeclaredField | undefined; read?: ReadRecord }>
@@ -30,6 +35,12 @@ export class Inputs {
 
   get declared(): RecordReader['declared'] {
     return this.#record.reader.declared;
+  }
+
+  /** See {@link MAX_STEP_SHARES}. */
+  get shares(): number {
+    this.#shares ??= Math.floor(JSON.stringify(this.#record.data).length / MAX_BODY_BYTES) || 1;
+    return Math.min(this.#shares, MAX_STEP_SHARES);
   }
 
   field(column: Column<'value'>): Input {
@@ -89,6 +100,7 @@ export class Inputs {
     // The loop also visits the entries that are added while it runs.
     for (const [from, to, declared] of open) {
       for (const [name, inner] of Object.entries(from)) {
+        if (open.length > MAX_INPUT_PARTS) return { value: TOO_MANY_PARTS, isUntidy: false };
         const copy = begun(inner, declared?.inner.get(name) ?? declared?.rest);
         if (Array.isArray(to)) to.push(copy);
         else if (!isAbsent(copy)) to.set(textOf(name), copy);

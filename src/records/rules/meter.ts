@@ -7,9 +7,14 @@ export const TOO_MANY_STEPS = 'the record needs too many steps';
 /** The steps that the running condition has left. */
 export class Meter {
   left = 0;
+  /** Gives the further steps of a large record. It is asked only when the steps run out, because it must measure the record. */
+  reserve: (() => number) | undefined;
 
   spend(steps: number): void {
     this.left -= steps;
+    if (this.left >= 0) return;
+    this.left += this.reserve?.() ?? 0;
+    this.reserve = undefined;
     if (this.left < 0) throw new Error(TOO_MANY_STEPS);
   }
 }

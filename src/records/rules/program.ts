@@ -115,6 +115,7 @@ export class Program {
     this.#run.isPlain = isPlain;
     this.#run.inputs = inputs;
     this.#run.meter.left = steps;
+    this.#run.meter.reserve = () => steps * (inputs.shares - 1);
     this.#run.loopsOverKeys = [];
     this.#run.keySpellings.clear();
     this.#run.looseMatch = undefined;
