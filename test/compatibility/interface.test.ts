@@ -16,6 +16,7 @@ test.for([
   ['export, argument, command, flag, call, field and metric', 'cb91f39a', 'interface.txt'],
   ['export, argument, command, flag, call, field and metric', 'b5ac8780', 'interface.txt'],
   ['export, argument, command, flag, call, field and metric', 'eb6c3af1', 'interface.txt'],
+  ['export, argument, command, flag, call, field and metric', '4aeb16b5', 'interface.txt'],
 ])('every %s of release %s still exists', async ([, release, list]) => {
   const present = new Set(await lines);
   // A type that has become a value too is no break.
@@ -31,7 +32,7 @@ test('every name that release 0.1.0-a exported still exists', async () => {
   expect(names.split('\n').filter((name) => name !== '' && !present.has(name))).toEqual([]);
 });
 
-test.for(['cb91f39a', 'b5ac8780', 'eb6c3af1'])(
+test.for(['cb91f39a', 'b5ac8780', 'eb6c3af1', '4aeb16b5'])(
   'every setting of release %s is read with the value of its example',
   (release) => {
     const { path } = filesOf(release);
