@@ -227,3 +227,16 @@ def test_importing_the_package_loads_no_library_of_models():
         [sys.executable, "-c", "import sys, photon_quasar; print(*sys.modules)"], text=True
     )
     assert not {"lightgbm", "xgboost", "sklearn", "catboost", "onnxruntime"} & set(loaded.split())
+
+
+def test_each_makes_a_judge_of_lists_and_stays_in_the_card(table, save, pq):
+    raw, y = table
+    X = raw[["age", "duration"]]
+    model = trees(X, y)
+    save(model, X, X, kind="block", each="transactions")
+    assert save(model, X, X, kind="block")["each"] == "transactions"
+    assert "each item of transactions" in pq("model", "check", "model").stdout
+    for wrong in ({"kind": "*", "each": "transactions"}, {"each": ""}, {"each": True}):
+        with pytest.raises(PqError) as refusal:
+            save(model, X, X, **wrong)
+        assert refusal.value.code == "MODEL_ARGUMENT"

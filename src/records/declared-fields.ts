@@ -86,7 +86,17 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
       ...[anyOf, oneOf].flatMap((choices) => (Array.isArray(choices) ? choices.map(below).reduce(either) : [])),
     ].reduce(both, own);
   };
-  const shapes = new Map([['', shapeOf(document, [])]]);
+  return byPath(shapeOf(document, []));
+}
+
+/** The fields of the items of a list, as if each item were a record. Undefined if the schema names none. */
+export function declaredItems(fields: DeclaredFields, list: string): DeclaredFields | undefined {
+  const item = declaredAt(fields, list)?.rest;
+  return item?.inner.size ? byPath(item as Shape) : undefined;
+}
+
+function byPath(root: Shape): Map<string, DeclaredField> {
+  const shapes = new Map([['', root]]);
   // The loop also visits the entries that are added while it runs.
   for (const [path, { inner, required }] of shapes) {
     for (const [name, shape] of inner) {

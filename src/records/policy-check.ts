@@ -1,7 +1,7 @@
 /** Checks that the models, rules, windows and schemas of a policy fit each other. A start, a reload, the doctor and a rehearsal all use it. */
 
 import { PqError } from '../errors.ts';
-import { type DeclaredField, declaredAt, type JsonType, typesText } from './declared-fields.ts';
+import { type DeclaredField, declaredAt, declaredItems, type JsonType, typesText } from './declared-fields.ts';
 import type { Field } from './fields.ts';
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
 import { requireCountable, requireOpenInputs } from './mask-check.ts';
@@ -111,8 +111,7 @@ function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): 
   for (const { name, fields, isGeneral } of fieldUsersOf({ ...policy, forests: [] }, kind)) {
     const own = fields.filter(({ path }) => !added.includes(path));
     if (isGeneral && own.some((field) => !field.isOptional && declarationOf(schema, field) === undefined)) continue;
-    for (const field of own) {
-      const declared = declarationOf(schema, field);
+    for (const [field, declared] of own.flatMap((each) => declarationsOf(schema, each))) {
       const readsText = field.wants === 'number' && declared?.types.includes('string');
       if (readsText && (declared!.decimalPlaces !== undefined || isAmount(field.path))) continue;
       const problem = mismatchOf(field, declared, kind);
@@ -128,18 +127,32 @@ function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): 
     : [`The schema of ${kind} has formats that are not checked: ${formats}. To restrict such a field, add a pattern.`];
 }
 
-/** Null for an element of a declared list, whose type is not looked at. */
-function declarationOf({ fields }: RecordSchema, { path, spelling }: Field): DeclaredField | null | undefined {
+/** Null for an element of a declared list, whose type is not looked at. Undefined for a field that the schema lacks. */
+type Declaration = DeclaredField | null | undefined;
+
+/** A field with its declaration, and the fields of its items with theirs. */
+function declarationsOf(schema: RecordSchema, field: Field): [Field, Declaration][] {
+  const all: [Field, Declaration][] = [[field, declarationOf(schema, field)]];
+  const fields = field.items && declaredItems(schema.fields, field.path);
+  if (fields === undefined) return all;
+  for (const each of field.items!)
+    all.push([{ ...each, path: `${field.path}[].${each.path}` }, declarationOf({ fields }, each)]);
+  return all;
+}
+
+function declarationOf({ fields }: Pick<RecordSchema, 'fields'>, { path, spelling }: Field): Declaration {
   const list = /^(.+?)\.(?:\d+|length)(?:\.|$)/.exec(path)?.[1];
   const isElement = list !== undefined && !fields.has(path) && fields.get(list)?.types.includes('array');
   return isElement ? null : declaredAt(fields, path, spelling);
 }
 
-function mismatchOf(field: Field, declared: DeclaredField | null | undefined, kind: string): string | undefined {
+function mismatchOf(field: Field, declared: Declaration, kind: string): string | undefined {
   if (declared === undefined) return `, which is no window, and which the schema of ${kind} does not declare`;
   if (declared === null) return undefined;
   const { types } = declared;
   const { use, wants, categories } = field;
+  if (field.items && !types.includes('array'))
+    return ` as a list, but the schema of ${kind} declares it as ${typesText(types)}`;
   // A whole number can stand for a text. A fraction or a boolean can only name a known category, and no number is a window's time.
   const isWhole = types.includes('integer') && !types.includes('number');
   const isText = types.includes('string') || (use !== 'time' && (isWhole || categories !== undefined));

@@ -11,6 +11,7 @@ import { decodeText } from '../../text.ts';
 import { unknown } from '../assessment.ts';
 import { type Calibration, calibrate } from '../calibration.ts';
 import { samplePathOf } from '../card-paths.ts';
+import { eachOfCard } from '../each-model.ts';
 import { MAX_CARD_BYTES, SILENCE_IS_DOWN_MS } from '../limits.ts';
 import type { Model } from '../model.ts';
 import { brierOfCard, type Card, parseCard, parseModelJson, requireHash } from '../onnx/card.ts';
@@ -37,6 +38,7 @@ export class ServedModel implements Model {
   /** Covers the file without the address, and the sample. So it stands for any server that gives these scores. */
   readonly sha256: string;
   readonly brier: number | undefined;
+  readonly each: string | undefined;
   readonly thresholds: Thresholds | undefined;
   readonly reasonCard: ReasonCard;
   readonly sample: Sample;
@@ -67,6 +69,7 @@ export class ServedModel implements Model {
     this.sha256 = hashOfJson('sha256', [covered, known.map(({ row, p }) => [row, p])]);
     requireHash(card, this.sha256, file);
     this.brier = brierOfCard(card);
+    this.each = eachOfCard(card);
     this.thresholds = thresholdsOfFile(card.facts);
     this.reasonCard = reasonCardOf(card.facts);
     requireWorded(this.reasonCard, fields, settings.input);

@@ -29,7 +29,7 @@ export interface ServedSettings extends Access {
 }
 
 const DEFAULT_BATCH = 256;
-const ENTRIES = ['url', 'protocol', 'body', 'text', 'integers', 'absentAsEmpty', 'batch', 'keyVariable'];
+const ENTRIES = ['url', 'each', 'protocol', 'body', 'text', 'integers', 'absentAsEmpty', 'batch', 'keyVariable'];
 /** Whoever wrote a model's file chose the server, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_MODEL_KEY\w*$/;
 

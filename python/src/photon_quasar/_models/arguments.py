@@ -8,13 +8,13 @@ import pandas as pd
 
 from .._errors import PqError
 from .features import Array
-from .save import _table, _thresholds
+from .save import _each, _table, _thresholds
 
 
-def stated_entries(kind: str, thresholds: Any) -> dict[str, Any]:
+def stated_entries(kind: str, thresholds: Any, each: Any) -> dict[str, Any]:
     if not (isinstance(kind, str) and re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind)):
         raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
-    return {"kind": kind} | ({} if thresholds is None else _thresholds(thresholds))
+    return {"kind": kind} | _each(each, kind) | ({} if thresholds is None else _thresholds(thresholds))
 
 
 def records_table(records: Any) -> pd.DataFrame:

@@ -44,6 +44,7 @@ def save_card(
     features: Any,
     scores: Any,
     thresholds: Mapping[str, float] | tuple[float, float] | None = None,
+    each: str | None = None,
 ) -> None:
     """Writes the card of the ONNX file PATH to PATH.json, and about 100 of the records to PATH.sample.csv.
 
@@ -55,13 +56,15 @@ def save_card(
         features: The same rows as the model takes them: a table or a tensor, or a list with one for each input.
         scores: Your probabilities of a rejection for these rows. They show which output and which class to read.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier card's.
+        each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
+            are single items. Default: the earlier card's.
 
     Raises:
         PqError: If a validator would not give Python's scores. No file is written then.
     """
     path = Path(path)
     earlier = earlier_card(path)
-    card = earlier | stated_entries(kind, thresholds)
+    card = earlier | stated_entries(kind, thresholds, each)
     table = records_table(records)
     p = probabilities(scores, len(table))
     graph = _Graph(path, _tables(features, len(table)))

@@ -37,6 +37,7 @@ def save_model(
     scores: Any = None,
     thresholds: Mapping[str, float] | tuple[float, float] | None = None,
     reject: Any = None,
+    each: str | None = None,
 ) -> None:
     """Writes the model to PATH, its card to PATH.json, and about 100 of the records to PATH.sample.csv.
 
@@ -51,6 +52,8 @@ def save_model(
             plain `predict`. Give them if you score with `iteration_range`, or with `missing` in a DMatrix.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier card's.
         reject: The class that means "reject". Default: your earlier choice, or else 1 or a name such as "fraud".
+        each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
+            are single items. Default: the earlier card's.
 
     Raises:
         PqError: If a validator would not give Python's scores. No file is written then.
@@ -59,7 +62,7 @@ def save_model(
     if not re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind):
         raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
     earlier = earlier_card(path)
-    card = earlier | {"kind": kind} | ({} if thresholds is None else _thresholds(thresholds))
+    card = earlier | {"kind": kind} | _each(each, kind) | ({} if thresholds is None else _thresholds(thresholds))
     records = pd.json_normalize(records) if isinstance(records, list) else _table(records)
     records = pd.DataFrame(records).reset_index(drop=True)
     with warnings.catch_warnings():
@@ -146,6 +149,12 @@ def _read_fields(found: Conversion) -> list[Field]:
                 f'its expression under "fields" in the file of windows. If not, drop {feature.partner} from records.',
             )
     return list({feature.field.name: feature.field for feature in found.read}.values())
+
+
+def _each(given: Any, kind: str) -> dict[str, Any]:
+    if given is not None and not (isinstance(given, str) and given and kind != "*"):
+        raise PqError("MODEL_ARGUMENT", 'each names a list, and needs a kind: give kind="block", each="transactions".')
+    return {} if given is None else {"each": given}
 
 
 def _thresholds(given: Any) -> dict[str, Any]:

@@ -34,6 +34,7 @@ def save_served_model(
     body: Any = None,
     output: Mapping[str, Any] | None = None,
     thresholds: Mapping[str, float] | tuple[float, float] | None = None,
+    each: str | None = None,
 ) -> None:
     """Writes a served model's file to PATH, and about 100 of the records to PATH.sample.csv. It calls no server.
 
@@ -50,6 +51,8 @@ def save_served_model(
         body: The form of a request, such as {"parcels": "$records"}. Default: by the end of the url.
         output: Where the answer has them, such as {"tensor": "predict_proba"} or {"rejectClasses": [0]}.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier file's.
+        each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
+            are single items. Default: the earlier file's.
 
     Raises:
         PqError: If a validator could not use the files. No file is written then.
@@ -67,7 +70,7 @@ def save_served_model(
     if empty := [field.name for field in fields if field.gaps.all()]:
         raise PqError("MODEL_COLUMN", f"No record has a value for {', '.join(empty)}: give rows that have one.")
     earlier = _earlier_entries(path)
-    card = {"type": "served"} | earlier | {"url": url} | stated_entries(kind, thresholds)
+    card = {"type": "served"} | earlier | {"url": url} | stated_entries(kind, thresholds, each)
     card["input"] = [field.name for field in fields]
     texts = [field for field, (_, cells) in zip(fields, table.items(), strict=True) if not _is_boolean(cells)]
     if text := [field.name for field in texts if field.is_text and any(map(AMBIGUOUS.search, field.keys))]:
