@@ -20,6 +20,7 @@ import { loans, startServer, writeModel } from './served/server.ts';
 const EACH = { kind: 'block', each: 'transactions' };
 const GOOD = { value: 1 };
 const BAD = { value: 20 };
+const WEIGHTS = Buffer.from(Float32Array.of(1, 1, 1, -2).buffer).toString('base64');
 const TREES = join(import.meta.dirname, 'fixtures/trees/000-lightgbm-plain/model.txt');
 const linear = (more) => SimpleModel.of({ ...EACH, input: ['value'], weights: [1], bias: -10, ...more });
 const onnxFile = () => write(torchMlp('Sigmoid'), { ...EACH, input: ['value', 'constant(10)'] });
@@ -43,7 +44,7 @@ test.each([
     () =>
       openModel(
         write(
-          JSON.stringify({ ...EACH, type: 'neural', input: ['value'], layers: [1], weights: [1, 1, 1, -2] }),
+          JSON.stringify({ ...EACH, type: 'neural', input: ['value'], layers: [1], weights: WEIGHTS }),
           undefined,
           'net.json',
         ),
