@@ -12,6 +12,7 @@ import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { chainFile } from '../node/known-network.ts';
 import { chainIdOf, type Genesis } from '../protocol/committee/genesis.ts';
+import { withRecordBytes } from '../protocol/committee/record-limit.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
 import { allDevnets, MAX_DEVNET_VALIDATORS, withOpenMs } from '../validator/devnet.ts';
 import { UsageError } from './exit.ts';
@@ -143,15 +144,15 @@ async function keysOf(home: string): Promise<Trusted> {
   return { validators: [keys] };
 }
 
-/** The development network that a node belongs to. `known`: its size and its voting window, if they are given. Throws the codes of {@link findNetwork}. */
+/** The development network that a node belongs to. `known`: the options that it was made with, if they are given. Throws the codes of {@link findNetwork}. */
 export async function devnetAt(
   endpoint: string,
-  known: { readonly validators?: number | undefined; readonly openMs?: number },
+  known: { readonly validators?: number | undefined; readonly openMs?: number; readonly maxRecordBytes?: number },
   connectTimeoutMs?: number,
 ): Promise<Genesis> {
   const candidates = allDevnets()
     .filter(({ validators }) => known.validators === undefined || validators.length === known.validators)
-    .map((genesis) => withOpenMs(genesis, known.openMs));
+    .map((genesis) => withRecordBytes(withOpenMs(genesis, known.openMs), known.maxRecordBytes));
   const kernels = loadKernels();
   const chainIds = candidates.map((genesis) => chainIdOf(kernels, genesis));
   return candidates[await findNetwork(endpoint, chainIds, connectTimeoutMs)]!;

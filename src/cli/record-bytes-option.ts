@@ -7,3 +7,10 @@ export const RECORD_BYTES_OPTION = [
   `largest record of a new network, up to ${MAX_RECORD_BYTES}; it can never be changed; default: ${DEFAULT_RECORD_BYTES}`,
   integer('max-record-bytes', DEFAULT_RECORD_BYTES, MAX_RECORD_BYTES),
 ] as const;
+
+/** The same flag for commands that judge a table without a network. */
+export const ASSUMED_RECORD_BYTES_OPTION = [
+  RECORD_BYTES_OPTION[0],
+  `largest record that your network takes; default: ${DEFAULT_RECORD_BYTES}`,
+  RECORD_BYTES_OPTION[2],
+] as const;

@@ -185,4 +185,6 @@ export interface NetworkStatus {
   /** Newest commit, and newest certified one. */
   readonly commit: number;
   readonly certified: number;
+  /** The most bytes of one record's JSON. */
+  readonly maxRecordBytes?: number;
 }

@@ -50,6 +50,13 @@ export class Shares {
     return this.takeRow(client, 1, () => amount) === 1;
   }
 
+  /** True if {@link take} would succeed. */
+  hasRoom(client: ClientName, amount: number): boolean {
+    const isTaken = this.take(client, amount);
+    if (isTaken) this.give(client, amount);
+    return isTaken;
+  }
+
   /** Takes `amountOf(i)` for i = 0, 1, …, as long as each is within the client's share. Returns how many of `count` were taken. */
   takeRow(client: ClientName, count: number, amountOf: (i: number) => number): number {
     const free = this.#capacity - this.#held;

@@ -9,11 +9,11 @@ import {
   type KeyObject,
 } from 'node:crypto';
 import { MASK_FIELD, type Plain, PSEUDONYM, withoutBox } from '../app/masked-format.ts';
-import { type Json, type JsonRecord, recordText } from '../app/record-format.ts';
+import { type Json, type JsonRecord, recordText, sizeAdvice } from '../app/record-format.ts';
 import { BoundedMap } from '../bounded-map.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { isJsonObject, parseJson } from '../json.ts';
-import { MAX_BODY_BYTES, MAX_RECORD_BYTES } from '../protocol/constants.ts';
+import { DEFAULT_RECORD_BYTES, MAX_BODY_BYTES } from '../protocol/constants.ts';
 import { namedValue } from '../protocol/named-value.ts';
 import { Column } from './column.ts';
 import { looseForm } from './loose-form.ts';
@@ -168,11 +168,14 @@ export class Mask {
   }
 
   /** Equal records give equal results, so a record can be repeated. Throws the codes of `recordText`. */
-  apply(plain: JsonRecord): { readonly record: JsonRecord; readonly salt: Uint8Array } {
-    const text = checkedText(plain);
+  apply(
+    plain: JsonRecord,
+    maxBytes = DEFAULT_RECORD_BYTES,
+  ): { readonly record: JsonRecord; readonly salt: Uint8Array } {
+    const text = checkedText(plain, maxBytes);
     if (plain.data[MASK_FIELD] !== undefined) refuse(MASK_FIELD, 'belongs to masked records: send the plain one');
     const outer = this.outer(plain);
-    const outerText = checkedText(outer);
+    const outerText = checkedText(outer, maxBytes);
     const both = Buffer.from(outerText + text);
     const salt = this.#mac('salt', both);
     const digest = hash('sha3-256', Buffer.concat([salt, both]), 'base64');
@@ -184,7 +187,7 @@ export class Mask {
     const cipher = createCipheriv('aes-256-gcm', this.#mac('box', digest), NONCE).setAAD(Buffer.from(outerText));
     const box = Buffer.concat([cipher.update(padded), cipher.final(), cipher.getAuthTag()]);
     const record = { ...outer, data: { ...outer.data, [MASK_FIELD]: digest + box.toString('base64') } };
-    const masked = checkedText(record);
+    const masked = checkedText(record, maxBytes);
     if (masked.length <= MAX_BODY_BYTES) this.#recent.set(masked, text);
     return { record, salt };
   }
@@ -255,12 +258,14 @@ function place(data: Record<string, Json>, steps: readonly string[], value: Json
 }
 
 /** As `recordText`, but it explains the smaller room. */
-function checkedText(record: JsonRecord): string {
+function checkedText(record: JsonRecord, maxBytes: number): string {
   try {
-    return recordText(record);
+    return recordText(record, maxBytes);
   } catch (error) {
     if (!isPqError(error, 'RECORD_BIG')) throw error;
-    const message = `A masked record has at most ${MAX_RECORD_BYTES} bytes, and hidden data grow by a third: keep the rest elsewhere and put its hash here.`;
+    // Base64 adds a third, and the box needs some hundred bytes beside the data.
+    const hiddenKB = (0.00075 * maxBytes - 0.3).toFixed(1);
+    const message = `A masked record has at most ${maxBytes} bytes, so about ${hiddenKB} KB of hidden data fit: ${sizeAdvice(Number(error.data.bytes))}`;
     throw new PqError(error.code, message, error.data);
   }
 }

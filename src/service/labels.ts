@@ -7,7 +7,6 @@ import { MAX_BATCH } from '../client/limits.ts';
 import type { RecordName } from '../client/outcome.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
-import type { NodeParts } from '../member/host.ts';
 import type { GivenLabel, Labelled, Labeller, Labelling } from '../member/labels/labeller.ts';
 import { type Visibility, visibleById } from '../member/owners/visibility.ts';
 import type { ArchivedDecision } from '../node/archive/archived-decision.ts';
@@ -15,11 +14,12 @@ import { type ArchivedProposals, CLIENTS } from '../node/archive/proposals.ts';
 import type { Clock } from '../node/clock.ts';
 import type { Freshness } from '../node/freshness.ts';
 import { isRecordKind } from '../protocol/constants.ts';
+import { weightOf } from '../protocol/record-weight.ts';
 import type { DecisionRules, IdentifiedProposal } from '../protocol/types.ts';
 import type { Store } from '../store/store.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
 import { type Lookup, parseId, unknownProposal } from './lookup.ts';
-import { maskedRecordOf } from './masking.ts';
+import { type MaskingParts, maskedRecordOf } from './masking.ts';
 import { firstProposalOf, type OwnRecordParts, ownUnderKey } from './own-records.ts';
 import type { RecordService } from './records.ts';
 import type { WaitingCalls } from './waiting-calls.ts';
@@ -33,7 +33,7 @@ const MAX_WAITING_WRITES = 12_000;
 const MAX_PAUSE_MS = 2000;
 const LOOK_MS = 10;
 
-export interface LabelServiceParts extends OwnRecordParts, Pick<NodeParts, 'agent' | 'plainKinds'> {
+export interface LabelServiceParts extends OwnRecordParts, MaskingParts {
   readonly kernels: Kernels;
   readonly clock: Clock;
   readonly store: Pick<Store, 'stats'>;
@@ -110,12 +110,8 @@ export class LabelService {
       throw new PqError('BATCH_BIG', `Send at most ${MAX_BATCH} labels in one call.`, { labels: labels.length });
     if (labels.length > 0 && !freshness.isCurrent) await freshness.catchUp();
     const results: LabelResult[] = [];
-    for (let from = 0; from < labels.length; from += LABELS_PER_TURN) {
-      const found: ((GivenLabel & Origin) | PqError)[] = [];
-      for (const label of labels.slice(from, from + LABELS_PER_TURN)) {
-        if (!freshness.isCurrent) freshness.require('no decision has this id');
-        found.push(await this.#find(label, options).catch(problemOf));
-      }
+    while (results.length < labels.length) {
+      const found = await this.#findSome(labels.slice(results.length), options);
       const given = found.filter((each): each is GivenLabel => !isPqError(each));
       const kept = (await labeller.add(given, { ...this.#labelling(options), isSelected: !isSample })).values();
       for (const each of found) {
@@ -126,6 +122,19 @@ export class LabelService {
       await this.#pause();
     }
     return this.#confirmed(results);
+  }
+
+  /** Finds the records of the first labels, as many as one turn may read. */
+  async #findSome(labels: readonly NamedLabel[], options: ReportOptions): Promise<((GivenLabel & Origin) | PqError)[]> {
+    const { freshness } = this.#parts;
+    const found: ((GivenLabel & Origin) | PqError)[] = [];
+    for (let weight = 0; weight < LABELS_PER_TURN && found.length < labels.length; ) {
+      if (!freshness.isCurrent) freshness.require('no decision has this id');
+      const each = await this.#find(labels[found.length]!, options).catch(problemOf);
+      found.push(each);
+      weight += each instanceof PqError ? 1 : weightOf(each.proposal.proposal.body.length);
+    }
+    return found;
   }
 
   /** Waits for the records that publish these labels. A label whose record is not approved gets the problem `REPORT_PENDING`. */

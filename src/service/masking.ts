@@ -7,12 +7,14 @@ import type { Refusal } from '../client/messages.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { NodeParts } from '../member/host.ts';
 import { hasKind, KIND_DENIED, type Submitter } from '../node/access/scope.ts';
-import { BURST_SECONDS } from '../node/admission/admission.ts';
+import { type Admission, BURST_SECONDS } from '../node/admission/admission.ts';
 import { NO_MASK, UNMASKED } from '../node/admission/screening.ts';
 import { FairRate } from '../qzmq/fair-rate.ts';
 import type { Mask } from '../records/mask.ts';
 
-type MaskingParts = Pick<NodeParts, 'agent' | 'clock' | 'plainKinds'>;
+export interface MaskingParts extends Pick<NodeParts, 'agent' | 'clock' | 'plainKinds'> {
+  readonly admission: Pick<Admission, 'maxRecordBytes'>;
+}
 
 export type MaskResult = { readonly record: Partial<JsonRecord>; readonly salt?: Uint8Array } | Refusal;
 
@@ -23,11 +25,15 @@ const UNUSED: Refusal = {
 };
 
 /** The record as the network knows it. `hasId`: the caller has computed the id of the given record. Throws `RECORD_…`. */
-export function maskedRecordOf({ agent, plainKinds }: MaskingParts, record: JsonRecord, hasId = false): JsonRecord {
+export function maskedRecordOf(
+  { agent, plainKinds, admission }: MaskingParts,
+  record: JsonRecord,
+  hasId = false,
+): JsonRecord {
   if (!needsMask(record)) return record;
   const mask = agent.readers.maskOf(record.kind);
   if (mask === undefined && plainKinds?.has(record.kind)) return record;
-  if (mask !== undefined && !hasId) return mask.apply(record).record;
+  if (mask !== undefined && !hasId) return mask.apply(record, admission.maxRecordBytes).record;
   const { code, message } = mask === undefined ? NO_MASK : UNMASKED;
   throw new PqError(code, message);
 }
@@ -52,17 +58,17 @@ export class MaskService {
       if (!hasKind(caller, record.kind)) return KIND_DENIED;
       const mask = agent.readers.maskOf(record.kind);
       if (mask === undefined) return plainKinds?.has(record.kind) ? UNUSED : NO_MASK;
-      if (i < allowed) return resultOf(mask, record);
+      if (i < allowed) return resultOf(mask, record, this.#parts.admission.maxRecordBytes);
       const message = `This node masks ${agent.config.maxProposalsPerSec} records a second, divided among its clients: wait ${this.#rate.waitMs} ms.`;
       return { code: 'RATE_LIMITED', message };
     });
   }
 }
 
-function resultOf(mask: Mask, record: JsonRecord): MaskResult {
+function resultOf(mask: Mask, record: JsonRecord, maxBytes: number): MaskResult {
   const { kind, key = '', data } = record;
   try {
-    if (data !== undefined) return mask.apply(record);
+    if (data !== undefined) return mask.apply(record, maxBytes);
     recordText({ kind, key, data: {} });
     return { record: { kind, key: mask.keyOf(key) } };
   } catch (error) {

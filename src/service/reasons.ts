@@ -15,6 +15,7 @@ import type { ArchivedDecision } from '../node/archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../node/archive/reader.ts';
 import { explainedOf, recordData } from '../node/drive/described.ts';
 import type { Freshness } from '../node/freshness.ts';
+import { largeRecordQuota } from '../protocol/record-weight.ts';
 import type { ProposalData } from '../records/proposals.ts';
 import { Unusable } from '../records/values.ts';
 import { parseId, unknownProposal } from './lookup.ts';
@@ -137,9 +138,10 @@ export class ReasonFinder {
   ): { readonly found: ArchivedDecision; readonly record: JsonRecord }[] {
     const { archive } = this.#parts;
     if (!archive.isComplete) return [];
+    const fits = largeRecordQuota();
     return (visibility?.between(archive.oldest, cursorBehind(archive.finalCommit), true) ?? archive.before())
       .take(MAX_SEARCHED_DECISIONS)
-      .filter((found) => isWanted(found) && visibility?.sees(found) !== false)
+      .filter((found) => isWanted(found) && visibility?.sees(found) !== false && fits(found.bodyBytes))
       .flatMap((found) => [found.record()].flatMap((record) => (record ? { found, record } : [])))
       .take(count)
       .toArray();

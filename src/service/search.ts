@@ -3,7 +3,7 @@
 import { LABELS_KIND } from '../app/labels-format.ts';
 import { RULING_KIND, recordKey } from '../app/record-format.ts';
 import { equalBytes } from '../bytes.ts';
-import { MAX_PAGE_BYTES, MAX_PAGE_PROOFS, MAX_SCANNED_DECISIONS } from '../client/limits.ts';
+import { MAX_PAGE_BYTES, MAX_PAGE_PROOFS, MAX_PAGE_SIZE, MAX_SCANNED_DECISIONS } from '../client/limits.ts';
 import type { DecisionFilter, FinalOutcome } from '../client/outcome.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Visibility } from '../member/owners/visibility.ts';
@@ -11,6 +11,7 @@ import type { Standings } from '../member/review/standing.ts';
 import type { ArchivedDecision } from '../node/archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../node/archive/reader.ts';
 import { type Cursor, compareCursors } from '../node/archive/segment.ts';
+import { weightOf } from '../protocol/record-weight.ts';
 
 /** A key with more decisions is searched without the index, which gives them only from the newest on. */
 const MAX_INDEXED_DECISIONS = 1000;
@@ -73,17 +74,20 @@ export function searchArchive(parts: SearchParts, search: Search): Found {
   const outcomes: FinalOutcome[] = [];
   let reached = from;
   let [scanned, bytes, proofs] = [0, 0, 0];
+  // An outcome needs its record's body for the key, even if the page does not show the record.
+  let weight = 0;
   try {
     for (const decision of candidates) {
       if (scanned >= MAX_SCANNED_DECISIONS) return { outcomes, hasMore: true, scanned, reached, top };
       const row = rowAt(decision);
       if (row !== undefined && search.visibility?.sees(row.decision) !== false) {
-        if (outcomes.length >= search.count || proofs >= MAX_PAGE_PROOFS)
+        if (outcomes.length >= search.count || proofs >= MAX_PAGE_PROOFS || weight >= MAX_PAGE_SIZE)
           return { outcomes, hasMore: true, scanned, reached, top };
         const outcome = parts.outcomeOf(row);
         bytes += bytesOf(outcome);
         if (bytes > MAX_PAGE_BYTES && outcomes.length > 0) return { outcomes, hasMore: true, scanned, reached, top };
         proofs += proofsIn(outcome).length;
+        weight += weightOf(row.decision.bodyBytes);
         outcomes.push(outcome);
       }
       reached = decision.cursor;

@@ -41,8 +41,8 @@ describe('pq model score', () => {
     expect(stderr).toContain('amount, Debt');
   });
 
-  test('gives no score for a record that every network would refuse', async () => {
-    const { p, stderr } = await score(`amount,memo\n4000,${'x'.repeat(1_000_000)}\n4000,rent`);
+  test('gives no score for a record that a network would refuse', async () => {
+    const { p, stderr } = await score(`amount,memo\n4000,${'x'.repeat(9000)}\n4000,rent`);
     expect(p).toEqual(['', '0.500000']);
     expect(stderr).toMatch(/RECORD_VALUE.*line 2/);
   });

@@ -15,8 +15,8 @@ Json = dict[str, Any]
 
 MAX_NUMBER = 2**53 - 1
 MAX_DEPTH = 16
-# The node checks the exact limit. This one keeps a large record from failing the other records of its call.
-MAX_SENT_BYTES = 2_000_000
+DEFAULT_RECORD_BYTES = 8176
+MAX_RECORD_BYTES = 1_000_000
 GAP = object()
 SORTED_JSON = json.JSONEncoder(ensure_ascii=False, allow_nan=False, sort_keys=True, separators=(",", ":"))
 # Python differs from RFC 8785 in whole floats, exponents, long integers, and the order of names beyond U+FFFF.
@@ -30,8 +30,8 @@ def canonical(record: Json) -> bytes:
 
 
 @reading("RECORD_VALUE", 'A record is like {"kind": "loan", "key": "L-1", "data": {"amount": 5000}}.')
-def plain_record(record: Json) -> Json:
-    """A copy with only values of JSON, and without the fields that are NaN, NA or NaT."""
+def sized_record(record: Json, limit: int = MAX_RECORD_BYTES) -> tuple[Json, int]:
+    """A copy with only values of JSON, and without the fields that are NaN, NA or NaT; and its bytes."""
     if record.keys() - {"kind", "key", "data"}:
         raise PqError("RECORD_FIELD", "A record has only kind, key and data: put everything else into data.")
     if "key" in record and not (isinstance(record["key"], str) and record["key"]):
@@ -39,9 +39,24 @@ def plain_record(record: Json) -> Json:
     copy: Json = plain(record, 0)
     if not isinstance(copy["kind"], str) or not isinstance(copy["data"], dict):
         raise TypeError("kind must be text, and data must have named fields")
-    if len(SORTED_JSON.encode(copy).encode()) > MAX_SENT_BYTES:
-        raise PqError("RECORD_BIG", "The record is too large: keep the rest elsewhere and put its hash here.")
-    return copy
+    size = len(SORTED_JSON.encode(copy).encode())
+    # The limit holds for the canonical text, in which some numbers are a little shorter.
+    if limit < size < 2 * limit:
+        size = len(canonical(copy))
+    if size > limit:
+        raise record_big(size, limit)
+    return copy, size
+
+
+def plain_record(record: Json) -> Json:
+    return sized_record(record)[0]
+
+
+def record_big(size: int, limit: int) -> PqError:
+    advice = "keep the rest elsewhere and put its hash here."
+    if size <= MAX_RECORD_BYTES:
+        advice += f" Or make a new network with --max-record-bytes {MAX_RECORD_BYTES}."
+    return PqError("RECORD_BIG", f"The record has {size} bytes, and at most {limit} are taken: {advice}")
 
 
 def plain(value: Any, depth: int) -> Any:

@@ -1,6 +1,7 @@
 /** Keeps a member's labelled records of one kind, trains its forest, and measures all forests on its good records. It takes seconds. */
 import { hash } from 'node:crypto';
 import { isPqError, PqError } from '../../errors.ts';
+import { weightOf } from '../../protocol/record-weight.ts';
 import type { Row } from '../../records/fields.ts';
 import { type Reference, referenceOf } from '../pooling/rarity.ts';
 import { generator } from '../training/random.ts';
@@ -66,6 +67,7 @@ export class ForestBuilder {
   readonly #kind: string;
   readonly #taught: [good: Lesson[], bad: Lesson[]] = [[], []];
   readonly #reported = new Map<string, Lesson>();
+  #reportedWeight = 0;
 
   constructor(kind: string) {
     this.#kind = kind;
@@ -75,11 +77,20 @@ export class ForestBuilder {
   add(lessons: readonly Lesson[]): void {
     for (const lesson of lessons) {
       if (lesson.id === undefined) this.#taught[Number(lesson.reject)]!.push(lesson);
-      else this.#reported.set(lesson.id, lesson);
+      else this.#report(lesson.id, lesson);
     }
     for (const some of this.#taught) some.splice(0, some.length - MAX_LESSONS);
-    for (const id of this.#reported.keys().take(Math.max(0, this.#reported.size - MAX_LESSONS)))
+    for (const [id, oldest] of this.#reported) {
+      if (this.#reportedWeight <= MAX_LESSONS) break;
       this.#reported.delete(id);
+      this.#reportedWeight -= lessonWeightOf(oldest);
+    }
+  }
+
+  #report(id: string, lesson: Lesson): void {
+    const former = this.#reported.get(id);
+    this.#reportedWeight += lessonWeightOf(lesson) - (former ? lessonWeightOf(former) : 0);
+    this.#reported.set(id, lesson);
   }
 
   build(order: Order): Built {
@@ -167,4 +178,9 @@ function attempt<Result extends object>(work: () => Result): Result | string {
     if (!isPqError(error)) throw error;
     return error.message;
   }
+}
+
+function lessonWeightOf({ values }: Lesson): number {
+  const texts = Object.values(values).filter((value) => typeof value === 'string');
+  return weightOf(texts.reduce((sum, { length }) => sum + length, 0));
 }

@@ -43,12 +43,17 @@ export function valuesOf(data: Readonly<Record<string, unknown>>, leftOut: reado
   for (const [path, value] of open) {
     if (found.length === MAX_VALUES) break;
     if (isAbsent(value) || leftOut.includes(path) || !isPlainField(path)) continue;
-    if (typeof value === 'string') found.push([path, value.slice(0, MAX_TEXT + 1)]);
+    if (typeof value === 'string') found.push([path, shortened(value)]);
     else if (isScalar(value)) found.push([path, value]);
     else if (typeof value === 'object' && [null, Object.prototype].includes(Object.getPrototypeOf(value)))
       for (const [name, inner] of Object.entries(value!)) open.push([`${path}.${name}`, inner]);
   }
   return Object.fromEntries(found);
+}
+
+/** A slice alone would keep the whole text in memory. */
+function shortened(text: string): string {
+  return text.length > MAX_TEXT ? structuredClone(text.slice(0, MAX_TEXT + 1)) : text;
 }
 
 /** True if `ignore` names this field, or an object that has it. */

@@ -1,8 +1,9 @@
+import { isLarge, withinQuota } from '../../protocol/record-weight.ts';
 import type { Budget } from '../../records/budget.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { type Assessment, assess, GAP, mergeGaps, unknown } from '../assessment.ts';
 import { LESSON_ITEMS } from '../limits.ts';
-import type { LabelledItem, Model } from '../model.ts';
+import type { Model } from '../model.ts';
 import { pooledOpinion } from './pooled-opinion.ts';
 import type { TrackedItem } from './track-record.ts';
 
@@ -89,7 +90,8 @@ export class SharedOrOwn {
   holdOut(labelled: TrackedItem): void {
     this.#seen.all++;
     this.#seen.bad += Number(labelled.reject);
-    if (this.#waiting.push(labelled) > 4 * MAX_HELD_OUT) this.#waiting = newestOfEachLabel(this.#waiting);
+    if (this.#waiting.push(labelled) > 4 * MAX_HELD_OUT || isLarge(labelled.bytes))
+      this.#waiting = newestOfEachLabel(this.#waiting);
   }
 
   /** Takes the corrected label of a proposal, if that was held out. */
@@ -139,8 +141,10 @@ export class SharedOrOwn {
   }
 }
 
-function newestOfEachLabel<Item extends LabelledItem>(items: readonly Item[]): Item[] {
-  return [true, false].flatMap((label) => items.filter(({ reject }) => reject === label).slice(-MAX_HELD_OUT));
+function newestOfEachLabel<Item extends TrackedItem>(items: readonly Item[]): Item[] {
+  return [true, false].flatMap((label) =>
+    withinQuota(items.filter(({ reject }) => reject === label).slice(-MAX_HELD_OUT)),
+  );
 }
 
 /** The opinion of both, or of the one that knows. */

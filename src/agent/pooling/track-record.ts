@@ -17,6 +17,8 @@ const REPLACEABLE_LABELS = 2000;
 export interface LabelOrigin {
   /** Names the record. A later label with this name replaces the earlier one. */
   readonly id?: string | undefined;
+  /** The size of the record's body. */
+  readonly bytes?: number | undefined;
   /** True if the record had the opposite label. */
   readonly isCorrection?: boolean | undefined;
   /**

@@ -11,6 +11,7 @@ import { printFeatures } from '../model/features.ts';
 import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';
 import { collect } from '../options.ts';
+import { ASSUMED_RECORD_BYTES_OPTION } from '../record-bytes-option.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { addWindowOptions } from '../windows/options.ts';
 
@@ -32,7 +33,9 @@ export function addModelCommand(program: Command): void {
       .command(name)
       .option('--allow-operator <name>', 'let the model use this operator, such as Loop', collect(String), []);
   const addReading = (name: string, also?: string): Command =>
-    addWindowOptions(addTableOptions(addLabelOptions(add(name).option(...LABEL), also)));
+    addWindowOptions(addTableOptions(addLabelOptions(add(name).option(...LABEL), also))).option(
+      ...ASSUMED_RECORD_BYTES_OPTION,
+    );
   add('check')
     .description('show what a model reads and returns, and a record that it can judge')
     .argument(...FILE)

@@ -13,7 +13,7 @@ import { addLabelOptions, TABLE_HELP } from '../table-options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
-const MAX_RECORD_FILE_BYTES = 1024 * 1024;
+const MAX_RECORD_FILE_BYTES = 4 * 1024 * 1024;
 const LABELS = ['approve', 'reject'] as const;
 type Label = (typeof LABELS)[number];
 

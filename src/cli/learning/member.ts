@@ -61,6 +61,7 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
 }
 
 interface Learners {
+  readonly maxRecordBytes: number | undefined;
   readonly learning: Pick<NodeService['learning'], 'teach'> & { readonly models: readonly { spec: SharedModelSpec }[] };
   readonly forests: Pick<NonNullable<NodeService['forests']>, 'kinds' | 'teach'> | undefined;
 }
@@ -72,7 +73,7 @@ interface Taught {
 
 /** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
 export function teach(
-  node: Pick<NodeService, 'learning' | 'forests'>,
+  node: Pick<NodeService, 'learning' | 'forests' | 'maxRecordBytes'>,
   file: string,
   options: ReadingOptions = {},
 ): Promise<Taught> {
@@ -81,10 +82,16 @@ export function teach(
 }
 
 /** Reads the file as {@link teach} does, without a node. */
-export function tryTeaching(specs: readonly SharedModelSpec[], file: string, settings: Settings): Promise<Taught> {
+export function tryTeaching(
+  specs: readonly SharedModelSpec[],
+  file: string,
+  settings: Settings,
+  maxRecordBytes?: number,
+): Promise<Taught> {
   const kinds = Object.keys(settings.forests ?? {});
   const readers = specs.map(({ kind, features }) => ({ kind, reader: new SourceReader(features).reader }));
   const learners: Learners = {
+    maxRecordBytes,
     learning: {
       models: specs.map((spec) => ({ spec })),
       teach: (item) =>
@@ -110,6 +117,7 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
     approve,
     prefix: '--learn-',
     needs,
+    maxRecordBytes: node.maxRecordBytes,
   };
   const models = node.learning.models.map(({ spec }) => fieldsOf(spec.features));
   const leftOut = columnNotes(table, models, reading);

@@ -2,6 +2,7 @@
 
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
+import { DEFAULT_RECORD_BYTES } from '../../protocol/constants.ts';
 import { ANY_KIND, type ProposalData } from '../../records/proposals.ts';
 import { RecordReader } from '../../records/reader.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
@@ -30,6 +31,8 @@ export interface RecordOptions extends LabelFlags {
   readonly kind?: string;
   /** Name of the column or field with the label. */
   readonly label: string;
+  /** Default: the limit of a network that states none. */
+  readonly maxRecordBytes?: number | undefined;
   /** A further column that is no part of the records. */
   readonly expect?: string;
   /** Says whether a column is needed. A bad cell in another column does not cost its row. Default: all are needed. */
@@ -57,7 +60,7 @@ export function recordsOf(table: Table, options: RecordOptions): AsyncIterable<R
       const data = without(expect === undefined ? row.data : without(row.data, expect), labelName);
       const plain = recordData({ kind: kind === ANY_KIND ? DEFAULT_KIND : kind, data });
       const item = reader?.of(plain) ?? plain;
-      const problems = [...row.problems.filter(isNeeded), ...refusalOf(item, line)];
+      const problems = [...row.problems.filter(isNeeded), ...refusalOf(item, line, options.maxRecordBytes)];
       const label = labelOf(valueIn(row, labelName), { line, column });
       yield typeof label === 'boolean'
         ? { item, line, row, problems, label, labelProblem: null }
@@ -67,10 +70,12 @@ export function recordsOf(table: Table, options: RecordOptions): AsyncIterable<R
 }
 
 /** The problem of a record that the network would refuse. */
-function refusalOf(item: ProposalData, line: number): RowProblem[] {
+function refusalOf(item: ProposalData, line: number, maxBytes = DEFAULT_RECORD_BYTES): RowProblem[] {
   try {
-    void item.text;
-    return [];
+    const bytes = Buffer.byteLength(item.text);
+    if (bytes <= maxBytes) return [];
+    const cause = `The record has ${bytes} bytes, and at most ${maxBytes} are taken: if your network takes more, give --max-record-bytes to pq model and pq rehearse`;
+    return [problemAt('RECORD_VALUE', cause, { line, column: 1 })];
   } catch (error) {
     if (!isPqError(error)) throw error;
     return [problemAt('RECORD_VALUE', error.message.replace(/\.$/, ''), { line, column: 1 })];

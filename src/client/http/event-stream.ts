@@ -1,8 +1,8 @@
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 
-/** Characters of one event; a node sends less. */
-const MAX_EVENT_LENGTH = 4 * 1024 * 1024;
+/** Characters of one event; a node sends less. It may have a record and its plain form, in which an escaped byte takes six. */
+const MAX_EVENT_LENGTH = 16 * 1024 * 1024;
 
 /** One server-sent event. */
 export interface StreamEvent {

@@ -4,6 +4,7 @@ import type { JsonRecord } from '../../app/record-format.ts';
 import { isRetried } from '../../codes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
+import { jsonWeightOf } from '../../protocol/record-weight.ts';
 import { bytesOf } from './answer-fields.ts';
 import { commitsTo } from './answer-verifier.ts';
 import type { HttpNode } from './http-node.ts';
@@ -89,7 +90,7 @@ export class MaskCalls {
   /** Takes a valid record, and returns its refusal as an error. Throws `MASK_ANSWER`, and as {@link HttpNode.call}. */
   async mask(given: JsonRecord, signal: AbortSignal | undefined): Promise<Masked | PqError> {
     const { url } = this.#node;
-    const result = await this.#calls.join(given.kind, given, signal);
+    const result = await this.#calls.join(given.kind, given, signal, jsonWeightOf(given));
     const { code, message, status, record } = result ?? {};
     if (code === UNUSED.code) return { record: given };
     if (typeof code === 'string') return new PqError(code, String(message), { url, status });

@@ -1,6 +1,7 @@
 /** Sends a connection's records to one node, in as few calls as possible. Each caller gets the answer or the error of a `Propose`. */
 
 import { isPqError, PqError } from '../../errors.ts';
+import { jsonWeightOf } from '../../protocol/record-weight.ts';
 import { bytesOf } from './answer-fields.ts';
 import type { Submission } from './answer-verifier.ts';
 import type { HttpNode } from './http-node.ts';
@@ -9,7 +10,7 @@ import { requireAbout, type SharedProof } from './outcome-checker.ts';
 import { isRefusedByGateway } from './proxy-answers.ts';
 import { SharedCalls } from './shared-calls.ts';
 
-/** So many of the largest records stay below 1 MiB, which is the default limit of nginx. */
+/** So many small records stay below 1 MiB, which is the default limit of nginx. */
 export const MAX_SHARED_RECORDS = 100;
 /** A slow record holds up the others of its call for about this time. Milliseconds. */
 const LINGER_MS = 1000;
@@ -73,7 +74,7 @@ export class RecordSender {
     if (reconsider || this.#isFallback) return this.#sendAlone(sending);
     const endMs = this.#now() + waitMs;
     const name = `${record.kind} ${expiryMs} ${Math.ceil(waitMs / WAIT_STEP_MS)}`;
-    const sent = await this.#calls.join(name, sending, signal);
+    const sent = await this.#calls.join(name, sending, signal, jsonWeightOf(record));
     if (sent === undefined) return this.#sendAlone(sending);
     if (sent instanceof PqError) throw sent;
     const leftMs = Math.ceil(endMs - this.#now());

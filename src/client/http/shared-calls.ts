@@ -17,6 +17,7 @@ interface Group<Item, Result> {
   /** The callers that still wait. */
   readonly callers: Set<Caller<Item, Result>>;
   readonly abandoned: AbortController;
+  weight: number;
 }
 
 export class SharedCalls<Item, Result> {
@@ -30,10 +31,15 @@ export class SharedCalls<Item, Result> {
     this.#send = send;
   }
 
-  /** Only items with the same `name` share a call. A call that is too large is split. Throws the error of the call, or the reason of `signal`. */
-  async join(name: string, item: Item, signal: AbortSignal | undefined): Promise<Result> {
+  /**
+   * Only items with the same `name` share a call, in which this one counts as `weight` items. A call that is too large is split. Throws the
+   * error of the call, or the reason of `signal`.
+   */
+  async join(name: string, item: Item, signal: AbortSignal | undefined, weight = 1): Promise<Result> {
     signal?.throwIfAborted();
-    const { callers, abandoned } = this.#groupFor(name);
+    const group = this.#groupFor(name, weight);
+    const { callers, abandoned } = group;
+    group.weight += weight;
     const caller = { item, ...Promise.withResolvers<Result>() };
     callers.add(caller);
     const leave = (): void => {
@@ -49,10 +55,10 @@ export class SharedCalls<Item, Result> {
     }
   }
 
-  #groupFor(name: string): Group<Item, Result> {
+  #groupFor(name: string, weight: number): Group<Item, Result> {
     const open = this.#open.get(name);
-    if (open !== undefined && open.callers.size < this.#maxItems && !open.abandoned.signal.aborted) return open;
-    const group: Group<Item, Result> = { callers: new Set(), abandoned: new AbortController() };
+    if (open !== undefined && open.weight + weight <= this.#maxItems && !open.abandoned.signal.aborted) return open;
+    const group: Group<Item, Result> = { callers: new Set(), abandoned: new AbortController(), weight: 0 };
     this.#open.set(name, group);
     afterTurn(() => {
       this.#open.delete(name);

@@ -211,7 +211,7 @@ export class Labeller {
     return { item, described, earlier, sources: { ...this.#learner.sourcesOf(item), ...earlier } };
   }
 
-  #teach({ content, label, change }: Step, { isSelected }: Labelling): void {
+  #teach({ given, content, label, change }: Step, { isSelected }: Labelling): void {
     const { id, reject, isFinding } = label;
     const isCorrection = change === 'CORRECTED';
     // The learner may have the record's values although its body is deleted.
@@ -222,7 +222,8 @@ export class Labeller {
     if (isShared) this.#reports.add({ id, reject, sources, fingerprint, atMs: label.atMs });
     if (content === undefined) return;
     const isHeldOut = taught === undefined || (taught.models > 0 && taught.isHeldOut);
-    this.#parts.agent.noteLabel(content.item, reject, isHeldOut, isFinding, { id, isCorrection, isSelected });
+    const bytes = given.proposal.proposal.body.length;
+    this.#parts.agent.noteLabel(content.item, reject, isHeldOut, isFinding, { id, isCorrection, isSelected, bytes });
     this.book.noteTaught(label);
   }
 

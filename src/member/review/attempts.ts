@@ -10,6 +10,7 @@ import { isPqError } from '../../errors.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { NodeTime } from '../../node/time/timekeeper.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
+import { weightOf } from '../../protocol/record-weight.ts';
 import type { Proposal } from '../../protocol/types.ts';
 import { awaitsRuling, type Case } from './case-book.ts';
 import { AGREED_PAUSES, LOOK_MS, MAX_ATTEMPT, PAUSES, PROPOSALS_PER_LOOK, TURN_MS } from './limits.ts';
@@ -68,10 +69,11 @@ export class Attempts {
     const nowMs = this.#parts.clock.now();
     const { canRule } = beginning;
     const proposals: Proposal[] = [];
+    let extraWeight = 0;
     let waitMs = AGREED_PAUSES.mostMs;
     const isDue = ({ number, atMs }: Attempt, pauses: typeof PAUSES): Attempt | undefined => {
       const pauseMs = Math.min(pauses.mostMs, this.#parts.consensus.committee.size * TURN_MS * pauses.factor ** number);
-      const isNow = atMs <= nowMs && proposals.length < PROPOSALS_PER_LOOK;
+      const isNow = atMs <= nowMs && proposals.length + extraWeight < PROPOSALS_PER_LOOK;
       waitMs = Math.min(waitMs, isNow ? pauseMs : atMs - nowMs);
       return isNow ? { number: number + 1, atMs: nowMs + pauseMs } : undefined;
     };
@@ -94,9 +96,9 @@ export class Attempts {
       const next = isDue(attempt, leftMs <= 0 || open.isClaiming || open.isVetoed ? AGREED_PAUSES : PAUSES);
       if (next === undefined) continue;
       this.#ofCases.set(open, next);
-      proposals.push(
-        ...(open.isClaiming ? this.#claimOf(open, time.passedMs()) : this.#rulingsOn(open, answer!, attempt)),
-      );
+      const made = open.isClaiming ? this.#claimOf(open, time.passedMs()) : this.#rulingsOn(open, answer!, attempt);
+      proposals.push(...made);
+      extraWeight += made.reduce((sum, { body }) => sum + weightOf(body.length) - 1, 0);
     }
     if (proposals.length > 0) void this.#submit(proposals);
     return waitMs;

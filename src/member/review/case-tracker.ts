@@ -10,6 +10,7 @@ import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import { cursorBehind } from '../../node/archive/reader.ts';
 import { RecentDecision } from '../../node/archive/recent-commits.ts';
 import { type Cursor, compareCursors } from '../../node/archive/segment.ts';
+import { weightOf } from '../../protocol/record-weight.ts';
 import type { DecisionName, Proposal } from '../../protocol/types.ts';
 import { awaitsRuling, type Case, type CaseBook, type Terms } from './case-book.ts';
 import { DECISIONS_PER_TURN, MAX_COPIES, MAX_SEARCHED_COPIES, STORE_CURSOR_COMMITS } from './limits.ts';
@@ -82,7 +83,7 @@ export class CaseTracker {
           this.#take(decision);
         }
         head.cursor = next.cursor;
-        count += decision === undefined ? SKIPPED_SHARE : 1;
+        count += decision === undefined ? SKIPPED_SHARE : weightOf(decision.bodyBytes);
         if (count >= DECISIONS_PER_TURN) return false;
       }
       if (archive.finalCommit >= head.cursor.commit) head.cursor = cursorBehind(archive.finalCommit);

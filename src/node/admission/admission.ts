@@ -16,6 +16,7 @@ import {
   MAX_PROPOSAL_BYTES,
   SALT_BYTES,
 } from '../../protocol/constants.ts';
+import { isLarge, weightOf } from '../../protocol/record-weight.ts';
 import type { IdentifiedProposal, ProposalId } from '../../protocol/types.ts';
 import { FairRate } from '../../qzmq/fair-rate.ts';
 import { type ClientName, LOCAL_CLIENT, Shares } from '../../qzmq/shares.ts';
@@ -29,6 +30,9 @@ import { Backlog, type LaneState } from './backlog.ts';
 import { Pace } from './pace.ts';
 import { PendingProposals, type Submit } from './pending-proposals.ts';
 import type { Screening } from './screening.ts';
+
+/** The part of a client's share of bytes that large records cannot take. */
+const SMALL_RECORDS_BYTES = MAX_MEMPOOL_BYTES / 8;
 
 export interface AdmissionParts {
   readonly kernels: Kernels;
@@ -297,12 +301,13 @@ export class Admission {
     refusals: Refusals,
   ): Promise<void> {
     let left = places;
-    await backlog.waitForRoom(left.length, () => {
+    const weight = (): number => left.reduce((sum, i) => sum + weightOf(payload.bodyBytes(i)), 0);
+    await backlog.waitForRoom(weight(), () => {
       if (!this.#parts.isServing()) return 0;
       left = [
         ...this.#enter(payload, this.#unknown(payload, left, client, refusals), client, refusals).values(),
       ].flat();
-      return left.length;
+      return weight();
     });
     for (const i of left) refusals.set(i, BUSY);
   }
@@ -356,9 +361,19 @@ export class Admission {
   #enter(payload: Payload, places: readonly number[], client: ClientName, refusals: Refusals): Map<Backlog, number[]> {
     const submit: Submit = { client, batch: -1, unsettled: 0, takenMs: this.#parts.clock.now() };
     const left = new Map<Backlog, number[]>();
-    const taken = this.#reserve(payload, places, submit, refusals, left);
+    const taken = this.#reserve(payload, this.#withinShare(payload, places, client, refusals), submit, refusals, left);
     if (taken.length > 0) this.#take(payload, taken, submit);
     return left;
+  }
+
+  /** Refuses the large records that would use up the client's room for small ones, and returns the other proposals. */
+  #withinShare(payload: Payload, places: readonly number[], client: ClientName, refusals: Refusals): number[] {
+    return places.filter((i) => {
+      const bytes = payload.bodyBytes(i);
+      if (!isLarge(bytes) || this.#bytes.hasRoom(client, bytes + SMALL_RECORDS_BYTES)) return true;
+      refusals.set(i, FULL);
+      return false;
+    });
   }
 
   #take(payload: Payload, taken: readonly number[], submit: Submit): void {

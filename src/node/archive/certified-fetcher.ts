@@ -3,6 +3,7 @@ import { commitDigest, DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { decodeEntry, writeEntry } from '../../protocol/proofs/archive-entry.ts';
 import { decodeCertificate, type VerifySignature, verifyCertificate } from '../../protocol/proofs/certificate.ts';
+import { weightOf } from '../../protocol/record-weight.ts';
 import type { Certificate, Commit, PeerNumber } from '../../protocol/types.ts';
 import { orUndefined } from '../or-undefined.ts';
 import { proposalWith, UNKNOWN_PROPOSER } from './archived-decision.ts';
@@ -76,10 +77,11 @@ export class CertifiedFetcher {
   async #rowsOf(commit: Commit, rows: PeerRows, validators: number): Promise<Row[] | undefined> {
     const { kernels } = this.#context;
     const sent: Row[] = [];
-    while (sent.length < MAX_COMMIT_ROWS) {
+    for (let weight = 0; weight < MAX_COMMIT_ROWS; ) {
       const row = await rows.from({ commit: commit.index, position: sent.length });
       if (row === undefined || cursorIn(Buffer.from(row.entry)).commit !== commit.index) break;
       sent.push(row);
+      weight += weightOf(row.body?.length ?? 0);
     }
     const leaves = sent.map(({ entry }) => entry.subarray(0, DECISION_LEAF_BYTES));
     if (!equalBytes(kernels.merkleRoot(leaves), commit.decisionsRoot)) return undefined;

@@ -1,4 +1,4 @@
-import { MAX_BODY_BYTES } from '../../protocol/constants.ts';
+import { weightOf } from '../../protocol/record-weight.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { ArchiveContext } from './context.ts';
 import { decodeRows, type Row } from './messages.ts';
@@ -47,7 +47,7 @@ export class PeerRows {
     const rows = await this.#peers.ask(this.peer, request, (bytes) => decodeRows(bytes, this.#validators));
     [this.#rows, this.#next] = [rows ?? [], 0];
     const found = this.#held(cursor);
-    const sent = this.#rows.reduce((sum, { body }) => sum + Math.max(1, (body?.length ?? 0) / MAX_BODY_BYTES), 0);
+    const sent = this.#rows.reduce((sum, { body }) => sum + weightOf(body?.length ?? 0), 0);
     // A fast peer cannot save up time for a later stall.
     const earnedMs = this.#patience * FETCH_MS_PER_ROW * sent - (clock.now() - startMs);
     this.#leftMs = found === undefined ? 0 : Math.min(this.#patience * FETCH_MS, this.#leftMs + earnedMs);

@@ -7,6 +7,7 @@ import { equalBytes, toHex } from '../../bytes.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { type ArchiveEntry, decodeEntry } from '../../protocol/proofs/archive-entry.ts';
+import { weightOf } from '../../protocol/record-weight.ts';
 import type { Lacking } from './archive.ts';
 import { isBodyOf, isRecordEntry, UNKNOWN_PROPOSER } from './archived-decision.ts';
 import type { Part } from './catalog.ts';
@@ -48,7 +49,8 @@ export class Rewrite {
   readonly #validity: number;
   readonly #writer: SegmentWriter;
   readonly #log: LogRows;
-  #rows = 0;
+  /** The weight of the rows since the last pause. */
+  #weight = 0;
 
   /** End it with {@link discard}, also after {@link publish}. `upTo`: no later commit has a decision, and peers may not have reached these. */
   constructor(context: ArchiveContext, peers: ArchivePeers, { first, last }: Range, upTo = last) {
@@ -87,7 +89,10 @@ export class Rewrite {
     const names = { kind: known.kind ?? '', client: own?.note.client ?? '' };
     const body = known.body ?? own?.body;
     this.#writer.add(bytes, { ...details, ...names, round: isDetailed ? details.round : 0 }, body);
-    if (++this.#rows % STEP_ROWS === 0) await jobs.pause();
+    this.#weight += weightOf(body?.length ?? 0);
+    if (this.#weight < STEP_ROWS) return entry;
+    this.#weight = 0;
+    await jobs.pause();
     return entry;
   }
 

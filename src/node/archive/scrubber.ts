@@ -9,7 +9,7 @@ import { only } from './ranges.ts';
 import type { Seals } from './seals.ts';
 import { fileOf } from './segment.ts';
 
-/** The work of one look, and that between two pauses. A row with its record counts as 1. */
+/** The work of one look, and that between two pauses. A row with a small record counts as 1. */
 const LOOK_WORK = 4096;
 const STEP_WORK = 256;
 const FILE_WORK = 16;
@@ -91,14 +91,16 @@ export class Scrubber {
       const segment = archive.segmentAt(first);
       if (segment?.head.first !== first || from >= segment.footer.rows) return;
       let next = from;
-      for (const [number, row] of segment.scan(from).take(STEP_WORK)) {
+      let extra = 0;
+      for (const [number, row] of segment.scanUpTo(from, STEP_WORK)) {
+        extra += segment.weightOf(row) - 1;
         if (number < next) continue;
         next = row === undefined ? Math.max(number + 1, segment.reportRow(number).next) : number + 1;
         if (row === undefined || segment.head.lastTimeMs <= this.#context.bodiesUpToMs()) continue;
         const entry = decodeEntry(segment.entryOf(row), segment.footer.validators);
         if (lacksBody(this.#context, entry, segment.bodyOf(row))) segment.reportRecord(row);
       }
-      yield Math.min(STEP_WORK, next - from);
+      yield Math.min(STEP_WORK, next - from) + extra;
       from = next;
     }
   }

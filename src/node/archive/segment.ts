@@ -16,6 +16,7 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
 import { ENTRY_AT, entryBytes } from '../../protocol/proofs/archive-entry.ts';
+import { weightOf } from '../../protocol/record-weight.ts';
 import { type ArchiveDisk, archiveDamaged } from '../../store/archive-disk.ts';
 import { correctBit } from '../../store/changed-bit.ts';
 import { encodeFooters, type Footer, readFooter } from './footer.ts';
@@ -268,6 +269,20 @@ export class Segment {
     }
     const [kind, client] = [nameAt(NOTE_AT.kind), nameAt(NOTE_AT.client)];
     return { round, kind, client, models, logits };
+  }
+
+  /** As {@link scan}, but it ends when the rows have this weight together. */
+  *scanUpTo(from: number, weight: number): Generator<readonly [number, Buffer | undefined]> {
+    let left = weight;
+    for (const [number, row] of this.scan(from)) {
+      yield [number, row];
+      left -= this.weightOf(row);
+      if (left <= 0) return;
+    }
+  }
+
+  weightOf(row: Buffer | undefined): number {
+    return row === undefined ? 1 : weightOf(this.bodyPlace(row).length);
   }
 
   /** The place of a row's body in the file of bodies. `length` is 0 for a row without a body. */

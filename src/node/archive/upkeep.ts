@@ -163,8 +163,8 @@ export class Upkeep {
     const from = this.#erased.get(first) ?? 0;
     if (segment?.head.first !== first || old <= from) return false;
     const rows = segment
-      .scan(from)
-      .take(Math.min(old - from, ERASED_ROWS))
+      .scanUpTo(from, ERASED_ROWS)
+      .take(old - from)
       .toArray();
     const places = rows.flatMap(([, row]) => (row === undefined ? [] : segment.bodyPlace(row)));
     const [file, before, last] = [

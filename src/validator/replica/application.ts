@@ -7,7 +7,7 @@ export interface ApplicationBlock {
   readonly height: number;
   /** The agreed time, in milliseconds since 1970. It never goes back. */
   readonly timeMs: number;
-  /** At most 1 000 accepted records, in their final order. There may be none. */
+  /** At most 1 000 accepted records, or about 32 MiB of large ones, in their final order. There may be none. */
   readonly records: readonly { readonly id: string; readonly key?: string; readonly data: JsonObject }[];
 }
 

@@ -4,6 +4,8 @@ import { type JsonRecord, recordText, SALT_BYTES } from '../../app/record-format
 import type { ApplicationState } from './application.ts';
 
 export const MAX_BLOCK_RECORDS = 1000;
+/** A block also ends with the record at which its large records reach so many bytes. Small ones do not count. */
+export const MAX_BLOCK_LARGE_BYTES = 32 * 1024 * 1024;
 export const MAX_HASH_LENGTH = 256;
 /** Members that propose a state within one such period make the same proposal. */
 const PERIOD_MS = 10_000;

@@ -62,7 +62,7 @@ test.each([
   [{ amount: { name: 'Müller' } }, 'amount must not be an object'],
   [{ terminal: CARD.masked.data.terminal }, 'a pseudonym already'],
   [{ _mask: 'Müller' }, 'send the plain one'],
-  [{ note: 'x'.repeat(760_000) }, 'grow by a third'],
+  [{ note: 'x'.repeat(6000) }, '5.8 KB'],
 ])('a record that cannot be masked is refused with its reason (%#)', (data, reason) => {
   expect(() => maskOf().apply(edited(CARD.plain, data))).toThrow(reason);
 });
