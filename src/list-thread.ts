@@ -21,7 +21,7 @@ try {
     const texts = pseudonymsOf(request);
     parentPort!.postMessage(texts, buffersOf(texts));
   } else {
-    const packer = new ListPacker(request.match, request.holds);
+    const packer = new ListPacker(request.match, request.holds, request.remark);
     for (const file of request.files) notes.push(await readListFile(file, packer));
     const packed = packer.pack();
     parentPort!.postMessage({ packed, notes } satisfies ListAnswer, Object.values(packed.texts).flatMap(buffersOf));

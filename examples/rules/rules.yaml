@@ -1,7 +1,7 @@
 # All names, accounts and limits are invented. The windows and computed fields are in windows.json.
 schemas: {payment: home:payment.schema.json}
 lists:
-  sanctioned: {file: home:sanctions.csv, holds: ids, column: account}
+  sanctioned: {file: home:sanctions.csv, holds: ids, column: account, remark: none}
   exchanges: {entries: [X-1, X-2], holds: ids}
 rules:
   payment:

@@ -29,8 +29,11 @@ export function commentOf(holds: ListType | undefined): RegExp {
   return holdsSites(holds) ? SITE_COMMENT : CLEAR_COMMENT;
 }
 
+export type Cutter = (text: string) => string;
+
 interface LineOptions {
   readonly holds: ListType | undefined;
+  readonly cutRemark: Cutter | undefined;
   /** True for the name of the column with the entries. */
   readonly isColumn: (name: string) => boolean;
   /** True for the header of a single column. */
@@ -90,7 +93,7 @@ export class ListLines {
   }
 
   #clean(line: string, reading: Reading): string {
-    const { holds, hasColumns, isHeader } = this.#options;
+    const { holds, cutRemark, hasColumns, isHeader } = this.#options;
     const { shape } = reading;
     if (commentOf(holds).test(line)) {
       if (!this.#isRow(line, reading)) {
@@ -101,7 +104,7 @@ export class ListLines {
       this.#hasCommentedRow ||= shape === 'table';
     }
     reading.isHostsFile ||= LOCAL_LINE.test(line);
-    const entry = shape === 'table' || hasColumns ? line : entryIn(line, reading.isHostsFile);
+    const entry = shape === 'table' || hasColumns ? line : entryIn(line, reading.isHostsFile, cutRemark);
     if (entry.trim() === '') return entry;
     if (shape === undefined && DELIMITER.test(entry.replace(/"[^"]*"/g, ''))) reading.shape = 'table';
     reading.shape ??= isHeader(entry.replaceAll('"', '').trim()) ? 'column' : 'lines';
@@ -130,11 +133,17 @@ function isSite(text: string): boolean {
   return id.includes('://') || (ipRangeOf(id) ?? hostedOf(id)) !== undefined;
 }
 
-function entryIn(line: string, isHostsFile: boolean): string {
+function entryIn(line: string, isHostsFile: boolean, cut: Cutter | undefined): string {
   if (!/[\s#|]/.test(line)) return line;
   const [, blocked] = BLOCKED_HOST.exec(line) ?? [];
   if (blocked !== undefined) return `*.${blocked}`;
-  return (isHostsFile ? hostsIn(line)?.join(' ') : undefined) ?? withoutRemark(line);
+  return (isHostsFile ? hostsIn(line)?.join(' ') : undefined) ?? (cut ? cutLine(line, cut) : withoutRemark(line));
+}
+
+/** A line without its declared remark, whose delimiters begin no cell. A remark in quotes is cut off later, from its cell. */
+export function cutLine(line: string, cut: Cutter): string {
+  const rest = cut(line);
+  return /(?:^|[,;|\t])"[^"]*$/.test(rest.replaceAll('""', '')) ? line : rest;
 }
 
 /** The hosts in a line of a hosts file, without the names of machines such as localhost. Undefined for any other line. */

@@ -5,7 +5,16 @@ import { holdsSites, type ListType } from '../records/rules/entry-list.ts';
 import { ipRangeOf } from '../records/rules/ip-ranges.ts';
 import type { ListPacker } from '../records/rules/list-packer.ts';
 import { SAMPLE_ROWS } from './grid.ts';
-import { BLOCKED_HOST, commentOf, DELIMITER, hostsIn, LOCAL_LINE, withoutRemark } from './list-lines.ts';
+import {
+  BLOCKED_HOST,
+  type Cutter,
+  commentOf,
+  cutLine,
+  DELIMITER,
+  hostsIn,
+  LOCAL_LINE,
+  withoutRemark,
+} from './list-lines.ts';
 
 export const JSON_ARRAY = /^\s*\[\s*(?:"|\d+\s*(?:,|\]\s*$))/;
 const JSON_VALUE = /"(?:[^"\\]|\\.)*"|[^\s,[\]]+/g;
@@ -27,12 +36,13 @@ export function readPlainList(
   column?: string,
 ): boolean {
   const holds = packer.holds!;
+  const { cutRemark } = packer;
   const isHeader = column === undefined ? isUsual : (cell: string): boolean => cell === column;
   if (column !== undefined && rowsOf(text, holds).next().value !== column) return false;
   const isJson = JSON_ARRAY.test(text);
   if (isJson) requireScalars(parseJson(text.trim()) as unknown[]);
-  else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader)) return false;
-  const entriesIn = isJson ? jsonEntriesIn : lineReader(holds, isHeader);
+  else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader, cutRemark)) return false;
+  const entriesIn = isJson ? jsonEntriesIn : lineReader(holds, isHeader, cutRemark);
   let number = 0;
   for (const line of linesOf(text)) {
     const place = `Line ${++number}`;
@@ -67,8 +77,9 @@ function jsonEntriesIn(line: string): unknown[] {
   return Array.from(line.matchAll(JSON_VALUE), ([value]) => (value.startsWith('"') ? parseJson(value) : value));
 }
 
-function isTable(text: string, holds: ListType, isHeader: (cell: string) => boolean): boolean {
-  const rows = rowsOf(text, holds).take(SAMPLE_ROWS).map(withoutRemark).toArray();
+function isTable(text: string, holds: ListType, isHeader: (cell: string) => boolean, cut?: Cutter): boolean {
+  const bare = (row: string): string => (cut ? cutLine(row, cut) : withoutRemark(row));
+  const rows = rowsOf(text, holds).take(SAMPLE_ROWS).map(bare).toArray();
   const hasHeader = (row: string): boolean =>
     !hostsIn(row) && row.split(DELIMITER).some((cell) => isHeader(cell.replaceAll('"', '').trim()));
   if (rows.length === 0 || (hasHeader(rows[0]!) && (rows.length === 1 || DELIMITER.test(rows[0]!)))) return true;
@@ -79,11 +90,16 @@ function isTable(text: string, holds: ListType, isHeader: (cell: string) => bool
   return 2 * rows.filter((row) => CELLS.test(withoutAside(row))).length > rows.length + Number(holds === 'urls');
 }
 
-function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line: string, place: string) => string[] {
+function lineReader(
+  holds: ListType,
+  isHeader: (cell: string) => boolean,
+  cut?: Cutter,
+): (line: string, place: string) => string[] {
   let isHostsFile = false;
   let hasHeader: boolean | undefined;
-  return (line, place) => {
-    if (line === '' || commentOf(holds).test(line)) return [];
+  return (whole, place) => {
+    if (whole === '' || commentOf(holds).test(whole)) return [];
+    const line = cut ? cutLine(whole, cut) : whole;
     const cell = cellOf(line);
     const [, quoted] = QUOTED.exec(cell) ?? [];
     const isFirst = hasHeader === undefined;
@@ -92,17 +108,23 @@ function lineReader(holds: ListType, isHeader: (cell: string) => boolean): (line
     if (quoted !== undefined) return [quoted.replaceAll('""', '"')];
     // A header shows that the file is CSV, in which a comma begins another cell.
     if (hasHeader) wholeEntry(cell, /,\S/, place);
-    if (!holdsSites(holds)) return [wholeEntry(withoutRemark(cell), SECOND_CELL[holds], place)];
+    if (!holdsSites(holds)) return [wholeEntry(cut ? cell : withoutRemark(cell), SECOND_CELL[holds], place)];
     isHostsFile ||= LOCAL_LINE.test(line);
     const hosts = holds === 'hosts' ? hostsIn(line) : undefined;
     if (hosts !== undefined && (isHostsFile || hosts.length > 0)) return hosts;
-    const entry = cell.split(holds === 'addresses' ? /#|\s;/ : /\s[#;]/, 1)[0]!.trim();
-    // A final comma may belong to the URL or to the file.
-    if (holds === 'urls' && entry === cell && cell !== line && cell !== '') return [cell, line];
-    const [, blocked] = BLOCKED_HOST.exec(entry) ?? [];
-    if (blocked === undefined) return [entry];
-    return [ipRangeOf(blocked) ? blocked : `*.${blocked}`];
+    return sitesIn(line, holds, cut !== undefined);
   };
+}
+
+/** `isCut`: the line has lost its remark already. */
+function sitesIn(line: string, holds: ListType, isCut: boolean): string[] {
+  const cell = cellOf(line);
+  const entry = isCut ? cell : cell.split(holds === 'addresses' ? /#|\s;/ : /\s[#;]/, 1)[0]!.trim();
+  // A final comma may belong to the URL or to the file.
+  if (holds === 'urls' && entry === cell && cell !== line && cell !== '') return [cell, line];
+  const [, blocked] = BLOCKED_HOST.exec(entry) ?? [];
+  if (blocked === undefined) return [entry];
+  return [ipRangeOf(blocked) ? blocked : `*.${blocked}`];
 }
 
 function wholeEntry(entry: string, secondCell: RegExp, place: string): string {

@@ -19,7 +19,7 @@ import { ARITHMETIC } from './arithmetic.ts';
 import { collectionFunctions } from './collections.ts';
 import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
 import { CONVERSIONS } from './decimal-reading.ts';
-import { RESPELT } from './entry-list.ts';
+import { BY_SITE, RESPELT } from './entry-list.ts';
 import type { Evaluation } from './evaluation.ts';
 import { INTERVAL_FUNCTIONS, isInterval, withIntervals } from './intervals.ts';
 import { ignoringCapitals } from './key-spellings.ts';
@@ -90,8 +90,11 @@ export function environmentOf(run: Evaluation, arithmetic = ARITHMETIC): CelEnv 
       const { list, subject, isField } = lookups[Number(number)]!;
       if (isField && run.isBlank(value)) throw new Error(`${subject} has only blanks`);
       const found = list.has(isCelList(value) ? [] : numberOr(value));
-      if (found === RESPELT && run.looseMatch === 'found') return true;
-      if (found === RESPELT) run.looseMatch = 'seen';
+      if (found === BY_SITE && run.looseMatch === 'ignored') return false;
+      if (found === RESPELT || found === BY_SITE) {
+        if (run.looseMatch === 'found') return true;
+        run.looseMatch ??= 'seen';
+      }
       if (found instanceof Unusable) throw new Error(`${subject} ${found.problem}`);
       if (!found) keySpellings.missed(value, (name) => list.hasName(name));
       return found;

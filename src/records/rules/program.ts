@@ -126,9 +126,12 @@ export class Program {
     this.#begin(inputs, steps, isPlain);
     const result = this.#evaluate(inputs);
     // Another spelling of a list's entry is enough to stop a record, but never to let one pass.
-    if (strict && typeof result === 'string' && this.#run.looseMatch === 'seen') {
+    if (typeof result === 'string' && this.#run.looseMatch === 'seen') {
       this.#run.looseMatch = 'found';
-      return this.#evaluate(inputs) === true || result;
+      if (strict && this.#evaluate(inputs) === true) return true;
+      // A match that could only help to approve is left out, so that the other rules decide.
+      this.#run.looseMatch = 'ignored';
+      return this.#evaluate(inputs) === strict ? strict : result;
     }
     if (result !== !strict) return result;
     if (this.#run.keySpellings.problem !== undefined) return this.#run.keySpellings.problem;

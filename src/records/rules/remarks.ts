@@ -1,6 +1,7 @@
 /**
  * Finds the places where a remark may begin in an entry of a list. No standard says so: `ACME (UK)` looks like `Jane Doe (deceased)`.
- * So the entry stays whole, and the text before each such place is only a doubtful match.
+ * So the entry stays whole, and the text before each such place is only a doubtful match. A list with the setting `remark` needs
+ * no such guess, so these patterns do not change any more.
  */
 import type { ListType } from './entry-list.ts';
 
@@ -33,4 +34,12 @@ export function beforeRemarks(id: string, holds: ListType, isPlain: boolean): st
   if (id.search(start) < 0 || GROUPED_NUMBER.test(id)) return [];
   const beginnings = id.matchAll(start).map(({ index }) => id.slice(0, index).replace(/^"|[\s":,-]{1,9}$/g, ''));
   return beginnings.filter(Boolean).take(MAX_BEGINNINGS).toArray();
+}
+
+/** Returns a function that ends a text before a blank and the sign of the setting `remark`. A wide form of the sign counts too. */
+export function remarkCutter(remark: string): (text: string) => string {
+  if (remark === 'none') return (text) => text;
+  const wide = remark.replace(/[!-~]/g, (sign) => String.fromCharCode(sign.charCodeAt(0) + 0xfee0));
+  const start = new RegExp(`\\s(?:${remark.replace(/[!-~]/g, '\\$&')}|${wide})`);
+  return (text) => text.trimStart().split(start, 1)[0]!.trimEnd();
 }

@@ -36,6 +36,7 @@ export interface ListRequest {
   readonly files: readonly (ListSource & { readonly names: readonly string[] })[];
   readonly match: ListMatch | undefined;
   readonly holds: ListType | undefined;
+  readonly remark: string | undefined;
 }
 
 export interface ListAnswer {
@@ -56,10 +57,10 @@ export async function loadList(
   names: readonly string[],
   notes: string[],
 ): Promise<EntryList> {
-  const { files, entries, match, holds } = sourcesOfList(setting);
+  const { files, entries, match, holds, remark } = sourcesOfList(setting);
   if (files.length === 0) {
     if (Array.isArray(setting)) notes.push(...fileNotes(name, entries));
-    const packer = new ListPacker(match, holds);
+    const packer = new ListPacker(match, holds, remark);
     for (const [i, entry] of entries.entries()) packer.add(entry, `Entry ${i + 1} of the list ${name}`);
     notes.push(...packer.takeNotes());
     return new EntryList(packer.pack());
@@ -68,6 +69,7 @@ export async function loadList(
     files: files.map((each) => ({ ...each, file: resolve(each.file), names })),
     match,
     holds,
+    remark,
   });
   if ('problem' in answer) {
     const { file } = files[answer.filesRead ?? 0] ?? files[0]!;
@@ -81,11 +83,28 @@ export async function loadList(
 
 /** A veto would never fire on the entries of such a file. */
 function fileNotes(name: string, entries: readonly string[]): string[] {
-  const advice = `To read files, write {file: [FILE, FILE], holds: TYPE}. ${AS_ENTRY}`;
-  const file =
-    entries.find((entry) => isTableName(entry) || entry.startsWith(IN_HOME)) ??
-    entries.slice(0, MAX_CHECKED_ENTRIES).find((entry) => existsSync(entry) && statSync(entry).isFile());
-  return file === undefined ? [] : [`The list ${name} has ${file} as an entry, and reads no such file. ${advice}`];
+  const file = entries.find((entry) => isTableName(entry) || entry.startsWith(IN_HOME)) ?? fileAmong(entries, []);
+  return file === undefined ? [] : [unreadFile(name, file)];
+}
+
+/** One message for each list in brackets with an entry that names an existing file. `folders`: those of the settings' files. */
+export function unreadFilesOf(lists: Readonly<Record<string, ListSetting>>, folders: readonly string[]): string[] {
+  return Object.entries(lists).flatMap(([name, setting]) => {
+    const file = Array.isArray(setting) ? fileAmong(sourcesOfList(setting).entries, folders) : undefined;
+    return file === undefined ? [] : [unreadFile(name, file)];
+  });
+}
+
+function fileAmong(entries: readonly string[], folders: readonly string[]): string | undefined {
+  const isFile = (path: string): boolean =>
+    existsSync(path) && statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  return entries
+    .slice(0, MAX_CHECKED_ENTRIES)
+    .find((entry) => isFile(entry) || folders.some((folder) => isFile(resolve(folder, entry.replace(IN_HOME, '')))));
+}
+
+function unreadFile(name: string, file: string): string {
+  return `The list ${name} has ${file} as an entry, and reads no such file. To read files, write {file: [FILE, FILE], holds: TYPE}. ${AS_ENTRY}`;
 }
 
 /** The pseudonyms of a list are made once for each name in a mask. The result throws `CONFIG_LIST`. */

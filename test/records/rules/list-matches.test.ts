@@ -304,3 +304,46 @@ test('a list without holds keeps its frozen results', async () => {
     });
   }
 });
+
+describe.each([
+  ['partner.example', 'bob@partner.example'],
+  ['*.partner.example', 'https://www.partner.example/pay'],
+  ['198.51.100.0/24', 'http://198.51.100.7/pay'],
+])('a list without holds that has %s, and the value %s', (entry, from) => {
+  async function judge(...mail) {
+    const { rulebook } = await openRules({ lists: { known: [entry, 'ann@mail.example'] }, rules: { mail } });
+    return rulebook.judge({ kind: 'mail', data: { from, amount: 5 } });
+  }
+  const approve = (when) => ({ when, verdict: 'approve' });
+
+  test('a rule that would approve by the match does not fire, so the other rules decide', async () => {
+    const known = approve('from in known');
+    expect(await judge(known, approve('amount < 100'))).toEqual({ verdict: 'approve', fired: ['mail.2'] });
+    expect(await judge(known, { otherwise: 'reject' })).toEqual({ verdict: 'reject', fired: ['mail.2'] });
+  });
+
+  test('the match never helps to approve', async () => {
+    for (const when of ['from in known', '!(from in known)'])
+      expect(await judge({ when, verdict: 'reject' })).toEqual({ verdict: 'reject', fired: ['mail.1'] });
+    expect(await judge(approve('!(from in known)'))).toMatchObject({ fired: [], failed: [{ name: 'mail.1' }] });
+  });
+});
+
+test('beside ids, a value without a scheme needs four parts to be an IP address', async () => {
+  const ranges = ['185.220.0.0/16', '10.0.0.0/8'];
+  const mixed = await listOf([...ranges, 'A-17']);
+  const onlyRanges = await listOf(ranges);
+  for (const value of ['3118211234', 170000000, '10.5.1', '10.5', '0xB9DC0001', '170000000/2', '１７０００００００']) {
+    expect(mixed.has(value), value).toBe(false);
+    expect(onlyRanges.has(value), value).toEqual(STOPS);
+  }
+  for (const value of [
+    'http://3118211234/',
+    '//10.5.1/',
+    '10.0.0.1/a',
+    '0xA.0.0.1',
+    '[::ffff:a00:1]/a',
+    '1／@10.0.0.1',
+  ])
+    expect(mixed.has(value), value).toEqual(STOPS);
+});

@@ -215,7 +215,7 @@ test.each([`https://a.example:${'0'.repeat(300)}443/`, `https://a${'%C2%AD'.repe
 
 test('a final dot does not get a padded address past a list without holds', async () => {
   const list = await loadList('blocked', ['1.10.16.0/20'], [], []);
-  expect(list.has('001.010.016.005.')).toBe(RESPELT);
+  expect(list.has('001.010.016.005.')).toEqual(RESPELT);
 });
 
 const REMARKS = [

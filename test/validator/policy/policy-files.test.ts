@@ -87,3 +87,16 @@ test('a refused reload is shown until the files change again', () => {
   appendFileSync(at('model.txt'), 'mended');
   expect(files.problems[0].message).toContain('Run pq model reload');
 });
+
+test('a file that a list takes for an entry is a warning for as long as it exists', () => {
+  const home = temporaryDirectory();
+  const lists = { blocked: ['home:blocked.csv', 'Eve'], pages: { entries: ['blocked.csv'] }, robots: ['robots.txt'] };
+  writeFileSync(join(home, 'blocked.csv'), 'Mallory');
+  const files = new PolicyFiles([join(home, 'config.yaml')], () => ({ lists }));
+  files.reloaded(files.stamps());
+  const message = expect.stringContaining('blocked.csv as an entry, and reads no such file');
+  expect(files.problems).toMatchObject([{ code: 'RULES_DOUBTFUL', level: 'warn', message }]);
+  rmSync(join(home, 'blocked.csv'));
+  files.look();
+  expect(files.problems).toEqual([]);
+});
