@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { type JsonRecord, recordProposal, SALT_BYTES } from './app/record-format.ts';
 import { Client, type ClientOptions } from './client/client.ts';
+import { withEitherGenesis } from './client/either-genesis.ts';
 import { DecisionProver } from './client/http/decision-prover.ts';
 import { linkTo } from './client/qzmq-link.ts';
 import type { Kernels } from './kernels/kernels.ts';
@@ -57,11 +58,13 @@ export async function connectQzmq(
   genesis: unknown,
   options: Omit<ClientOptions, 'connect'> & { readonly token?: string | undefined } = {},
 ): Promise<Client> {
-  const committee = committeeOf(loadKernels(), parseGenesis(genesis));
-  return Client.connect(
-    { ...options, connect: linkTo(endpoint, committee, [], options.token) },
-    new DecisionProver(loadKernels(), genesis),
-  );
+  return withEitherGenesis(genesis, (document) => {
+    const committee = committeeOf(loadKernels(), parseGenesis(document));
+    return Client.connect(
+      { ...options, connect: linkTo(endpoint, committee, [], options.token) },
+      new DecisionProver(loadKernels(), document),
+    );
+  });
 }
 
 /**

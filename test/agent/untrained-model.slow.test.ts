@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { sharedSpecsOf } from '../../src/agent/untrained-model.ts';
 import { learnOffline } from '../../src/cli/learning/offline.ts';
 import { encodeRecord } from '../../src/client.ts';
@@ -66,14 +66,14 @@ test.for([
   expect(clear.filter(({ reject }, i) => (reject ? p[i] > 0.7 : p[i] < 0.3)).length).toBeGreaterThanOrEqual(95);
 });
 
-test('defaults shrink until the weights fit, and the error for given layers says what would fit', () => {
+test('defaults shrink until the weights fit, and the warning for given layers says what would fit', () => {
   const specWith = (options) => sharedSpecsOf([NeuralModel.untrained({ kind: 'block', ...options })])[0];
   const input = [...'abcdefgh'];
   expect(specWith({ input }).hidden).toEqual([15]);
   expect(specWith({ input: 'text-ngrams/1', parameters: { field: 'x' } }).features.size).toBe(254);
-  expect(() => specWith({ input, layers: [16] })).toThrow(
-    /31 numeric inputs with ranges, or 7 without.*layers: \[15\]/,
-  );
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  expect(specWith({ input, layers: [16] }).hidden).toBeUndefined();
+  expect(warn.mock.lastCall[0]).toMatch(/31 numeric inputs with ranges, or 7 without.*layers: \[15\]/);
   expect(specWith({ input: input.slice(1), layers: [16] }).hidden).toEqual([16]);
 });
 

@@ -1,8 +1,11 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import {
   Agent,
+  connect,
   createGenesis,
   initHome,
   NeuralModel,
@@ -156,4 +159,44 @@ test('a home keeps the NeuralModel of release 0.5.0, also if the program makes i
     agent.addTrainingData({ input: blockOf(total), feedback: total > 5000 ? -1 : 1 });
   await agent.syncSharedMemory({ round: 30, ...PATIENT });
   expect(await node.propose(blockOf(9000))).toMatchObject({ decision: 'REJECTED' });
+});
+
+test('members and clients that make their document anew reach a network of release 0.5.0, and no other', async () => {
+  const model = NeuralModel.untrained({ kind: 'block', input: ['total'] });
+  const seed = random.bytes(32);
+  const validators = [validatorEntry(seed, { name: 'alice' })];
+  const genesis = createGenesis({ chainName: 'blocks', validators, sharedModels: [model] });
+  const earlier = structuredClone(genesis);
+  earlier.application.state.learning.models = [model.linearSpec];
+  const [port, api] = await freePorts(2);
+  const options = { home: temporaryDirectory(), seed, log: () => undefined };
+  await initHome(options.home, { genesis: earlier, seed });
+  await (await startNode({ ...options, agent: agentWith(model), genesis: structuredClone(genesis) })).stop();
+  const listen = `127.0.0.1:${port}`;
+  const rules = { order: [{ otherwise: 'approve' }] };
+  const node = await startNode({ ...options, agent: new Agent(), genesis, listen, api, rules });
+  onTestFinished(() => node.stop());
+  const url = `http://127.0.0.1:${api}`;
+  const order = { kind: 'order', data: { total: 1 } };
+  expect(await (await connect(url, { genesis })).propose(order)).toMatchObject({ act: 'YES', verified: true });
+  const client = await connectQzmq(listen, genesis);
+  onTestFinished(() => client.close());
+  expect((await client.submit([encodeRecord(order)])[0].certified).decision.decision).toBe('APPROVED');
+  const other = { ...genesis, chainName: 'other' };
+  await expect(connect(url, { genesis: other })).rejects.toMatchObject({ code: 'CLIENT_OTHER_CHAIN' });
+});
+
+test.for([
+  ['cut', 'APPROVED'],
+  [undefined, 'EXPIRED'],
+])('with longText %s, a good text that a shared model reads in part is %s', LONG, async ([longText, decision]) => {
+  const parameters = { field: 'text', longText };
+  const agent = agentWith(SimpleModel.untrained({ kind: 'note', input: 'text-ngrams/1', parameters }));
+  const noteOf = (i) => ({ kind: 'note', data: { text: `${i % 2 ? 'win a prize' : 'our invoice'} ${i} `.repeat(25) } });
+  for (let i = 0; i < 200; i++) agent.addTrainingData({ input: noteOf(i), feedback: i % 2 ? -1 : 1 });
+  const node = await startNode({ agent, log: () => undefined });
+  onTestFinished(() => node.stop());
+  await agent.syncSharedMemory({ round: 30, ...PATIENT });
+  expect(await node.propose(noteOf(201))).toMatchObject({ decision: 'REJECTED' });
+  expect(await node.propose(noteOf(200))).toMatchObject({ decision });
 });

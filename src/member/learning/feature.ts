@@ -1,3 +1,4 @@
+import { cutsLongTexts } from '../../agent/untrained-model.ts';
 import { inSystemTime } from '../../node/clock.ts';
 import type { Feature } from '../../node/feature.ts';
 import { LEARNING_CLIENT } from '../../qzmq/shares.ts';
@@ -44,8 +45,11 @@ export function createLearning(
     uncountedVote: (decided) => policies && uncountedVote(core, policies.votes, decided),
     onFailed: (error) => core.warn('LEARNING_FAILED', 'This validator could not propose what it learned', error),
   });
-  for (const index of application.sharedModels().keys())
-    agent.shareModel(new SharedVoter(kernels, () => application.sharedModels()[index]!));
+  for (const [index, { spec }] of application.sharedModels().entries()) {
+    const mayCut = (): boolean =>
+      agent.models?.().some((model) => model.kind === spec.kind && cutsLongTexts(model)) === true;
+    agent.shareModel(new SharedVoter(kernels, () => application.sharedModels()[index]!, mayCut));
+  }
   return learning;
 }
 
