@@ -151,7 +151,8 @@ function mismatchOf(field: Field, declared: Declaration, kind: string): string |
   if (declared === null) return undefined;
   const { types } = declared;
   const { use, wants, categories } = field;
-  if (field.items && !types.includes('array'))
+  if ((field.items || field.shape) && types.includes('array')) return undefined;
+  if ((field.items || field.shape) && wants === 'value')
     return ` as a list, but the schema of ${kind} declares it as ${typesText(types)}`;
   // A whole number can stand for a text. A fraction or a boolean can only name a known category, and no number is a window's time.
   const isWhole = types.includes('integer') && !types.includes('number');

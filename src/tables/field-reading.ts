@@ -30,10 +30,12 @@ export function readingFor(
     if (type !== 'value' && types.get(path) !== 'number') types.set(path, type);
   }
   const uses = new Map(fields.flatMap(({ path, use }) => (use === undefined ? [] : [[path, use] as const])));
+  const lists = new Set(fields.flatMap(({ path, shape }) => (shape ? path : [])));
   return {
     uses: (name) => uses.get(name),
     // A model without a card knows its fields by the names that the exporter gave them.
     expects: (name) => {
+      if (lists.has(name)) return 'list';
       const names = namesOfColumn(name);
       const type = names.map((each) => types.get(each)).find((each) => each !== undefined);
       const hasCategories = type === 'text' && names.some((each) => padded.has(each));

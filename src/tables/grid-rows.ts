@@ -2,6 +2,7 @@
 
 import type { Json } from '../app/record-format.ts';
 import { UsageError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import {
   ColumnProfile,
   decimalTextIn,
@@ -32,6 +33,7 @@ import { totalIn } from './total.ts';
 
 interface TypedColumn extends Column {
   readonly steps: readonly string[];
+  readonly hasLists: boolean;
   readonly notation: Notation;
   /** Present for amounts that become texts. */
   readonly places: number | undefined;
@@ -182,6 +184,7 @@ function typedColumns(
       ...(written !== column.name && { repeats: written }),
       steps: stepsOf(column.name, all),
       notation,
+      hasLists: options.expects?.(column.name) === 'list',
     };
   });
 }
@@ -202,11 +205,20 @@ function typedRow({ line, cells }: GridRow, columns: readonly TypedColumn[]): Ta
   return { line, data, problems };
 }
 
+function listIn(cell: string): Json | Unreadable {
+  try {
+    return parseJson(cell) as Json;
+  } catch {
+    return new Unreadable('no list in JSON, such as [[20, 1], [35, 4]]');
+  }
+}
+
 function typedValue(
   cell: Json,
-  { type, notation, places, ids, idReading }: TypedColumn,
+  { type, notation, places, ids, idReading, hasLists }: TypedColumn,
 ): Json | undefined | Unreadable {
   if (typeof cell === 'object') return cell;
+  if (hasLists && String(cell).startsWith('[')) return listIn(String(cell));
   if (cell === NOT_CALCULATED) return new Unreadable('a formula without a result: open and save the workbook');
   const refusal = ids?.refusalOf(cell);
   if (refusal !== undefined) return refusal;

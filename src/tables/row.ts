@@ -33,10 +33,11 @@ export interface Column {
   readonly repeats?: string;
 }
 
-/** A set stands for a model's categories, whose cells keep their outer blanks. It holds the categories that have such blanks. */
-export type Expected = 'number' | 'text' | ReadonlySet<string>;
+/** A set stands for a model's categories, whose cells keep their outer blanks. It holds the categories that have such blanks. `list`: numbers, or lists of them as JSON. */
+export type Expected = 'number' | 'list' | 'text' | ReadonlySet<string>;
 
 export function typeOfExpected(expected: Expected | undefined): 'number' | 'text' | undefined {
+  if (expected === 'list') return 'number';
   return typeof expected === 'object' ? 'text' : expected;
 }
 

@@ -18,6 +18,7 @@ import {
   type ReadOptions,
   type Rows,
   type TableRow,
+  typeOfExpected,
 } from './row.ts';
 import { inUtc } from './zoned-rows.ts';
 
@@ -32,7 +33,7 @@ export function withDeclaredTypes(options: ReadOptions): ReadOptions {
     ...options,
     decimalPlaces(name) {
       if (!typesOf(name).includes('string') || typesOf(name).includes('integer')) return undefined;
-      return fieldOf(name)!.decimalPlaces ?? (options.expects?.(name) === 'number' ? 0 : undefined);
+      return fieldOf(name)!.decimalPlaces ?? (typeOfExpected(options.expects?.(name)) === 'number' ? 0 : undefined);
     },
     expects(name) {
       const types = typesOf(name);

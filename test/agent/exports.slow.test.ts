@@ -372,7 +372,7 @@ describe('the files beside a model', () => {
     for (const entries of [{ offset: '-1' }, { offset: '2400' }, { length: 'all' }])
       expect(await refusal(withEntries(entries).file)).toBe('MODEL_EXTERNAL_DATA');
     const { file } = copyOf('torch');
-    truncateSync(`${file}.data`, 512 * 1024 * 1024);
+    truncateSync(`${file}.data`, 1536 * 1024 * 1024);
     expect(await refusal(file)).toBe('MODEL_TOO_BIG');
   });
 });

@@ -105,7 +105,7 @@ describe('a file that is refused', () => {
 
   test('is too big', async () => {
     const file = write(new Uint8Array(0));
-    truncateSync(file, 513 * 1024 * 1024);
+    truncateSync(file, 1537 * 1024 * 1024);
     expect(await refusal(file)).toEqual(code('MODEL_TOO_BIG'));
   });
 
@@ -143,9 +143,9 @@ describe('a file that is refused', () => {
   test.each([
     ['Loop', ''],
     ['Scan', ''],
-    ['If', ''],
+    ['SequenceMap', ''],
     ['RandomNormal', ''],
-    ['FusedMatMul', 'com.microsoft'],
+    ['BeamSearch', 'com.microsoft'],
     ['Thing', 'evil.example'],
   ])('uses %s %s', async (opType, domain) => {
     expect(await refusal(write(withOperator(opType, domain)))).toEqual(code('MODEL_OPERATOR'));
@@ -153,11 +153,11 @@ describe('a file that is refused', () => {
 
   test('uses several refused operators, which are all named, beside the fused ones of transformers', async () => {
     const bytes = changed(torchMlp('Sigmoid'), ({ graph }) => {
-      for (const name of ['Attention', 'FusedMatMul', 'BiasGelu', 'Thing', 'SkipLayerNormalization', 'Thing'])
+      for (const name of ['Attention', 'BeamSearch', 'BiasGelu', 'Thing', 'SkipLayerNormalization', 'Thing'])
         graph.node.push(node(name, ['input'], [`after ${graph.node.length}`], {}, 'com.microsoft'));
     });
     await expect(loadOnnx(write(bytes))).rejects.toThrow(
-      'with --allow-operator com.microsoft.FusedMatMul --allow-operator com.microsoft.Thing if',
+      'with --allow-operator com.microsoft.BeamSearch --allow-operator com.microsoft.Thing if',
     );
   });
 

@@ -152,7 +152,6 @@ describe('what is refused on opening', () => {
     );
     expect(await open(torchMlp('Sigmoid'), { ...CARD, input: ['present(origin)'] })).toEqual(code('MODEL_INPUT'));
     expect(await open(torchMlp('Sigmoid'), { ...CARD, input: 'tea-leaves/1' })).toEqual(code('MODEL_INPUT'));
-    expect(await open(torchMlp('Sigmoid', { batch: 4 }), CARD)).toEqual(code('MODEL_INPUT'));
   });
 
   test('an output that could mean anything', async () => {

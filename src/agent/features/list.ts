@@ -4,6 +4,7 @@ import type { Field, Row } from '../../records/fields.ts';
 import { Unusable } from '../../records/values.ts';
 import type { Extractor, FeatureTensor, InputSlot } from './extractor.ts';
 import { type Feature, numberFeature, textFeature } from './feature.ts';
+import { listFeature, listSlotsOf, WholeList } from './whole-list.ts';
 
 /** Maximum number of features of one model. */
 const MAX_FEATURES = 4096;
@@ -49,14 +50,14 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
   const tensors = divide(names, slots);
   const fields: Field[] = [];
   const columns: Column[] = [];
-  for (const [tensor, { width }] of tensors.entries()) {
+  for (const [tensor, { width, shape }] of tensors.entries()) {
     const { isText, type = 'float64', categories } = slots[tensor]!;
     for (let offset = 0; offset < width; offset += 1) {
       const name = names[columns.length]!;
       // The categories of a wider input may be those of another column.
-      const feature = isText
-        ? textFeature(name, width === 1 ? categories : undefined)
-        : numberFeature(name, parameters);
+      const known = width === 1 ? categories : undefined;
+      const single = isText ? textFeature(name, known) : numberFeature(name, parameters);
+      const feature = shape ? listFeature(name, shape) : single;
       const places = feature.fields.map((field) => placeOf(field, fields));
       columns.push({ name, type, range: RANGES[type] ?? FLOAT64, feature, places, tensor, offset });
     }
@@ -94,16 +95,32 @@ function cellOf({ feature, places, type, range }: Column, values: Row): unknown 
   const value = feature.isField ? values[places[0]!] : feature.valueOf(places.map((place) => values[place]));
   // The WebAssembly build of ONNX Runtime ends a text at this character, so the rest would be hidden from the model.
   if (typeof value === 'string' && value.includes('\0')) return new Unusable('has the character U+0000');
-  if (typeof value !== 'number') return value;
-  const { least, most, isWhole } = range;
+  if (typeof value === 'number') return heldBy(type, range, value);
+  const unfit =
+    value instanceof WholeList ? value.numbers.find((each) => heldBy(type, range, each) !== each) : undefined;
+  return unfit === undefined ? value : heldBy(type, range, unfit);
+}
+
+function heldBy(type: string, { least, most, isWhole }: Range, value: number): number | Unusable {
   if (value < least || value > most) return new Unusable(`is outside the range of the model's ${type} input`);
   // A float input takes NaN, because `default(x, nan)` asks for it.
   if (!isWhole || Number.isInteger(value)) return value;
   return new Unusable(`is ${Number.isNaN(value) ? 'nan' : 'a fraction'}, which the model's ${type} input cannot hold`);
 }
 
-/** Gives each slot as many features as it takes. One slot of open width takes the remaining ones. */
+/** Gives each slot as many features as it takes, or one list. One slot of open width takes the remaining ones. */
 function divide(names: readonly string[], slots: readonly InputSlot[]): FeatureTensor[] {
+  const lists = listSlotsOf(names, slots);
+  const tensorOf = (slot: InputSlot, rest: number): FeatureTensor =>
+    lists.includes(slot)
+      ? { type: 'float64', width: 1, shape: slot.shape! }
+      : { type: slot.isText ? 'string' : 'float64', width: slot.width ?? rest };
+  if (lists.length > 0) return slots.map((slot) => tensorOf(slot, 1));
+  if (slots.some(({ width, shape = [] }) => width === null && shape.length > 1)) {
+    const message =
+      'The model takes a sequence of any length: name one field with the whole list, as "input": ["history"].';
+    throw new PqError('MODEL_INPUT', message, { features: names.length });
+  }
   const fixed = slots.reduce((sum, { width }) => sum + (width ?? 0), 0);
   const open = slots.filter(({ width }) => width === null).length;
   const rest = names.length - fixed;
@@ -115,13 +132,14 @@ function divide(names: readonly string[], slots: readonly InputSlot[]): FeatureT
       { features: names.length, takes: fixed },
     );
   }
-  return slots.map(({ isText, width }) => ({ type: isText ? 'string' : 'float64', width: width ?? rest }));
+  return slots.map((slot) => tensorOf(slot, rest));
 }
 
 /** Index of a field in the row. Each field is read once, even if several features use it. */
 export function placeOf(field: Field, fields: Field[]): number {
   const known = fields.findIndex(
-    ({ path, wants, isOptional, categories }) =>
+    ({ path, wants, isOptional, categories, shape }) =>
+      shape === field.shape &&
       path === field.path &&
       wants === field.wants &&
       isOptional === field.isOptional &&

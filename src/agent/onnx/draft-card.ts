@@ -13,7 +13,7 @@ const MAX_PLACEHOLDERS = 4096;
 function draftInput({ inputs, unusedInputs }: GraphFacts): Record<string, unknown> {
   if (hasColumnInputs(inputs))
     return { input: inputs.map(({ name }) => name).filter((name) => !unusedInputs.includes(name)) };
-  const length = inputs.reduce((sum, input) => sum + (widthOf(input) ?? 1), 0);
+  const length = inputs.reduce((sum, input) => sum + (input.dims.length > 2 ? 1 : (widthOf(input) ?? 1)), 0);
   return { input: Array.from({ length: Math.min(length, MAX_PLACEHOLDERS) }, (_, i) => `field_${i + 1}`) };
 }
 

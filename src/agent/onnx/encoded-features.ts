@@ -28,7 +28,7 @@ export function refusingUnknown(extractor: Extractor, encoded: readonly EncodedF
   if (closed.length === 0) return extractor;
   const unknownIn = (arrays: readonly FeatureArray[], row: number): string | undefined =>
     closed.find(({ tensor, column, known }) => {
-      const value = arrays[tensor]![row * extractor.tensors[tensor]!.width + column]!;
+      const value = arrays[tensor]![row * extractor.tensors[tensor]!.width + column] as string | number;
       // The file stores fractions as float32.
       return (
         !known.has(value) && (typeof value === 'string' || Number.isInteger(value) || !known.has(Math.fround(value)))

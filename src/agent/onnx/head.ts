@@ -60,7 +60,7 @@ function needCalibration(task: string): never {
 
 const floatOutputs = ({ outputs }: GraphFacts): TensorFacts[] =>
   outputs.filter(({ type }) => type === 'float32' || type === 'float64');
-const columnsOf = ({ dims }: TensorFacts): number | null => (dims.length < 2 ? 1 : (dims.at(-1) ?? null));
+export const columnsOf = ({ dims }: TensorFacts): number | null => (dims.length < 2 ? 1 : (dims.at(-1) ?? null));
 
 function inferTensor(facts: GraphFacts): TensorFacts | undefined {
   const floats = floatOutputs(facts);
@@ -86,17 +86,18 @@ const sameShape = (a: TensorFacts, b: TensorFacts): boolean =>
   a.dims.length > 1 &&
   a.dims.slice(1).every((size, i) => size !== null && size === b.dims[i + 1]);
 
-function inferTask(tensor: TensorFacts, facts: GraphFacts, { scale }: Output): Task {
-  // A quantised autoencoder may end in a Sigmoid too.
-  const isScore = facts.scores[tensor.name] !== 'unknown' && facts.madeBy[tensor.name] !== 'DequantizeLinear';
-  if (scale === 'logits' || isScore || /prob/i.test(tensor.name)) return 'classifier';
+function inferTask(tensor: TensorFacts, facts: GraphFacts, { scale, rejectClasses }: Output): Task {
   const [input, other] = facts.inputs;
   const width = tensor.dims.at(-1) ?? 0;
+  const mirrorsInput = input !== undefined && other === undefined && width > 2 && sameShape(input, tensor);
+  const maker = facts.madeBy[tensor.name];
+  // An autoencoder may end in a Sigmoid too, and a quantised one in a DequantizeLinear behind it.
+  const isSquashed = maker === 'Sigmoid' && mirrorsInput && !rejectClasses && facts.classLabels.length === 0;
+  const isScore = facts.scores[tensor.name] !== 'unknown' && maker !== 'DequantizeLinear' && !isSquashed;
+  if (scale === 'logits' || isScore || /prob/i.test(tensor.name)) return 'classifier';
   const hasLabel = facts.outputs.some(({ type, name }) => type === 'int64' && /label/i.test(name));
   if (hasLabel && width === 1 && /score/i.test(tensor.name)) return 'anomaly';
-  return input !== undefined && other === undefined && width > 2 && sameShape(input, tensor)
-    ? 'autoencoder'
-    : 'classifier';
+  return mirrorsInput ? 'autoencoder' : 'classifier';
 }
 
 function statedColumns(
@@ -150,8 +151,9 @@ function pickColumns(tensor: TensorFacts, facts: GraphFacts, { rejectClasses }: 
   const columns = inferColumns(width, facts);
   if (columns === null) {
     const classes = labels.length > 0 ? `"${labels.join('", "')}"` : `${width ?? 'several'} without names`;
+    const otherwise = labels.length > 0 ? '' : ' An autoencoder needs "output": {"task": "autoencoder"}.';
     refuse(
-      `It is not clear which class means "reject" (classes: ${classes}): name it in the card, as "output": {"rejectClasses": […]}.`,
+      `It is not clear which class means "reject" (classes: ${classes}): name it in the card, as "output": {"rejectClasses": […]}.${otherwise}`,
       facts,
     );
   }

@@ -14,6 +14,7 @@ import {
   MAX_SUBGRAPHS,
 } from '../limits.ts';
 import { isAllowed, operatorName } from './operators.ts';
+import { subgraphsOf } from './wiring.ts';
 
 export const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
@@ -164,7 +165,7 @@ export function checkModel(model: ModelProto & { graph: GraphProto }, allowOpera
       const name = operatorName(node.domain, node.opType);
       if (!isAllowed(name, allowOperators) && !refused.has(name)) refused.set(name, node.name);
       operators.add(name);
-      for (const { g, graphs: more } of node.attribute) graphs.push(...more, ...(g === undefined ? [] : [g]));
+      graphs.push(...subgraphsOf(node));
     }
   }
   if (refused.size > 0) throw operatorsRefused(refused);

@@ -1,7 +1,8 @@
 /** Runs a freshly loaded model on made-up rows, to find out whether its output can be read as its card says. */
-import { PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import { allocateRows, type FeatureArray } from '../features/extractor.ts';
-import { PROBE_MS } from '../limits.ts';
+import { takesOneNumber, WholeList } from '../features/whole-list.ts';
+import { MAX_ROW_ELEMENTS, PROBE_MS } from '../limits.ts';
 import type { Feeds } from '../processes/protocol.ts';
 import type { RunBatches, ScorePlan, Scorer } from '../processes/scorer.ts';
 import { wasFitted } from './head.ts';
@@ -9,6 +10,8 @@ import type { OnnxFile } from './load.ts';
 
 /** Rows of the second probe; the first has 1. It is prime, so that a batch size built into the model is noticed. */
 const PROBE_ROWS = 7;
+/** The lengths that are tried for an open list. A convolution needs a long one, and a table of positions a short one. */
+const LIST_LENGTHS = [8, 2, 64, 512];
 /** Largest difference between the result of a row alone and in a batch. Rounding causes smaller ones. */
 const BATCH_TOLERANCE = 1e-4;
 const PROBABILITY_TOLERANCE = 1e-3;
@@ -20,8 +23,28 @@ const SUM_TOLERANCE = 1e-6;
  * be late after `PROBE_MS`. Throws `MODEL_PROBE`, `MODEL_OUTPUT`, and the errors of `run`.
  */
 export async function probe(file: OnnxFile, plan: ScorePlan, scorer: Scorer, run: RunBatches): Promise<void> {
+  const open = scorer.extractor.tensors.flatMap(({ shape }) => (shape?.includes(null) ? [shape] : []));
+  const lengths = [...(open.every(takesOneNumber) ? [1] : []), ...(open.length > 0 ? LIST_LENGTHS : [])];
+  let firstError: unknown;
+  for (const length of lengths) {
+    try {
+      return await probeWith(probeRows(plan, scorer, length), file, plan, scorer, run);
+    } catch (error) {
+      if (!isPqError(error, 'MODEL_RUN')) throw error;
+      firstError ??= error;
+    }
+  }
+  throw firstError;
+}
+
+async function probeWith(
+  arrays: FeatureArray[],
+  file: OnnxFile,
+  plan: ScorePlan,
+  scorer: Scorer,
+  run: RunBatches,
+): Promise<void> {
   const { head } = plan;
-  const arrays = probeRows(plan, scorer);
   let firstRow: Feeds | undefined;
   const alone = await scorer.outputs(scorer.rowsOf(arrays, 0, 1), 1, async (batches, names) => {
     const results = await run(batches, names);
@@ -43,7 +66,8 @@ export async function probe(file: OnnxFile, plan: ScorePlan, scorer: Scorer, run
       outputs: [...together],
     });
   }
-  const row = Array.from(firstRow?.[head.tensor]?.data ?? [], Number);
+  const batch = firstRow?.[head.tensor]?.data ?? [];
+  const row = Array.from(batch.slice(0, batch.length / (plan.inputs[0]?.dims[0] ?? 1)), Number);
   // Margins of a classifier can look like probabilities in the column that is read, but not in all columns.
   const classes = head.transform === 'none' && row.length === file.facts.classes.own.length ? row : [];
   const outside = [...together, ...classes].find(
@@ -95,19 +119,37 @@ function checkColumns({ facts, card }: OnnxFile, { head }: ScorePlan, given: num
   );
 }
 
-function probeRows({ inputs, categories, tokenizer }: ScorePlan, { extractor }: Scorer): FeatureArray[] {
+const probeNumber = (i: number): number => 0.5 + (i % 5) / 8;
+
+/** The runtime refuses a list that was too large to be filled. */
+function probeList(dims: readonly number[], row: number): WholeList {
+  const length = dims.reduce((product, size) => product * size);
+  const numbers = new Float64Array(Math.min(length, MAX_ROW_ELEMENTS)).map((_, i) => probeNumber(row + i));
+  return new WholeList(dims, numbers);
+}
+
+function probeRows(
+  { inputs, categories, tokenizer }: ScorePlan,
+  { extractor }: Scorer,
+  listLength: number,
+): FeatureArray[] {
   const arrays = allocateRows(extractor, PROBE_ROWS);
   if (tokenizer !== null) {
     for (let row = 0; row < PROBE_ROWS; row += 1) extractor.extract(['text '.repeat(row + 1)], row, arrays);
     return arrays;
   }
   for (const [input, array] of arrays.entries()) {
+    const { width, shape } = extractor.tensors[input]!;
     for (let i = 0; i < array.length; i += 1) {
-      if (Array.isArray(array)) array[i] = 'text';
-      else array[i] = array instanceof Int32Array ? i % 2 : 0.5 + (i % 5) / 8;
+      if (shape)
+        array[i] = probeList(
+          shape.map((size) => size ?? listLength),
+          i,
+        );
+      else if (Array.isArray(array)) array[i] = 'text';
+      else array[i] = array instanceof Int32Array ? i % 2 : probeNumber(i);
     }
     // An encoder may refuse values that it was not trained on.
-    const { width } = extractor.tensors[input]!;
     for (const { column, values } of categories[inputs[input]!.name] ?? []) {
       for (let row = 0; row < PROBE_ROWS; row += 1) (array as unknown[])[row * width + column] = values[0];
     }

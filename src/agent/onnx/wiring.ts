@@ -34,6 +34,17 @@ export const textOf = (node: NodeProto, name: string): string => utf8.decode(att
 export const textsOf = (node: NodeProto, name: string): string[] =>
   attributeOf(node, name)?.strings.map((text) => utf8.decode(text)) ?? [];
 
+export const subgraphsOf = (node: NodeProto): GraphProto[] =>
+  node.attribute.flatMap(({ g, graphs }) => graphs.concat(g ?? []));
+
+/** The nodes of a graph and of all its subgraphs. */
+export function allNodesOf(graph: GraphProto): NodeProto[] {
+  const nodes = [...graph.node];
+  // The loop also visits the entries that are added while it runs.
+  for (const node of nodes) for (const inner of subgraphsOf(node)) nodes.push(...inner.node);
+  return nodes;
+}
+
 /** An index of a graph, as it was when the index was made. */
 export class Wiring {
   readonly graph: GraphProto;
@@ -56,7 +67,7 @@ export class Wiring {
 
   /** True if a node has a graph of its own. Such a graph can read any tensor, and the index does not show it. */
   get hasSubgraphs(): boolean {
-    return this.graph.node.some((node) => node.attribute.some(({ g, graphs }) => g !== undefined || graphs.length > 0));
+    return this.graph.node.some((node) => subgraphsOf(node).length > 0);
   }
 
   makerOf(tensor: string | undefined): NodeProto | undefined {

@@ -31,7 +31,12 @@ export function fills(column: string, { path, spelling }: Field): boolean {
 /** The fields that no column can fill. */
 export function fieldsWithoutColumn({ columns }: Table, fields: readonly Field[], label?: string): Field[] {
   const names = columns.map(({ name }) => name).filter((name) => name !== label);
-  return fields.filter((field) => field.path !== WHOLE_RECORD && !names.some((name) => fills(name, field)));
+  const lists = columns.filter(({ type }) => type === 'other').map(({ name }) => `${name}.`);
+  const isInList = ({ path }: Field): boolean =>
+    lists.some((list) => path.startsWith(list) && /^(?:\d+|length)(?:\.|$)/.test(path.slice(list.length)));
+  return fields.filter(
+    (field) => field.path !== WHOLE_RECORD && !isInList(field) && !names.some((name) => fills(name, field)),
+  );
 }
 
 /** `unnoticed`: the fields that a model would take as missing in every row. `needed`: the fields without which a model abstains. */

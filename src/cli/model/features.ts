@@ -57,7 +57,7 @@ export async function printFeatures(path: string, options: FeaturesOptions): Pro
   const fields = new FieldTally(reader);
   const summary = new ProblemSummary();
   const formulas = new Occurrences();
-  const csvLine = (cells: readonly (string | number)[], line: number): string => {
+  const csvLine = (cells: readonly FeatureArray[number][], line: number): string => {
     if (cells.some((cell) => typeof cell === 'string' && FORMULA.test(cell))) formulas.add(line);
     return cells.map(cellOf).join(',');
   };
@@ -165,7 +165,7 @@ async function listedFeatures(path: string, options: FeaturesOptions): Promise<F
   return { names, extractor: listExtractor(names, slotsOf(names, texts)), table };
 }
 
-function cellOf(value: string | number): string {
+function cellOf(value: FeatureArray[number]): string {
   const exact = Number.isNaN(value) ? '' : String(value);
   const text = process.stdout.isTTY ? harmless(exact) : exact;
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
