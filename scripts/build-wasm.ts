@@ -2,13 +2,13 @@
  * Compiles assembly/ to build/core.wasm (SIMD), build/core.scalar.wasm and build/core.debug.wasm, as asconfig.json says.
  * Does nothing when they are newer than everything that they come from; `--force` builds anyway.
  */
-import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const ASC = join(ROOT, 'node_modules/assemblyscript/bin/asc.js');
+/** The name is a variable, because the compiler's types would replace those of globals such as `console`. */
+const COMPILER: string = 'assemblyscript/asc';
 const TARGETS = { release: 'core.wasm', scalar: 'core.scalar.wasm', debug: 'core.debug.wasm' } as const;
 
 function inputs(): string[] {
@@ -30,13 +30,17 @@ function isFresh(): boolean {
 }
 
 /** Compiles every target into `folder`; a file appears whole or not at all. */
-function build(folder: string): void {
+async function build(folder: string): Promise<void> {
+  // The targets share one process, because the compiler needs seconds to get warm.
+  const { main } = await import(COMPILER);
   mkdirSync(folder, { recursive: true });
   for (const [target, name] of Object.entries(TARGETS)) {
     const unfinished = join(folder, `${name}.${process.pid}.tmp`);
-    execFileSync(process.execPath, [ASC, '--target', target, '--outFile', unfinished], { cwd: ROOT, stdio: 'inherit' });
+    const args = ['--baseDir', ROOT, '--target', target, '--outFile', unfinished];
+    const { error } = await main(args, { stdout: process.stdout, stderr: process.stderr });
+    if (error) throw error;
     renameSync(unfinished, join(folder, name));
   }
 }
 
-if (process.argv.includes('--force') || !isFresh()) build(join(ROOT, 'build'));
+if (process.argv.includes('--force') || !isFresh()) await build(join(ROOT, 'build'));

@@ -37,7 +37,11 @@ function build(commit: string, folder: string, skip: (reason: string) => never):
   const cwd = mkdtempSync(`${folder}-`);
   execFileSync('tar', ['-x', '-C', cwd], { input: archive.stdout });
   symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'));
-  // The flags reach the build's last step, which is tsc. It writes the same JavaScript in a third of the time.
-  execFileSync('npm', ['run', 'build', '--', '--', '--noCheck', '--declaration', 'false'], { cwd });
+  const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd });
+  // A validator needs only one of the three cores.
+  run(process.execPath, 'node_modules/assemblyscript/bin/asc.js', '--target', 'release');
+  run('npm', 'run', '--if-present', 'build:onnx');
+  // With these flags, tsc writes the same JavaScript in a third of the time.
+  run('npm', 'run', 'build:ts', '--', '--noCheck', '--declaration', 'false');
   renameSync(cwd, folder);
 }
