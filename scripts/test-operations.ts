@@ -5,14 +5,13 @@
  * `--steps new-keys:alice,restart-all` runs these events instead. The exit code is 1 if a sequence failed.
  * With `--steps` and `--release 6a719d6f`, `--strict` excuses none of that release's known losses of a member's own data.
  */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { RELEASES, type Release, THIS_RELEASE } from '../test/operations/model.ts';
 import { runSequence, type Sequence } from '../test/operations/sequence.ts';
+import { buildIn } from '../test/support/built-package.ts';
 import { releasedProgram } from '../test/support/released-program.ts';
 
 function refuse(message: string): never {
@@ -55,30 +54,15 @@ function sequencesOfArguments(): Sequence[] {
   });
 }
 
-/** Built code starts with less processor time, and later edits of the source do not reach it. Returns its `pq`. */
-function buildIn(folder: string): string {
-  const [root, build] = [fileURLToPath(new URL('..', import.meta.url)), join(folder, 'build')];
-  mkdirSync(build, { recursive: true });
-  const shared = [...readdirSync(root), 'build/core.wasm', 'build/core.scalar.wasm', 'build/onnxruntime'];
-  for (const name of shared) if (name !== 'build') symlinkSync(join(root, name), join(folder, name));
-  const flags = ['--noCheck', '--declaration', 'false', '--outDir', build];
-  execFileSync('npm', ['run', '-s', 'build:ts', '--', ...flags], { cwd: root, stdio: 'inherit' });
-  return join(build, 'cli/pq.js');
-}
-
 const sequences = sequencesOfArguments();
 const scratch = mkdtempSync(join(tmpdir(), 'pq-operations-'));
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
 process.env.PQ_PASSWORD = 'correct horse';
 process.env.NODE_COMPILE_CACHE ??= join(scratch, 'compiled');
 process.env.RELEASES_FOLDER ||= join(scratch, 'releases');
-const programs = new Map<Release, string>();
+const programs = new Map<Release, string>([[THIS_RELEASE, await buildIn(join(scratch, THIS_RELEASE))]]);
 const programOf = (release: Release): string => {
-  if (!programs.has(release))
-    programs.set(
-      release,
-      release === THIS_RELEASE ? buildIn(join(scratch, release)) : releasedProgram(release, refuse),
-    );
+  if (!programs.has(release)) programs.set(release, releasedProgram(release, refuse));
   return programs.get(release)!;
 };
 let failed = 0;

@@ -1,15 +1,16 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { listenAddress } from '../../src/cli/operator/listen-address.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { mainFile } from './program.ts';
 import { Running } from './running.ts';
 
-const PQ = fileURLToPath(new URL('../../src/cli/pq.ts', import.meta.url));
+const PQ = mainFile();
 const POLL = { timeout: 60_000, interval: 100 };
 /** Shifts the system time of one process by the variable SHIFT_MS. Each SIGUSR2 switches a step back by 90 s on or off. */
 const SHIFTED_CLOCK = `const now = Date.now;

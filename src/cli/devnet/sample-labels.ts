@@ -5,6 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import { withHash } from '../../agent/module-hash.ts';
 import type { Module } from '../../agent/modules.ts';
 import { SAMPLE_LABELS_KIND } from '../../app/labels-format.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
@@ -27,6 +28,8 @@ const LEAST_ROUNDS = 15;
 /** The client stops waiting after this time without a new round. Milliseconds. */
 const PATIENCE_MS = 15_000;
 const POLL_MS = 200;
+/** Part of the policy id of every `pq node`. Change it only if the module's votes change. */
+const MODULE_SHA256 = 'c20d5d4bcf277052a930368e7be49145452e848f0e9ce2bd53fd304fa323fffc';
 
 function lastRoundAfter(headRound: number): number {
   return Math.ceil((headRound + LEAST_ROUNDS) / ROUNDS_PER_LINE) * ROUNDS_PER_LINE;
@@ -34,13 +37,13 @@ function lastRoundAfter(headRound: number): number {
 
 /** The module with which `pq node` approves a record of labels, and learns from it. `learner`: undefined until the node has started. */
 export function sampleLabelsModule(learner: () => Pick<NodeLearning, 'teachSamples'> | undefined): Module {
-  return ({ data: { approve, reject } }) => {
+  return withHash<Module>(MODULE_SHA256, ({ data: { approve, reject } }) => {
     if (!isOrigins(approve) || !isOrigins(reject)) return { verdict: 'reject', weight: 1 };
     const itemsOf = (origins: readonly string[], isBad: boolean) =>
       origins.map((origin) => ({ kind: PAYMENT_DATA, data: { origin }, reject: isBad }));
     learner()?.teachSamples([...itemsOf(approve, false), ...itemsOf(reject, true)], lastRoundAfter);
     return { verdict: 'approve', weight: 1 };
-  };
+  });
 }
 
 function isOrigins(value: unknown): value is readonly string[] {
