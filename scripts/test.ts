@@ -2,9 +2,10 @@
  * Runs some tiers of the tests: `npm test`, `npm run test:system` or `npm run test:deploy`. Arguments after `--` go to Vitest, and a test
  * file that is named there runs whatever its tier. `--name-skipped` lists the skipped tests, and `--name-slowest` the slowest files.
  * The last line printed is `N passed, N failed`, with `, N skipped` where tests were skipped. Each failure is named above it. The exit
- * code is 1 when anything failed, or nothing ran.
+ * code is 1 when anything failed, or nothing ran. With PROPERTY_SEED=random, property tests get a new seed, which is printed.
  */
 import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -71,4 +72,8 @@ function summarize(path: string, status: number | NodeJS.Signals): number {
   return failures.length > 0 || passed === 0 ? 1 : 0;
 }
 
+if (process.env.PROPERTY_SEED === 'random') {
+  process.env.PROPERTY_SEED = String(randomInt(2 ** 31));
+  console.log(`To repeat the property tests of this run, set PROPERTY_SEED=${process.env.PROPERTY_SEED}.`);
+}
 process.exitCode = await run();
