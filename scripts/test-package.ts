@@ -1,5 +1,5 @@
 /**
- * The package as a user gets it: `node scripts/test-package.ts [--git]`. Installs the tarball in an empty project, without flags and as
+ * The package as a user gets it: `node scripts/test-package.ts TARBALL|--git`. Installs the tarball in an empty project, without flags and as
  * behind a firewall. With `--git`, it installs the last commit by its git URL instead, which takes longer because npm builds it. The
  * package's core must have the same bytes as the core in build/, and the package must run an ONNX model. Then a network decides one
  * proposal. Half of its validators run on the oldest Node.js that is supported, half on the one that runs this script; a quorum needs
@@ -9,11 +9,10 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_pr
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { freePorts } from '../src/cli/devnet/ports.ts';
-import { copyOfSources } from '../test/package/packed.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const VALIDATORS = 4;
@@ -21,6 +20,7 @@ const READY_MS = 60_000;
 /** Nothing listens at a free port, so the install script of ONNX Runtime fails as it does behind a firewall. */
 const NO_DOWNLOADS = { GLOBAL_AGENT_HTTPS_PROXY: `http://127.0.0.1:${(await freePorts(1))[0]}` };
 
+const [given = '--git'] = process.argv.slice(2);
 const folder = mkdtempSync(join(tmpdir(), 'pq-package-'));
 const project = join(folder, 'project');
 const pq = join(project, 'node_modules/photon-quasar/build/cli/pq.js');
@@ -50,13 +50,6 @@ function oldestNode(): string {
   writeFileSync(join(home, 'package.json'), '{}');
   npm(home, ['install', `node@${engines.node.replace('>=', '')}`]);
   return join(home, 'node_modules/.bin/node');
-}
-
-/** Packs a copy, because `npm pack` deletes build/, which other steps of CI use at the same time. */
-function tarball(): string {
-  npm(copyOfSources(folder), ['pack', '--silent', '--pack-destination', folder]);
-  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string };
-  return join(folder, `photon-quasar-${version}.tgz`);
 }
 
 function install(source: string): void {
@@ -149,7 +142,7 @@ async function cleanUp(): Promise<void> {
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.on(signal, () => void cleanUp().then(() => process.exit(1)));
 try {
-  install(process.argv.includes('--git') ? `git+${pathToFileURL(ROOT)}` : tarball());
+  install(given === '--git' ? `git+${pathToFileURL(ROOT)}` : resolve(given));
   compareCores();
   check(fallbackLines() === 1, 'without the native ONNX Runtime, a model runs on WebAssembly, and one line says so');
   const oldest = oldestNode();

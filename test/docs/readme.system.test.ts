@@ -2,16 +2,16 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { SOON } from '../cli/members.ts';
 import { inBackground } from './reader.ts';
-import { commandsOf, freshClone, openShell, testInShells, wholePatternOf } from './transcript.ts';
+import { commandsOf, freshClone, openShell, strictestShell, wholePatternOf } from './transcript.ts';
 
 /** These take minutes, or cannot run inside a test. `.ci/run` runs the first three, and the benchmark's test the last. All shells read such plain words alike. */
 const RUN_ELSEWHERE = ['npm ci', 'npm start', 'npm test', './pq bench wasm'];
 
-async function follow(page, shell) {
+async function follow(page) {
   const ports = await freePorts(3);
   const text = readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8');
   const steps = commandsOf(text.replaceAll(/\b500([123])\b/g, (_, node) => ports[node - 1])).filter(
@@ -20,7 +20,7 @@ async function follow(page, shell) {
   expect(steps.length).toBeGreaterThan(3);
   const clone = freshClone();
   onTestFinished(() => void spawnSync(join(clone, 'pq'), ['testnet', 'stop'], { cwd: clone }));
-  const enter = openShell(clone, shell);
+  const enter = openShell(clone, strictestShell());
   /** Each function reads the terminal of one node. */
   const terminals = [];
   // A test network takes other ports if the usual ones are in use.
@@ -63,4 +63,4 @@ async function checkTerminals(terminals, client, enter) {
 }
 
 for (const page of ['README.md', 'docs/first-steps.md'])
-  testInShells(`the commands of ${page} print what the page shows`, (shell) => follow(page, shell));
+  test(`the commands of ${page} print what the page shows`, () => follow(page));

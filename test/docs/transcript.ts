@@ -71,6 +71,9 @@ export function freshClone(folder = temporaryDirectory()): string {
   return folder;
 }
 
+/** The shell for a page with a network, which is too costly to run twice. zsh refuses more of a page's commands than bash does. */
+export const strictestShell = (): Shell => (spawnSync('zsh', ['--version']).error === undefined ? 'zsh' : 'bash');
+
 /** Declares a test for each shell. */
 export function testInShells(title: string, body: (shell: Shell) => Promise<void>): void {
   test.for(Object.keys(SHELLS) as Shell[])(`${title}, in %s`, (shell, { skip }) => {

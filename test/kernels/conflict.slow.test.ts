@@ -158,7 +158,7 @@ describe('the conflict set in all its forms', () => {
           }
         }
       }),
-      { numRuns: 40, interruptAfterTimeLimit: 20_000 },
+      { numRuns: 40 },
     );
   });
 

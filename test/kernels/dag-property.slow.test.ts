@@ -288,9 +288,6 @@ function newKernels(world: World): Named[] {
   return [new Named(new NaiveDag(options)), ...variants.map((kernels) => new Named(kernels.createDag(options)))];
 }
 
-/** On a busy machine fewer runs, not a failure. */
-const PATIENCE = { interruptAfterTimeLimit: 20_000 };
-
 describe('the DAG kernel in all its forms', () => {
   test.each([
     ['small committees', fc.integer({ min: 1, max: 7 }), fc.constant(0), 160],
@@ -304,7 +301,7 @@ describe('the DAG kernel in all its forms', () => {
         const kernels = newKernels(world);
         for (const step of list) runStep(step, model, kernels);
       }),
-      { numRuns, ...PATIENCE },
+      { numRuns },
     );
   });
 
@@ -330,7 +327,7 @@ describe('the DAG kernel in all its forms', () => {
           for (const other of others) expect(other).toEqual(expected);
         }
       }),
-      { numRuns: 30, ...PATIENCE },
+      { numRuns: 30 },
     );
   });
 
@@ -350,7 +347,7 @@ describe('the DAG kernel in all its forms', () => {
           if (last) expect(new Set(kernel.linearize(last.name, 0))).toContain(last.name);
         }
       }),
-      { numRuns: 100, ...PATIENCE },
+      { numRuns: 100 },
     );
   });
 });

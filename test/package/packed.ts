@@ -20,6 +20,7 @@ const BRIDGE_PACKAGES = join('examples', 'bridge', 'node_modules');
 const NOT_COPIED = new Set(['node_modules', 'build', '.git', '.pq', BRIDGE_PACKAGES]);
 
 export interface Packed {
+  readonly tarball: string;
   /** Of the tarball. */
   readonly bytes: number;
   readonly files: readonly string[];
@@ -41,7 +42,7 @@ interface PackReport {
 }
 
 /** Copies the repository into `folder`, without its build, and returns the path of the copy. It shares the installed packages. */
-export function copyOfSources(folder: string): string {
+function copyOfSources(folder: string): string {
   const copy = join(folder, 'copy');
   cpSync(ROOT, copy, { recursive: true, filter: (path) => !NOT_COPIED.has(relative(ROOT, path)) });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
@@ -56,20 +57,17 @@ export function copyOfSources(folder: string): string {
 export function packPackage(): Packed {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'pq-package-')));
   const copy = copyOfSources(folder);
-  // The core takes long to compile, and scripts/test-package.ts builds it from nothing. Copies are newer than the sources, so they stay.
-  cpSync(join(ROOT, 'build'), join(copy, 'build'), {
-    recursive: true,
-    filter: (path) => /(?:build|core[\w.]*\.wasm)$/.test(path),
-  });
   // The example may have its packages installed. They must stay out of the tarball.
   cpSync(join(ROOT, 'node_modules/commander'), join(copy, BRIDGE_PACKAGES, 'commander'), { recursive: true });
-  npm(copy, ['run', '--silent', 'build']);
-  const [report] = JSON.parse(npm(copy, ['pack', '--json', '--ignore-scripts'])) as [PackReport];
+  const packing = ['pack', '--json', '--foreground-scripts=false', '--pack-destination', folder];
+  const [report] = JSON.parse(npm(copy, packing)) as [PackReport];
+  const tarball = join(folder, report.filename);
   const project = join(folder, 'project');
-  const home = install(join(copy, report.filename), project);
+  const home = install(tarball, project);
   const builtMode = statSync(join(copy, 'build/cli/pq.js')).mode;
   rmSync(copy, { recursive: true });
   return {
+    tarball,
     bytes: report.size,
     files: report.files.map(({ path }) => path),
     builtMode,

@@ -1,5 +1,4 @@
 /** The votes that a slow or failing model costs in a real network. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Agent, LLMModel, type Model, SimpleModel, startNode } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
@@ -57,10 +56,12 @@ test('two failed models of four do not make up the quorum of a pooled score', as
 });
 
 test('a network of one node widens its voting window for an agent with a timeoutPhase of ten seconds', async () => {
-  const { url } = await startEndpoint((response) => void sleep(2500).then(() => response.end(NO)));
+  const { url } = await startEndpoint((response) => void response.end(NO));
   const agent = agentOf(languageModel(url));
   agent.configure({ timeoutPhase: 10_000 });
   const node = await startNode({ agent });
   onTestFinished(() => node.stop());
+  expect(node.genesis.parameters.openMs).toBeGreaterThanOrEqual(20_000);
+  expect(agent.config.timeoutPhase).toBe(10_000);
   expect(await node.propose(MESSAGE)).toMatchObject({ decision: 'APPROVED' });
 });

@@ -1,3 +1,4 @@
+import { generator } from '../../agent/training/random.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Evaluation } from './evaluation.ts';
 import { learnOffline, type OfflineOptions } from './offline.ts';
@@ -23,7 +24,8 @@ export async function compare(
   signal: AbortSignal,
 ): Promise<Comparison> {
   const learn = async (changes: Partial<LearningTask>, rule: OfflineOptions['rule']): Promise<number> => {
-    const { head } = await learnOffline(kernels, { ...task, ...changes }, { rule, signal });
+    // These models are only measured, and never sent or saved. So a seed reveals nothing, and makes the figures repeatable.
+    const { head } = await learnOffline(kernels, { ...task, ...changes }, { rule, signal, random: generator(0) });
     return evaluation.auc(head.state.weights);
   };
   const alone: number[] = [];

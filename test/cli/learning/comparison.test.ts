@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
+import { generator } from '../../../src/agent/training/random.ts';
 import { compare } from '../../../src/cli/learning/comparison.ts';
 import { Evaluation } from '../../../src/cli/learning/evaluation.ts';
+import { learnOffline } from '../../../src/cli/learning/offline.ts';
 import { originsTask } from '../../../src/cli/learning/origins.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 
-test('a member learns something alone, and a liar spoils the plain average of all members', async () => {
+test('a liar spoils the plain average but not the robust rule, and strong privacy costs quality', async () => {
   const task = await originsTask(4, [], 20);
   // A part of every member's origins, because each member knows another kind of them.
   const judged = task.members.flatMap((items) => items.filter((_, i) => i % 5 === 0));
@@ -15,6 +17,14 @@ test('a member learns something alone, and a liar spoils the plain average of al
   expect(alone).toHaveLength(3);
   for (const quality of [...alone, together!]) expect(quality).toBeGreaterThan(0.6);
   expect(average).toBeLessThan(0.5);
+
+  const robustAuc = async (privacy) => {
+    const { head } = await learnOffline(kernels, { ...task, privacy }, { rule: 'robust', random: generator(1) });
+    return evaluation.auc(head.state.weights);
+  };
+  const withLiar = await robustAuc(undefined);
+  expect(withLiar).toBeGreaterThan(0.7);
+  expect(await robustAuc({ epsilon: 0.1, rounds: 20 })).toBeLessThan(withLiar);
 });
 
 test('without a liar, the figure for learning together is left to the network', async () => {

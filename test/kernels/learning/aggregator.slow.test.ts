@@ -209,7 +209,7 @@ describe('the aggregator in all its forms computes the same bits', () => {
         for (const vector of first!) expect(vector.every(Number.isFinite)).toBe(true);
         for (const other of others) expect(other.map(bitsOf)).toEqual(first!.map(bitsOf));
       }),
-      { numRuns: 150, interruptAfterTimeLimit: 20_000 },
+      { numRuns: 150 },
     );
   });
 

@@ -81,7 +81,7 @@ describe('gradients as they travel', () => {
             expect(Math.abs(first!.decoded[at + i]! - value)).toBeLessThanOrEqual(bound);
         }
       }),
-      { numRuns: 200, interruptAfterTimeLimit: 20_000 },
+      { numRuns: 200 },
     );
   });
 
@@ -105,7 +105,7 @@ describe('gradients as they travel', () => {
         });
         expect(new Set(answers).size).toBe(1);
       }),
-      { numRuns: 300, interruptAfterTimeLimit: 20_000 },
+      { numRuns: 300 },
     );
   });
 });

@@ -178,7 +178,7 @@ describe('the network in all its forms', () => {
         expect(Number.isFinite(first!.loss) && first!.all.every(Number.isFinite)).toBe(true);
         for (const other of others) expect(other).toEqual(first);
       }),
-      { numRuns: 150, interruptAfterTimeLimit: 20_000 },
+      { numRuns: 150 },
     );
   });
 
