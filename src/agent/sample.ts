@@ -25,6 +25,8 @@ export interface Sample {
   readonly required: readonly string[];
   /** True if the scores agree only with the fixed padding of the model's tokenizer. */
   readonly isPadded?: true;
+  /** True if they agree only with the `literal` entries of its tokenizer. */
+  readonly isLiteral?: true;
 }
 
 type Sampled = Required<Pick<Model, 'kind' | 'reader' | 'score'>> & Pick<Model, 'verbatimScore'>;

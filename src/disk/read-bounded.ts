@@ -3,7 +3,11 @@ import { readFile, stat } from 'node:fs/promises';
 import { PqError } from '../errors.ts';
 
 /** Reads a file of at most `limit` bytes. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`. */
-export async function readBounded(file: string, limit: number): Promise<Uint8Array<ArrayBuffer>> {
+export async function readBounded(
+  file: string,
+  limit: number,
+  advice = 'check that it is the right file, or make it smaller',
+): Promise<Uint8Array<ArrayBuffer>> {
   const size = await stat(file).then(
     (found) => (found.isFile() ? found.size : null),
     (error: NodeJS.ErrnoException) => {
@@ -13,7 +17,7 @@ export async function readBounded(file: string, limit: number): Promise<Uint8Arr
   );
   if (size === null) throw new PqError('MODEL_FILE_MISSING', `There is no file ${file}: check the path.`, { file });
   if (size > limit) {
-    throw new PqError('MODEL_TOO_BIG', `${file} has ${size} bytes, more than ${limit}: quantise or prune the model.`, {
+    throw new PqError('MODEL_TOO_BIG', `${file} has ${size} bytes, more than ${limit}: ${advice}.`, {
       file,
       size,
       limit,

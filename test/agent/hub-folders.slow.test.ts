@@ -1,5 +1,5 @@
 /** Folders of text classifiers, as Hugging Face has them. */
-import { appendFileSync, copyFileSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { openModel } from '../../src/agent/model-file.ts';
@@ -224,4 +224,60 @@ test('a test network with a folder runs without the shipped models', () => {
   mkdirSync('.pq/testnet', { recursive: true });
   writeLayout({ ports: [5001], models: [folder] });
   expect(members()[0].launch.models).toEqual(['none', folder]);
+});
+
+/** A folder with further entries in `tokenizer.json`, and a `tokenizer_config.json`. */
+function configured(parts, config) {
+  const folder = hubFolder(['spam', 'ham']);
+  const file = join(folder, 'tokenizer.json');
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), ...parts }));
+  writeFileSync(join(folder, 'tokenizer_config.json'), JSON.stringify(config));
+  return folder;
+}
+
+const bert = (lowercase) => ({
+  normalizer: { type: 'BertNormalizer', lowercase, strip_accents: null, handle_chinese_chars: true },
+});
+const relative = () => hubFolder(['spam', 'ham'], { position_biased_input: false });
+const LATE_SPAM = `${'. '.repeat(70)}w0`;
+
+test.each([
+  [{ do_lower_case: true }, bert(false), 'W0', 9],
+  [{ do_lower_case: false }, bert(true), 'W0', 0],
+  [{ tokenizer_class: 'BertTokenizer' }, bert(false), 'W0', 9],
+  [{ tokenizer_class: 'PreTrainedTokenizerFast', do_lower_case: true }, bert(false), 'W0', 0],
+  [{ do_lower_case: true }, {}, 'W0', 0],
+  [{ strip_accents: true }, bert(false), 'ŵ0', 9],
+  [{ truncation_side: 'left' }, { truncation: { direction: 'Right', max_length: 1 } }, 'w1 w0', 9],
+])('the tokenizer follows the config %j beside %j as in Python', async (config, parts, text, logit) => {
+  expect(await scoreOf(await openModel(configured(parts, config)), text)).toBeCloseTo(sigmoid(logit), 6);
+});
+
+test('a model with relative positions reads beyond their number', async () => {
+  const model = await openModel(relative());
+  expect(await scoreOf(model, LATE_SPAM)).toBeCloseTo(sigmoid(9), 6);
+  expect(model.isPartial(recordData({ kind: 'comment', data: { text: LATE_SPAM } }))).toBe(false);
+  expect(model.warnings).toEqual([]);
+});
+
+test.each([
+  ['by tokenizer.json alone', () => configured(bert(false), { do_lower_case: true }), 'W0'],
+  ['with a cut at relative positions', relative, LATE_SPAM],
+])('a sample that was scored %s holds, also for a copy that was kept before', async (_, make, text) => {
+  const folder = make();
+  const kept = new KeptModels(temporaryDirectory());
+  onTestFinished(() => kept.close());
+  await kept.keep(await openModel(folder));
+  writeFileSync(join(folder, 'model.onnx.sample.csv'), `text,python_p\n${text},0.5\n`);
+  const model = await openModel(folder);
+  await kept.keep(model);
+  for (const each of [model, await kept.open(modelKeyOf(model), 'copy')]) expect(await scoreOf(each, text)).toBe(0.5);
+});
+
+test('a config.json that is too big does not get the advice for weights', async () => {
+  const folder = hubFolder(['spam', 'ham'], { notes: 'x'.repeat(4 * 1024 * 1024) });
+  await expect(openModel(folder)).rejects.toMatchObject({
+    code: 'MODEL_TOO_BIG',
+    message: expect.stringContaining('the right file'),
+  });
 });

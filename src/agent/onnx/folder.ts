@@ -7,6 +7,8 @@ import { PqError } from '../../errors.ts';
 import { MAX_DATA_FILES, MAX_MODEL_BYTES } from '../limits.ts';
 import { sha256 } from './parse.ts';
 
+export const SHRINK_ADVICE = 'quantise or prune the model';
+
 /**
  * SHA-256 of the model's file, if it has no other file. Otherwise SHA-256 of the hashes of all files in the order of reading, each in hex
  * and followed by a line feed.
@@ -47,7 +49,7 @@ export class ModelFolder {
     // In the cache of Hugging Face and in volumes of Kubernetes, the model and its files are links into one other folder.
     const folders = [await realpath(folder), dirname(await realpath(this.model))];
     if (!folders.includes(dirname(path))) throw this.#outside(given);
-    const bytes = await readBounded(path, limit);
+    const bytes = await readBounded(path, limit, name.endsWith('.json') ? undefined : SHRINK_ADVICE);
     this.#hashes.push(sha256(bytes));
     this.names.push(join(place, name));
     return bytes;
@@ -103,7 +105,7 @@ export async function inlineExternalData(
   }
   // Many tensors can name the same bytes of a small file.
   if (inlined > MAX_MODEL_BYTES) {
-    const message = `With its data, the model has ${inlined} bytes, more than ${MAX_MODEL_BYTES}: quantise or prune the model.`;
+    const message = `With its data, the model has ${inlined} bytes, more than ${MAX_MODEL_BYTES}: ${SHRINK_ADVICE}.`;
     throw new PqError('MODEL_TOO_BIG', message, { size: inlined, limit: MAX_MODEL_BYTES });
   }
   return external.length > 0;

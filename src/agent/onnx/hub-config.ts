@@ -10,7 +10,7 @@ import { findMistakes } from './card-mistakes.ts';
 import { ModelFolder } from './folder.ts';
 import type { GraphFacts } from './graph.ts';
 import type { LoadOptions } from './load.ts';
-import { recordOf, TOKENS } from './tokens.ts';
+import { recordOf, TOKENS, type TokenizerFiles } from './tokens.ts';
 
 export interface HubConfig {
   /** The names of the classes, by column. */
@@ -19,6 +19,8 @@ export interface HubConfig {
   readonly scale: 'logits' | 'score' | undefined;
   /** A number of tokens for which the model surely has positions. */
   readonly maxTokens: number | undefined;
+  /** True if it has only relative positions, so that it can read beyond `maxTokens`. */
+  readonly isRelative: boolean;
 }
 
 const CONFIG = HUB_FILES.config;
@@ -37,7 +39,16 @@ export async function readConfig(folder: ModelFolder): Promise<HubConfig | null>
     names: Object.keys(labels).map((_, column) => String(labels[column] ?? `LABEL_${column}`)),
     scale: config.problem_type === 'regression' ? undefined : scale,
     maxTokens: Math.min(positions, MAX_TOKENS) || undefined,
+    isRelative: config.position_biased_input === false,
   };
+}
+
+/** The model's positions give the length of a text, unless the card or the tokenizer states one. */
+export function withPositions(files: TokenizerFiles, config: HubConfig | null): TokenizerFiles {
+  const literal = { overrides: {}, maxTokens: files.maxTokens ?? config?.maxTokens ?? null };
+  const maxTokens = files.maxTokens ?? (config?.isRelative ? MAX_TOKENS : literal.maxTokens);
+  const differs = maxTokens !== literal.maxTokens || Object.keys(files.overrides ?? {}).length > 0;
+  return { ...files, maxTokens, ...(differs && { literal }) };
 }
 
 /** The names of the classes that these models declare. Opening a model reports a file that cannot be read. */

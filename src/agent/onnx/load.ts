@@ -8,9 +8,9 @@ import { MAX_MODEL_BYTES } from '../limits.ts';
 import { type Card, type FoundCard, findCard, requireHash } from './card.ts';
 import { classesOf } from './classes.ts';
 import { scaledIntegerWarnings } from './element-types.ts';
-import { inlineExternalData, ModelFolder } from './folder.ts';
+import { inlineExternalData, ModelFolder, SHRINK_ADVICE } from './folder.ts';
 import { type GraphFacts, graphFacts } from './graph.ts';
-import { completedCard, readConfig } from './hub-config.ts';
+import { completedCard, readConfig, withPositions } from './hub-config.ts';
 import { checkModel, parseModel } from './parse.ts';
 import { rewriteGraph } from './rewrite.ts';
 import { readTokenizer, TOKENS, type TokenizerFiles, takesTokens, tokenizerWarnings } from './tokens.ts';
@@ -65,7 +65,7 @@ export interface LoadOptions {
 export async function loadOnnx(path: string, options: LoadOptions = {}): Promise<OnnxFile> {
   const file = modelFileOf(path);
   if (isFolder(file)) throw noSingleModel(file);
-  const raw = await readBounded(file, MAX_MODEL_BYTES);
+  const raw = await readBounded(file, MAX_MODEL_BYTES, SHRINK_ADVICE);
   const model = parseModel(raw, file);
   const { operators, tensors } = checkModel(model, options.allowOperators ?? []);
   const folder = new ModelFolder(file, raw);
@@ -81,7 +81,7 @@ export async function loadOnnx(path: string, options: LoadOptions = {}): Promise
   const files = isText ? await readTokenizer(written?.parameters, folder) : null;
   // A card may state a hash that covers only the files so far, as earlier releases computed it.
   const config = isText && written?.sha256 !== folder.sha256 ? await configFor(written, folder) : null;
-  const tokenizer = files && { ...files, maxTokens: files.maxTokens ?? config?.maxTokens ?? null };
+  const tokenizer = files && withPositions(files, config);
   const facts = { ...graph, config };
   const card = isText ? completedCard(file, written, facts, options) : written;
   const hasChosenClasses = card?.output?.rejectClasses !== undefined && written?.output?.rejectClasses === undefined;
