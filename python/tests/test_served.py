@@ -134,3 +134,18 @@ def test_the_file_of_another_model_is_not_replaced(tmp_path):
     (tmp_path / "model.json").write_text('{"learner": {}}')
     with pytest.raises(PqError, match="another type"):
         save_served_model(tmp_path / "model.json", url=URL, kind="loan", records=[{"x": 1}] * 30, scores=[0.5] * 30)
+
+
+@pytest.mark.parametrize("route", ["/score", "/v2/models/a/infer", "/v1/models/a:predict"])
+def test_other_servers_than_mlflow_get_only_the_integers_that_the_user_states(route, tmp_path):
+    path = tmp_path / "loans.json"
+
+    def integers_after(entries):
+        path.write_text(json.dumps({"type": "served"} | entries))
+        records = [{"amount": 10, "age": 30}] * 30
+        save_served_model(path, url=f"http://127.0.0.1:8000{route}", kind="loan", records=records, scores=[0.5] * 30)
+        return json.loads(path.read_text()).get("integers")
+
+    assert integers_after({}) is None
+    assert integers_after({"integers": {"age": "int8", "gone": "int8"}}) == {"age": "int8"}
+    assert integers_after({"protocol": "mlflow"}) == {"amount": "int64", "age": "int64"}

@@ -45,8 +45,8 @@ def save_served_model(
         url: Where validators reach the server, such as http://127.0.0.1:8000/invocations.
         kind: The kind of the records that the model judges.
         records: A data frame or a list of dicts, with rows as clients send them. Validators send these columns to the
-            server, in this order, and no others. Servers cut fractions in a column of integers, so validators abstain
-            on them.
+            server, in this order, and no others. MLflow cuts fractions in a column of integers, so validators that ask
+            it abstain on them.
         scores: The model's probabilities of a rejection for these rows. Of two columns, the second counts.
         body: The form of a request, such as {"parcels": "$records"}. Default: by the end of the url.
         output: Where the answer has them, such as {"tensor": "predict_proba"} or {"rejectClasses": [0]}.
@@ -78,7 +78,7 @@ def save_served_model(
     # A sample has one spelling for both, so only a column without other gaps shows what an empty cell means.
     if emptied := [name for name, cells in table.items() if cells.notna().all() and (cells.astype(str) == "").any()]:
         card["absentAsEmpty"] = emptied
-    if integers := {name: found for name, cells in table.items() if (found := _integer_type(cells))}:
+    if integers := _integers(table, card, card.pop("integers", None)):
         card["integers"] = integers
     if body is not None:
         card["body"] = body
@@ -109,6 +109,14 @@ def _require_names(table: pd.DataFrame) -> None:
 
 def _is_boolean(cells: "pd.Series[Any]") -> bool:
     return pd.api.types.infer_dtype(cells.dropna().astype(object)) == "boolean"
+
+
+def _integers(table: pd.DataFrame, card: dict[str, Any], earlier: Any) -> dict[str, Any]:
+    """Only MLflow takes its types from a frame. For other servers, the user states them."""
+    is_mlflow_path = urlsplit(card["url"]).path.rstrip("/").endswith("/invocations")
+    if card["protocol"] == "mlflow" if "protocol" in card else is_mlflow_path:
+        return {str(name): found for name, cells in table.items() if (found := _integer_type(cells))}
+    return {name: each for name, each in earlier.items() if name in table} if isinstance(earlier, dict) else {}
 
 
 def _integer_type(cells: "pd.Series[Any]") -> str | None:
@@ -154,5 +162,5 @@ def _earlier_entries(path: Path) -> dict[str, Any]:
         raise PqError("MODEL_CARD", f"{path} is no JSON object: correct it or remove it. {error}") from error
     if earlier.get("type") != "served":
         raise PqError("MODEL_ARGUMENT", f"{path} holds another type of model, or a card: choose another name.")
-    derived = ("text", "absentAsEmpty", "integers", "sha256")
+    derived = ("text", "absentAsEmpty", "sha256")
     return {name: entry for name, entry in earlier.items() if name not in derived}
