@@ -69,7 +69,10 @@ def validator_scores(pq, tmp_path):
     """The scores of records as a client sends them, with NaN for an abstention."""
 
     def score(path, records):
-        rows = [{name: cell for name, cell in row.items() if not pd.isna(cell)} for row in records.to_dict("records")]
+        rows = [
+            {name: cell for name, cell in row.items() if pd.isna(cell) is not True}
+            for row in records.to_dict("records")
+        ]
         (tmp_path / "records.jsonl").write_text("\n".join(map(json.dumps, rows)))
         done = pq("model", "score", path, "records.jsonl")
         assert "warn" not in done.stderr

@@ -2,9 +2,11 @@ import json
 
 import numpy as np
 import onnx
+import onnxruntime
 import pandas as pd
 import pytest
 from onnx import TensorProto, helper, numpy_helper
+from onnxruntime.quantization import quantize_dynamic
 
 from photon_quasar import PqError, save_card
 
@@ -49,6 +51,7 @@ def softmax(logits):
     [
         ("one logit", None, lambda logits: 1 / (1 + np.exp(-logits))),
         ("one sigmoid", 1, lambda logits: 1 / (1 + np.exp(logits))),
+        ("logits", 32, lambda logits: softmax(logits)[:, 1]),
         ("logits", None, lambda logits: softmax(logits)[:, 0]),
         ("softmax", None, lambda logits: 1 - softmax(logits)[:, 1]),
     ],
@@ -102,3 +105,80 @@ def test_a_new_export_loses_the_calibration_of_the_earlier_one(table, tmp_path):
         save_card(path, **call, scores=softmax(export(path, "logits")(*features))[:, 0])
     assert '"calibration"' in str(caught[0].message)
     assert "calibration" not in json.loads(card.read_text())
+
+
+def written(tmp_path, signature, body):
+    """An export in the text form of ONNX. Its body has the weights w, and makes the logits z."""
+    weights = "<float[2, 1] w = {1.3, -0.7}>"
+    text = f'<ir_version: 9, opset_import: ["": 17]> net {signature} {weights} {{ {body}\np = Sigmoid(z) }}'
+    onnx.save(onnx.parser.parse_model(text), tmp_path / "net.onnx")
+    return tmp_path / "net.onnx"
+
+
+def sigmoid(logits):
+    return 1 / (1 + np.exp(-np.ravel(logits)))
+
+
+W = np.array([1.3, -0.7])
+ROWS = pd.DataFrame(np.random.default_rng(3).normal(size=(150, 2)).round(2), columns=["a", "b"])
+LINEAR = ("(float[n, 2] x) => (float[n, 1] p)", "z = MatMul(x, w)")
+LARGEST = "s = MatMul(steps, w)\nm = ReduceMax<axes = [1], keepdims = 0>(s)\n"
+
+
+def test_an_export_of_one_row_gets_a_card(tmp_path, validator_scores):
+    path = written(tmp_path, "(float[2] x) => (float[1] p)", "z = MatMul(x, w)")
+    save_card(path, kind="loan", records=ROWS, features=ROWS, scores=sigmoid(ROWS @ W))
+    np.testing.assert_allclose(validator_scores(path, ROWS), sigmoid(ROWS @ W), atol=1e-5)
+
+
+def test_scores_may_differ_as_much_as_a_validator_allows(tmp_path, pq):
+    path = written(tmp_path, *LINEAR)
+    with pytest.warns(UserWarning, match="differs from Python"):
+        save_card(path, kind="loan", records=ROWS, features=ROWS, scores=sigmoid(ROWS @ W + 0.003))
+    assert "agree" in pq("model", "check", path).stdout
+    # The scores of the second table are all tiny, and differ only in their odds.
+    for rows, shift in ((ROWS, 0.005), (ROWS / 10 - [7, 0], 0.2)):
+        with pytest.raises(PqError) as refusal:
+            save_card(path, kind="loan", records=rows, features=rows, scores=sigmoid(rows @ W + shift))
+        assert refusal.value.code == "MODEL_SCORES"
+
+
+def test_a_quantised_export_needs_the_scores_of_single_rows(tmp_path, validator_scores):
+    path = tmp_path / "int8.onnx"
+    quantize_dynamic(written(tmp_path, *LINEAR), path)
+    options = onnxruntime.SessionOptions()
+    options.add_session_config_entry("session.x64quantprecision", "1")
+    run, x = onnxruntime.InferenceSession(path, options).run, ROWS.to_numpy("float32")
+    with pytest.raises(PqError, match="row by row"):
+        save_card(path, kind="loan", records=ROWS, features=x, scores=run(None, {"x": x})[0])
+    p = np.ravel([run(None, {"x": row[None]})[0] for row in x])
+    save_card(path, kind="loan", records=ROWS, features=x, scores=p)
+    np.testing.assert_allclose(validator_scores(path, ROWS), p, atol=1e-5)
+
+
+def histories(length):
+    random = np.random.default_rng(4)
+    lists = [random.normal(size=(length or 1 + row % 7, 2)).round(2).tolist() for row in ROWS.index]
+    return ROWS.assign(history=lists), np.array([max(each @ W) for each in lists])
+
+
+@pytest.mark.parametrize(
+    ("axis", "length", "form"), [("t", None, list), ("t", None, pd.Series), ("t", 3, np.float32), (3, 3, np.float32)]
+)
+def test_a_list_fills_an_input(axis, length, form, tmp_path, validator_scores):
+    path = written(tmp_path, f"(float[n, {axis}, 2] steps) => (float[n, 1] p)", f"{LARGEST}z = Identity(m)")
+    raw, logits = histories(length)
+    save_card(path, kind="loan", records=raw, features=form(raw.history.tolist()), scores=sigmoid(logits))
+    assert json.loads((tmp_path / "net.onnx.json").read_text())["input"] == ["history"]
+    np.testing.assert_allclose(validator_scores(path, raw), sigmoid(logits), atol=1e-5)
+
+
+def test_a_list_may_stand_beside_prepared_columns_but_not_be_prepared(tmp_path, validator_scores):
+    signature = "(float[n, 2] x, float[n, t, 2] steps) => (float[n, 1] p)"
+    path = written(tmp_path, signature, f"{LARGEST}y = MatMul(x, w)\nz = Add(m, y)")
+    raw, logits = histories(None)
+    p = sigmoid(logits + ROWS / 2 @ W)
+    save_card(path, kind="loan", records=raw, features=[ROWS / 2, raw.history], scores=p)
+    np.testing.assert_allclose(validator_scores(path, raw), p, atol=1e-5)
+    with pytest.raises(PqError, match="inside the model"):
+        save_card(path, kind="loan", records=raw, features=[ROWS / 2, raw.history.map(np.exp)], scores=p)

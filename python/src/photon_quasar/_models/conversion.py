@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from decimal import Decimal
 from typing import Any
 
 import numpy as np
@@ -18,6 +19,11 @@ from .trees import lightgbm_exports, trained_categories, xgboost_exports
 # The largest difference from Python's scores without a warning, and with one.
 EXACT = 1e-5
 CLOSE = 1e-4
+# A validator's limits, as in score-agreement.ts: of a score, of its log-odds, and of a difference that it ignores.
+TOLERANCE = 1e-3
+LOGIT_TOLERANCE = 0.05
+LEAST_DIFFERENCE = 1e-6
+LEAST_PROBABILITY = 1e-7
 MAX_COLUMNS = 4096
 
 
@@ -32,6 +38,8 @@ class Conversion:
     scored_class: int
     difference: float
     library: str
+    # The columns as a validator computes them.
+    values: list[Array]
 
 
 def convert(
@@ -42,6 +50,7 @@ def convert(
     scores: Array,
     suffix: str,
     exports_for: Callable[[list[Array]], Iterator[Export]] | None = None,
+    tolerance: float = CLOSE,
 ) -> Conversion:
     """`table`: the columns that the model takes. It and the fields may have further rows after those with scores.
 
@@ -55,8 +64,9 @@ def convert(
     features = [_text(columns[place], each) if texts[place] else each for place, each in enumerate(features)]
     lacking = [place for place, feature in enumerate(features) if feature is None]
     if any(columns[place].is_float16 and np.ptp(columns[place].values) != 0 for place in lacking):
-        message = "Some columns are float16, whose rounding no validator repeats: train in float32 or float64."
-        raise PqError("MODEL_COLUMN", message)
+        message = "Some columns are float16, whose rounding no validator repeats"
+        advice = "give the features before that rounding" if exports_for else "train in float32 or float64"
+        raise PqError("MODEL_COLUMN", f"{message}: {advice}.")
     _require_explained([columns[place] for place in lacking if texts[place] or np.ptp(columns[place].values) != 0])
     values = [(each.column() if each else columns[place].values)[: len(scores)] for place, each in enumerate(features)]
     if exports_for:
@@ -74,11 +84,11 @@ def convert(
         errors, export, side = min(tried, key=lambda each: each[0].max())
         if errors.max() <= EXACT / 5:
             break
-    if errors.max() > CLOSE:
+    if errors.max() > tolerance:
         raise PqError(
             "MODEL_SCORES",
-            f"The saved model would differ from Python in {np.sum(errors > CLOSE)} of {len(errors)} rows, by up to "
-            f"{errors.max():.2g} in row {errors.argmax()}. If you gave scores, they must be this model's unrounded "
+            f"The saved model would differ from Python in {np.sum(errors > tolerance)} of {len(errors)} rows, by up "
+            f"to {errors.max():.2g} in row {errors.argmax()}. If you gave scores, they must be this model's unrounded "
             "probabilities for these rows. Otherwise prepare the columns in float64, or choose another model.",
         )
     # A column that never changes does not show its field. It can stay as it is only if it has no effect.
@@ -93,7 +103,15 @@ def convert(
             _require_explained([columns[place]])
     read = [feature for place, feature in enumerate(features) if feature and place in export.used]
     entries = _entries(columns, features, is_trees, export.has_categories) | export.entries
-    return Conversion(export, entries, read, side, errors.max(), library)
+    return Conversion(export, entries, read, side, errors.max(), library, values)
+
+
+def scores_agree(p: float, expected: float) -> bool:
+    """True if a validator that computes p accepts a sample with the expected score."""
+    rounding = 0.5 * 10.0 ** int(Decimal(repr(float(expected))).normalize().as_tuple().exponent)
+    both = np.clip([p, expected], LEAST_PROBABILITY, 1 - LEAST_PROBABILITY)
+    has_same_odds = bool(np.ptp(np.log(both / (1 - both))) <= LOGIT_TOLERANCE)
+    return abs(p - expected) <= TOLERANCE and (has_same_odds or abs(p - expected) <= LEAST_DIFFERENCE + rounding)
 
 
 def _columns(table: Any, names: list[str] | None, trained: list[list[Any]] | None) -> list[Column]:

@@ -33,7 +33,7 @@ def earlier_card(path: Path) -> dict[str, Any]:
     return {}
 
 
-def sample_of(fields: list[Field], scores: Array, is_trees: bool, is_usable: Array | None = None) -> bytes:
+def sample_rows(fields: list[Field], scores: Array, is_trees: bool, is_usable: Array | None = None) -> list[int]:
     """Usable rows from the lowest score to the highest, and the first gaps of each field."""
     rows = np.argsort(scores, kind="stable")
     if is_usable is not None and is_usable.any():
@@ -44,10 +44,14 @@ def sample_of(fields: list[Field], scores: Array, is_trees: bool, is_usable: Arr
     chosen = set(rows[np.linspace(0, len(rows) - 1, SAMPLE_ROWS).astype(int)])
     for field in fields:
         chosen.update(np.sort(rows[field.gaps[rows]])[:GAPS_PER_FIELD])
+    return sorted(chosen)
+
+
+def sample_of(fields: list[Field], scores: Array, is_trees: bool, is_usable: Array | None = None) -> bytes:
     text = io.StringIO()
     writer = csv.writer(text)
     writer.writerow([*(field.name for field in fields), "python_p"])
-    for row in sorted(chosen):
+    for row in sample_rows(fields, scores, is_trees, is_usable):
         cells = ["" if field.gaps[row] else field.keys[field.places[row]] for field in fields]
         writer.writerow(cell if isinstance(cell, str) else number_text(cell) for cell in [*cells, scores[row]])
     return text.getvalue().encode()
