@@ -17,10 +17,16 @@ export interface AbciOptions {
   /** The arguments of InitChain. All members need the same, and the same `fieldsOf`. */
   readonly genesis: { readonly chainId: string; readonly timeMs: number; readonly appState?: string };
   readonly fieldsOf: FieldReader;
+  /**
+   * The proposer that every block names: any 20 bytes, the same at all members. Give it to a new application. An application may hash
+   * the address, so one that began without it must stay without it.
+   */
+  readonly proposerAddress?: Uint8Array;
   /** It is told of every accepted record before the block is stored, so a crash can repeat a call. */
   readonly onResult: (id: string, result: ExecTxResult | 'DROPPED') => void;
 }
 
+const ADDRESS_BYTES = 20;
 const CONSENSUS_PARAMETERS = {
   block: { maxBytes: 22_020_096n, maxGas: -1n },
   evidence: { maxAgeNumBlocks: 100_000n, maxAgeDuration: { seconds: 172_800n }, maxBytes: 1_048_576n },
@@ -38,6 +44,8 @@ export class AbciApplication implements Application {
   readonly #options: AbciOptions;
 
   constructor(options: AbciOptions) {
+    if (options.proposerAddress !== undefined && options.proposerAddress.byteLength !== ADDRESS_BYTES)
+      throw new Error(`proposerAddress takes ${ADDRESS_BYTES} bytes, such as Buffer.alloc(${ADDRESS_BYTES}, 1).`);
     this.#options = options;
   }
 
@@ -61,7 +69,7 @@ export class AbciApplication implements Application {
   async execute(block: ApplicationBlock): Promise<string> {
     const { socket, onResult } = this.#options;
     const records = await this.#validRecords(block);
-    const { txResults, appHash } = await socket.call('finalizeBlock', requestOf({ ...block, records }));
+    const { txResults, appHash } = await socket.call('finalizeBlock', requestOf({ ...block, records }, this.#options));
     if (txResults.length !== records.length) throw new Error('FinalizeBlock must give a result for each transaction.');
     for (const record of block.records) onResult(record.id, txResults[records.indexOf(record)] ?? 'DROPPED');
     await socket.call('commit', {});
@@ -75,8 +83,9 @@ export class AbciApplication implements Application {
 
   /** ABCI demands that ProcessProposal is deterministic, so all members drop the same transactions. */
   async #validRecords(block: ApplicationBlock): Promise<ApplicationBlock['records']> {
+    const { socket } = this.#options;
     const isValid = async (records: ApplicationBlock['records']): Promise<boolean> =>
-      (await this.#options.socket.call('processProposal', requestOf({ ...block, records }))).status === Status.ACCEPT;
+      (await socket.call('processProposal', requestOf({ ...block, records }, this.#options))).status === Status.ACCEPT;
     // Other modules or a review can outvote the module of this adapter.
     const parts = [block.records.filter(({ data }) => this.#fits(data))];
     const valid = [];
@@ -100,10 +109,10 @@ export class AbciApplication implements Application {
 }
 
 /** An application may reuse its work for a block's hash, so the hash covers the transactions. */
-function requestOf({ height, timeMs, records }: ApplicationBlock): object {
+function requestOf({ height, timeMs, records }: ApplicationBlock, { proposerAddress }: AbciOptions): object {
   const hash = createHash('sha256').update(`${height} ${timeMs} ${records.map(({ id }) => id)}`);
   const txs = records.map(({ data }) => Buffer.from(String(data.tx), 'base64'));
-  return { height: BigInt(height), time: timestamp(timeMs), txs, hash: hash.digest() };
+  return { height: BigInt(height), time: timestamp(timeMs), txs, hash: hash.digest(), proposerAddress };
 }
 
 const timestamp = (ms: number): object => ({ seconds: BigInt(Math.floor(ms / 1000)), nanos: (ms % 1000) * 1e6 });

@@ -65,6 +65,7 @@ async function newMember(index: number) {
   const application = new AbciApplication({
     socket: await startXian(index),
     genesis: { chainId: CHAIN, timeMs: 1_700_000_000_000 },
+    proposerAddress: Buffer.alloc(20, 1),
     fieldsOf,
     onResult: (id, result) => results.set(id, result === 'DROPPED' ? result : result.code),
   });

@@ -57,6 +57,20 @@ test('a call above 8 KB writes no file', async () => {
   assertRefused(await write('long.md', 'x'.repeat(9000)), /RECORD_BIG/);
 });
 
+test('a call of more than a minute reports its progress, and ends with its result', async (context) => {
+  const slow = new Client({ name: 'test', version: '1' });
+  const slowArgs = [...args.slice(0, 3), process.execPath, here('slow-server.ts')];
+  await slow.connect(new StdioClientTransport({ command: process.execPath, args: slowArgs }));
+  context.after(() => slow.close());
+  const seen: number[] = [];
+  const { content } = await slow.callTool({ name: 'list_allowed_directories' }, undefined, {
+    timeout: 300_000,
+    onprogress: ({ progress }) => seen.push(progress),
+  });
+  assert.deepEqual(content, [{ type: 'text', text: 'done' }]);
+  assert.deepEqual(seen, [1]);
+});
+
 test('a call without a quorum writes no file', async () => {
   await network.stop(2);
   await network.stop(3);
