@@ -4,7 +4,7 @@
  */
 import { releasedProgram } from '../test/support/released-program.ts';
 
-const COMMITS = ['5bab973', '4606d6c0', '6a719d6f', 'cb91f39a', 'b5ac8780', 'eb6c3af1'];
+const COMMITS = ['5bab973', '4606d6c0', '6a719d6f', 'cb91f39a', 'b5ac8780', 'eb6c3af1', '4aeb16b5'];
 
 /** The tests that need a missing commit are skipped, so this is no failure. */
 class MissingCommit extends Error {}

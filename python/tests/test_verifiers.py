@@ -40,6 +40,7 @@ RELEASED = {
     "cb91f39a": {"approved": "YES", "rejected": "NO", "ruled": "NO", "switched": "YES"},
     "b5ac8780": {"approved": "YES", "rejected": "NO", "masked": "YES", "masked-rejected": "NO", "shared-key": "YES"},
     "eb6c3af1": {"approved": "YES", "rejected": "NO"},
+    "4aeb16b5": {"approved": "YES", "rejected": "NO"},
 }
 ODD_VALUES = [None, True, 0, -1, 1e300, "", "YES", "APPROVE", "APPROVED", "AAAA", "\ud800", [], [1], {}, {"proof": 1}]
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** The commit of the newest release. */
-export const LAST_RELEASE = 'eb6c3af1';
+export const LAST_RELEASE = '4aeb16b5';
 
 /** Readers of the files that the release with this commit wrote. */
 export function filesOf(release: string) {

@@ -2,7 +2,16 @@
 
 export const THIS_RELEASE = 'this';
 /** The newest comes first. */
-export const RELEASES = [THIS_RELEASE, 'eb6c3af1', 'b5ac8780', 'cb91f39a', '6a719d6f', '4606d6c0', '5bab973'] as const;
+export const RELEASES = [
+  THIS_RELEASE,
+  '4aeb16b5',
+  'eb6c3af1',
+  'b5ac8780',
+  'cb91f39a',
+  '6a719d6f',
+  '4606d6c0',
+  '5bab973',
+] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** `follows`: a copy of its backup runs. `lost`: it is down, and has only its backup. */
