@@ -72,6 +72,7 @@ export type { Genesis, Parameters } from './protocol/committee/genesis.ts';
 export type { ProposalData } from './records/proposals.ts';
 export { Agent } from './validator/agent.ts';
 export type { OwnNode, ReportOptions, TrainingData } from './validator/own-node.ts';
+export type { Plugin, PluginContext, PluginService } from './validator/plugin.ts';
 export type { Application, ApplicationBlock, ApplicationState } from './validator/replica/application.ts';
 export { Replica, type ReplicaOptions } from './validator/replica/replica.ts';
 export { type OwnApiOptions, type StartNodeOptions, startNode } from './validator/start-node.ts';

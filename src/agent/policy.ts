@@ -45,6 +45,8 @@ export interface Policy {
   readonly forests?: readonly PolicyForests[];
   /** The SHA-256 of each kind's schema. Absent if there are none. */
   readonly schemas?: Readonly<Record<string, string>>;
+  /** The SHA-256 of each plugin's files. Absent if there are none. */
+  readonly plugins?: readonly string[];
 }
 
 export function policyOf(
@@ -55,6 +57,7 @@ export function policyOf(
   { rules, lists }: Rulebook,
   forests: readonly PolicyForests[] = [],
   declared: Schemas = new Map(),
+  plugins: readonly string[] = [],
 ): Policy {
   const schemas = Object.fromEntries(Array.from(declared, ([kind, { sha256 }]) => [kind, sha256]));
   const modules = added.filter(({ kinds }) => kinds?.length !== 0);
@@ -78,6 +81,7 @@ export function policyOf(
     ...(rules.length + lists.length > 0 && { lists }),
     ...(forests.length > 0 && { forests }),
     ...(declared.size > 0 && { schemas }),
+    ...(plugins.length > 0 && { plugins }),
   };
   const isEmpty = models.length + modules.length + rules.length + windows.length + forests.length + declared.size === 0;
   return { id: isEmpty ? NO_ID : hashOfJson('sha3-256', manifestOf(parts)), filesId: filesIdOf(own), ...parts };
@@ -95,6 +99,7 @@ export function manifestOf(policy: Omit<Policy, 'id' | 'filesId'>): unknown[] {
     lists = [],
     forests = [],
     schemas,
+    plugins,
   } = policy;
   return [
     'pq/policy/1',
@@ -106,6 +111,7 @@ export function manifestOf(policy: Omit<Policy, 'id' | 'filesId'>): unknown[] {
     ...(rules.length + lists.length === 0 ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
     ...forests.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
     ...(schemas === undefined ? [] : [{ schemas }]),
+    ...(plugins === undefined ? [] : [{ plugins }]),
   ];
 }
 

@@ -9,6 +9,7 @@ const BESIDE_CONSENSUS: Readonly<Partial<Record<NodeProblem, NodeProblem>>> = {
   NODE_FEW_VOTERS: 'NODE_NO_QUORUM',
   NODE_NO_MODELS: 'NODE_NO_QUORUM',
   MODEL_UNREACHABLE: 'NODE_NO_QUORUM',
+  PLUGIN_STOPPED: 'NODE_BEHIND',
 };
 
 /** True if a node has no problem, or one of these. */

@@ -82,6 +82,9 @@ export const HOME_LAYOUT = {
 /** The file in the folder `labels`. */
 export const LABELS_FILE = 'labels.jsonl';
 
+/** The plugins' own folder in a home. It is in no part of the home, because an open database cannot be copied safely. */
+export const PLUGIN_DATA = 'plugin-data';
+
 export type HomePaths = { readonly [Name in keyof typeof HOME_LAYOUT]: string };
 
 /** A running validator asks for the same home several times a second. */

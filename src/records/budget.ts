@@ -1,5 +1,6 @@
 /** The time that models and modules have for a list of proposals, and how they report a failure. */
 import { inspect } from 'node:util';
+import { pluginPlaceOf } from './plugin-places.ts';
 
 /** Owner of the work that does not come from a validator's proposals. */
 export const OPERATOR = -1;
@@ -73,5 +74,5 @@ export function errorText(error: unknown): string {
 /** Continues a sentence that begins with the model or module. */
 export function failureText({ cause, error }: Failure, limitMs: number): string {
   if (cause === 'late') return `needed more than ${Math.round(limitMs)} ms (timeoutPhase) for one record`;
-  return `failed: ${errorText(error).replace(/\.$/, '')}`;
+  return `failed${pluginPlaceOf(error)}: ${errorText(error).replace(/\.$/, '')}`;
 }

@@ -7,8 +7,10 @@ import type { NodeLaunch } from './launch.ts';
 import type { LaunchPolicy } from './launch-policy.ts';
 
 /** The first kind that the user's policy names. Undefined if the user gave no policy. */
-export function ownKindOf({ own, rulebook, windows, schemas }: LaunchPolicy): string | undefined {
-  const kinds = [...own, ...rulebook.rules, ...windows].map(({ kind }) => kind).concat(...schemas.keys());
+export function ownKindOf({ own, rulebook, windows, schemas, moduleKinds }: LaunchPolicy): string | undefined {
+  const kinds = [...own, ...rulebook.rules, ...windows]
+    .map(({ kind }) => kind)
+    .concat(...schemas.keys(), ...moduleKinds);
   return kinds.length === 0 ? undefined : (kinds.find((each) => each !== ANY_KIND) ?? DEFAULT_KIND);
 }
 

@@ -10,7 +10,7 @@ import {
   samplePathOf,
 } from '../../agent/card-paths.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
-import { homePaths } from '../../disk/home-layout.ts';
+import { homePaths, PLUGIN_DATA } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
 import { partOfFile } from '../../home/manifest.ts';
@@ -29,7 +29,7 @@ export interface NamedFiles {
   readonly cards: readonly string[];
   /** The paths are spelt as in the settings. */
   readonly leftOut: readonly string[];
-  /** Warnings about relative paths whose folder is not certain. */
+  /** Warnings about relative paths whose folder is not certain, and about the plugins' data. */
   readonly doubts: readonly string[];
 }
 
@@ -61,10 +61,18 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     for (const each of files.map((one) => withSlashes(relative(home, one)))) {
       // The manifest alone decides about its files.
       if (partOfFile(each) !== undefined || each.startsWith('../') || !existsSync(join(home, each))) continue;
+      // A plugin's folder may link to the folders of packages.
+      if (statSync(join(home, each)).isDirectory()) {
+        leftOut.add(join(home, each));
+        continue;
+      }
       copyFile(join(home, each), join(to, each));
       copied.add(each);
     }
   }
+  const pluginData = join(home, PLUGIN_DATA);
+  if (filesIn(pluginData).length > 0)
+    doubts.add(`The plugins' data is not copied: copy ${pluginData} yourself, while the validator is stopped.`);
   nameCopies(home, to);
   return { copied: [...copied], cards, leftOut: [...leftOut], doubts: [...doubts] };
 }

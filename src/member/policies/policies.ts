@@ -9,6 +9,7 @@ import type { Agent } from '../../agent/agent.ts';
 import type { Model } from '../../agent/model.ts';
 import { modelKeyOf } from '../../agent/model-source.ts';
 import { VERDICT } from '../../agent/opinion.ts';
+import { pluginCode, pluginKeyOf } from '../../agent/plugin-code.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../agent/reasons/reference.ts';
@@ -114,6 +115,8 @@ export class Policies {
     const { agent, clock, disk } = this.#parts;
     this.#cancel ??= clock.after(UPKEEP_MS, () => this.#upkeep());
     for (const model of this.#ownModels) this.#use(model);
+    for (const code of pluginCode.get(agent) ?? [])
+      this.#keep(pluginKeyOf(code.sha256), () => this.#parts.models.keepPlugin(code));
     if (this.#noted === agent.policy.id) return;
     this.rules?.notePolicy();
     try {
@@ -226,13 +229,16 @@ export class Policies {
   }
 
   #use(model: Model): void {
-    const key = modelKeyOf(model);
+    this.#keep(modelKeyOf(model), () => this.#parts.models.keep(model));
+  }
+
+  #keep(key: string, copy: () => Promise<void>): void {
     if (this.#used.has(key)) return;
     this.#used.add(key);
     if (this.#copied.has(key)) return;
     this.#later(async () => {
       try {
-        await this.#parts.models.keep(model);
+        await copy();
         this.#copied.add(key);
       } catch (error) {
         // A full disk may have room later. A changed file stays changed.

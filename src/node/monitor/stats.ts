@@ -102,7 +102,8 @@ export function statusOf(sources: StatsSources, isRunning: boolean, further: rea
   const isWorking = isRunning && !consensus.halted;
   const ownProblem = isWorking ? problemOf(sources) : 'NODE_STOPPED';
   const shortage = ownProblem === null ? sources.shortage() : undefined;
-  const problem = shortage?.code ?? ownProblem;
+  const hasStoppedPlugin = further.some(({ code }) => code === 'PLUGIN_STOPPED');
+  const problem = shortage?.code ?? ownProblem ?? (hasStoppedPlugin ? 'PLUGIN_STOPPED' : null);
   const ofJudges = [
     ...problemsOf({ code: 'MODEL_PROBLEM', level: 'error', about: 'models' }, sources.agent.problems),
     ...sources.features.flatMap((feature) => feature.problems?.() ?? []),

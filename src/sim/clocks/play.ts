@@ -182,7 +182,14 @@ function partsOf({ disk }: SimValidator): Partial<NodeParts> {
   agent.addModule('good', { verdict: 'approve', weight: 1 }, ['card', PAYMENT_DATA]);
   agent.addModule('unsure', { verdict: 'abstain', weight: 1 }, ['loan']);
   const nothing = async (): Promise<undefined> => undefined;
-  const models = { keep: nothing, open: nothing, renew: nothing, close: nothing, hasTooManyOpen: false };
+  const models = {
+    keep: nothing,
+    keepPlugin: nothing,
+    open: nothing,
+    renew: nothing,
+    close: nothing,
+    hasTooManyOpen: false,
+  };
   return {
     agent,
     policies: { agent, disk: disk.policies, models },

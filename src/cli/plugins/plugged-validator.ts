@@ -1,0 +1,105 @@
+/** Carries the plugins of a validator through its start, its reloads and its new keys. */
+import { resolve } from 'node:path';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import type { Model } from '../../agent/model.ts';
+import { PLUGIN_DATA } from '../../disk/home-layout.ts';
+import type { Problem } from '../../node/problem.ts';
+import { type ReloadResult, reload } from '../../validator/policy/reload.ts';
+import type { Settings } from '../../validator/settings.ts';
+import { requireShared } from '../../validator/shared-models.ts';
+import { startValidator, type Validator, type ValidatorConfig } from '../../validator/start.ts';
+import { attachedNode } from '../../validator/start-node.ts';
+import { Plugins } from './plugins.ts';
+
+const CHANGED = 'The plugins have changed, and their old code runs until you restart the validator.';
+
+export class PluggedValidator {
+  readonly #config: ValidatorConfig;
+  readonly #plugins: Plugins;
+  /** The plugins that the settings named when they were last read. */
+  #paths: Settings['plugins'];
+  #hasChanged = false;
+  #ownConfig = DEFAULT_AGENT_CONFIG;
+  /** A plugin may add a model at any time. So a reload replaces these models, and keeps all others. */
+  #ofSettings = new Set<Model>();
+
+  constructor(config: ValidatorConfig) {
+    this.#config = config;
+    this.#plugins = new Plugins(config.log);
+    this.#paths = config.settings.plugins;
+  }
+
+  async start(): Promise<Validator> {
+    const validator = await this.#open().catch(async (error: unknown) => {
+      await Promise.all([this.#config.agent.close(), this.#plugins.close()]);
+      throw error;
+    });
+    this.attach(validator);
+    // A plugin's `run` may wait for the end of its node, so the plugins close after the validator.
+    const exited = validator.exited.finally(() => this.#plugins.close());
+    return {
+      ...validator,
+      get node() {
+        return validator.node;
+      },
+      exited,
+      stop: (options) => validator.stop(options).finally(() => exited),
+    };
+  }
+
+  async #open(): Promise<Validator> {
+    const { agent, home, genesis, settings, problems } = this.#config;
+    const plugins = this.#plugins;
+    await plugins.load(this.#paths, agent, resolve(home, PLUGIN_DATA));
+    for (const model of agent.untrainedModels()) requireShared(model, genesis);
+    this.#ownConfig = agent.config;
+    const own = this.#models();
+    const changed: Problem = { code: 'POLICY_CHANGED', level: 'warn', about: 'plugins', message: CHANGED };
+    const validator = await startValidator({
+      ...this.#config,
+      settings: this.#withOwnThresholds(settings),
+      problems: () => [...(problems?.() ?? []), ...plugins.problems, ...(this.#hasChanged ? [changed] : [])],
+      // A replica and an agent's training data end with their node, and new keys come with a new node.
+      stopsForNewKeys: plugins.hasServices || agent.untrainedModels().length > 0,
+    });
+    this.#ofSettings = this.#models().difference(own);
+    agent.claim();
+    return validator;
+  }
+
+  /** Gives the plugins the validator's present node. */
+  attach(validator: Validator): void {
+    if (this.#config.settings.plugins?.length)
+      this.#plugins.run(attachedNode(validator, this.#config), validator.node.stopping);
+  }
+
+  look(): void {
+    this.#hasChanged = this.#plugins.differFrom(this.#paths);
+  }
+
+  async reload(readSettings: () => Settings, validator: Validator, isForced: boolean): Promise<ReloadResult> {
+    const read = (): Settings => {
+      const settings = readSettings();
+      this.#paths = settings.plugins;
+      return this.#withOwnThresholds(settings);
+    };
+    const own = this.#models().difference(this.#ofSettings);
+    const result = await reload(this.#config, read, validator, isForced, own);
+    this.#ofSettings = this.#models().difference(own);
+    this.look();
+    if (!result.isReplaced || !this.#hasChanged) return result;
+    return { ...result, code: 'MODEL_KEPT', message: `${CHANGED} ${result.message}` };
+  }
+
+  #models(): Set<Model> {
+    const { agent } = this.#config;
+    return new Set([...agent.models(), ...agent.shadowModels()]);
+  }
+
+  /** The settings win, but only for the kinds that they name. */
+  #withOwnThresholds(settings: Settings): Settings {
+    const { thresholds, confidenceThreshold } = this.#ownConfig;
+    if (!this.#config.settings.plugins?.length) return settings;
+    return { confidenceThreshold, ...settings, thresholds: { ...thresholds, ...settings.thresholds } };
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * This folder runs the operator's own code in commands, and may import all that `cli` may. This file has the life of one agent's plugins.
+ * Their code runs in this process, and only a restart replaces it.
+ */
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { type PluginCode, pluginCode } from '../../agent/plugin-code.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import type { Log } from '../../node/log.ts';
+import type { Problem } from '../../node/problem.ts';
+import { errorText } from '../../records/budget.ts';
+import { pluginPlaceOf } from '../../records/plugin-places.ts';
+import { Agent } from '../../validator/agent.ts';
+import type { OwnNode } from '../../validator/own-node.ts';
+import type { PluginService } from '../../validator/plugin.ts';
+import { temporaryHome } from '../../validator/temporary-home.ts';
+import { codeOf, entryOf, importPlugin } from './loader.ts';
+
+const LOAD_MS = 60_000;
+const CLOSE_MS = 5000;
+
+interface Loaded {
+  readonly path: string;
+  readonly code: PluginCode;
+  readonly service: PluginService;
+}
+
+export class Plugins {
+  /** One for each plugin whose `run` has failed. */
+  readonly problems: Problem[] = [];
+  readonly #loaded: Loaded[] = [];
+  readonly #log: Log;
+  #running: Promise<unknown> = Promise.resolve();
+  #temporary: string | undefined;
+
+  constructor(log: Log = ({ code, message }) => console.warn(`warn ${code}: ${message}`)) {
+    this.#log = log;
+  }
+
+  /** Without `folder`, the plugins get a temporary one. Call {@link close} also after an error. Throws `PLUGIN_LOAD`. */
+  async load(paths: readonly string[] | undefined, agent: Agent, folder?: string): Promise<void> {
+    if (!paths?.length) return;
+    if (folder === undefined) this.#temporary = temporaryHome();
+    const dataFolder = folder ?? this.#temporary!;
+    mkdirSync(dataFolder, { recursive: true, mode: 0o700 });
+    const replicas = (): number => agent.readers.policy.reserved?.size ?? 0;
+    for (const path of paths) {
+      const setUp = async (): Promise<void> => {
+        const before = replicas();
+        const entry = entryOf(path);
+        const plugin = await importPlugin(entry);
+        const service: PluginService = (await plugin({ agent, dataFolder })) ?? {};
+        this.#loaded.push({ path, code: codeOf(entry), service });
+        if (replicas() > before && service.run === undefined)
+          throw new Error('It has made a Replica that nothing runs: return the replica from its function.');
+      };
+      await within(LOAD_MS, setUp).catch((error: unknown) => {
+        throw new PqError('PLUGIN_LOAD', `The plugin ${path} did not load${causeOf(error)}`, { path }, error);
+      });
+    }
+    const code = this.#loaded.map((each) => each.code);
+    pluginCode.set(agent, code);
+    // The agent computes its policy anew after each change of its settings.
+    agent.configure({});
+  }
+
+  get hasServices(): boolean {
+    return this.#loaded.some(({ service }) => service.run !== undefined);
+  }
+
+  run(node: OwnNode, stopping: Promise<unknown>): void {
+    let isStopping = false;
+    void stopping.then(() => {
+      isStopping = true;
+    });
+    const runOne = async ({ path, service }: Loaded): Promise<void> => {
+      try {
+        await service.run?.(node);
+      } catch (error) {
+        if (isStopping && isPqError(error, 'NODE_STOPPED')) return;
+        const message = `The plugin ${basename(path)} has stopped${causeOf(error)}`;
+        this.problems.push({ code: 'PLUGIN_STOPPED', level: 'error', about: 'plugins', message });
+        this.#log({ level: 'error', code: 'PLUGIN_STOPPED', message });
+      }
+    };
+    this.#running = Promise.all(this.#loaded.map(runOne));
+  }
+
+  /** True if a restart with these paths would run other code. Kubernetes moves unchanged files, so only their content counts. */
+  differFrom(paths: readonly string[] = []): boolean {
+    const isSame = ({ code }: Loaded, i: number): boolean => {
+      const entry = entryOf(paths[i]!);
+      return code.files.every(({ path, bytes }, at) =>
+        readFileSync(at === 0 ? entry : join(dirname(entry), path)).equals(bytes),
+      );
+    };
+    try {
+      return paths.length !== this.#loaded.length || !this.#loaded.every(isSame);
+    } catch {
+      // A file is gone.
+      return true;
+    }
+  }
+
+  /** A replica may still execute a block, so its end is awaited first. Never rejects. */
+  async close(): Promise<void> {
+    const warn = (error: unknown): void =>
+      this.#log({ level: 'warn', code: 'STOP_FAILED', message: `A plugin did not close${causeOf(error)}` });
+    await within(CLOSE_MS, () => this.#running).catch(warn);
+    await Promise.all(this.#loaded.map(({ service }) => within(CLOSE_MS, () => service.close?.()).catch(warn)));
+    if (this.#temporary !== undefined) rmSync(this.#temporary, { recursive: true, force: true });
+  }
+}
+
+/** Loads plugins into an agent of their own, and returns it closed. Throws `PLUGIN_LOAD`. */
+export async function tryPlugins(paths: readonly string[] | undefined): Promise<Agent> {
+  const agent = new Agent();
+  const plugins = new Plugins();
+  await plugins.load(paths, agent).finally(() => Promise.all([agent.close(), plugins.close()]));
+  return agent;
+}
+
+/** Continues a sentence with the place, the code and the message of an error. */
+function causeOf(error: unknown): string {
+  return `${pluginPlaceOf(error)}: ${isPqError(error) ? `${error.code}: ` : ''}${errorText(error)}`;
+}
+
+async function within(limitMs: number, work: () => unknown): Promise<unknown> {
+  const late = Promise.withResolvers();
+  const timer = setTimeout(() => late.reject(new Error(`It needed more than ${limitMs / 1000} seconds.`)), limitMs);
+  try {
+    return await Promise.race([work(), late.promise]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
