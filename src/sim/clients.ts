@@ -90,14 +90,16 @@ export class Clients {
     }
   }
 
-  submitRecord(validator: SimValidator): void {
+  /** The proposal of a new record, with a note of this length. */
+  newRecord(noteBytes: number): Uint8Array {
     const random = this.#world.streams.clients;
     this.#nonce += 1;
-    const record = { kind: 'loan', key: `loan ${this.#nonce}`, data: { amount: random.below(10_000) } };
+    const data = { amount: random.below(10_000), ...(noteBytes > 0 && { note: 'x'.repeat(noteBytes) }) };
+    const record = { kind: 'loan', key: `loan ${this.#nonce}`, data };
     const salt = Uint8Array.from({ length: SALT_BYTES }, () => random.below(256));
     const { kernels, genesis } = this.#world;
     const proposal = recordProposal(kernels, record, salt, this.#expiryMs(), genesis.application.decide);
-    this.submit(validator, encodeProposal(proposal));
+    return encodeProposal(proposal);
   }
 
   submitUpgrade(validator: SimValidator, upgrade: Upgrade): void {

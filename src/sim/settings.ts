@@ -44,6 +44,8 @@ export interface Settings {
   readonly archives: number;
   /** Commit time after which the bodies of records are deleted; null: never. */
   readonly keepBodiesMs: number | null;
+  /** The limit in genesis, if it is not the usual one. */
+  readonly maxRecordBytes?: number;
   /** The number of approved keys that the state holds, if it is not the usual one. */
   readonly recordKeys?: number;
   /** Every ended segment must have a seal at the end. That needs a quorum that signs. */
@@ -64,6 +66,8 @@ export interface Settings {
   readonly pooled: boolean;
   /** Number of Byzantine validators, which act together. They are the last ones of the committee, and have at most f of the stake. */
   readonly liars: number;
+  /** The liars make no blocks and no noise between these times, so that a run can span days. */
+  readonly liarsRestMs?: Range;
   /** Liars may make finality at most this many times slower than in the same run without them. Null: no limit. */
   readonly slowdownAtMost: number | null;
   /** Replaces parts of a validator at each of its starts, such as its models. */

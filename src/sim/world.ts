@@ -175,7 +175,10 @@ export class SimWorld {
         name: 'modules',
         state: {
           payments: this.accounts.map(({ publicKey }) => ({ publicKey: toHex(publicKey), balance: BALANCE })),
-          records: settings.keepBodiesMs === null ? {} : { keepBodiesMs: settings.keepBodiesMs },
+          records: {
+            ...(settings.keepBodiesMs !== null && { keepBodiesMs: settings.keepBodiesMs }),
+            ...(settings.maxRecordBytes && { maxRecordBytes: settings.maxRecordBytes }),
+          },
           ...(settings.learns && { learning: { models: [LEARNED] } }),
         },
         ...(settings.pooled && { decide: { transaction: 'pooled', loan: 'pooled' } }),

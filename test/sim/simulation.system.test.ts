@@ -70,6 +70,7 @@ describe('what a scenario is for happens in it', () => {
     ['bodies', ['bodyDeletions', 'synced', 'newcomers', 'crashes']],
     ['learning', ['learningRounds', 'newcomers', 'epochs', 'crashes', 'snapshotStarts']],
     ['callers', ['calls', 'partitions']],
+    ['large-records', ['bodyDeletions', 'synced', 'whispers', 'epochs']],
     ['reviews', ['findings', 'reviewLies', 'followed', 'bodyDeletions']],
     ['reviews-return', ['findings', 'newcomers', 'snapshotInstalls']],
     ['windows', ['windowValues', 'labels', 'findings', 'powerCuts']],

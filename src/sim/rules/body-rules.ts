@@ -1,4 +1,10 @@
-import { GC_DEPTH_MS, GC_DEPTH_ROUNDS, isRecordKind } from '../../protocol/constants.ts';
+import {
+  DEFAULT_RECORD_BYTES,
+  GC_DEPTH_MS,
+  GC_DEPTH_ROUNDS,
+  isRecordKind,
+  SALT_BYTES,
+} from '../../protocol/constants.ts';
 import type { AcceptedBlock, IdentifiedProposal } from '../../protocol/types.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';
@@ -26,6 +32,9 @@ export class BodyRules {
   committed(index: number, timestampMs: number, blocks: readonly AcceptedBlock[]): void {
     if (blocks.length === 0) return;
     const { header, ref } = blocks.at(-1)!;
+    const { maxRecordBytes = DEFAULT_RECORD_BYTES } = this.#world.settings;
+    if (blocks.some(({ payload }) => payload.kinds.some((_, i) => payload.bodyBytes(i) > SALT_BYTES + maxRecordBytes)))
+      this.#invariants.fail('SIM_BODY_BIG', { commit: index });
     this.#commits[index - 1] ??= { epoch: header.epoch, round: ref.round, timestampMs, blocks };
   }
 
