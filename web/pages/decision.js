@@ -3,6 +3,7 @@
 import { ask, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { percent, REASONS, sentence, VERDICTS } from '../words.js';
+import { foldedTable, foldedText } from './folded.js';
 import { isMasked, modeOf, withoutBox } from './masks.js';
 import { summariesOf } from './names.js';
 import { actText, decisionTag, keyText, linkTo, one, RULING_KIND, timeText, visible } from './parts.js';
@@ -148,9 +149,9 @@ async function drawRecord(body, { answer, signal }) {
   }
   if (isMasked(record)) return put(body, maskedFields(record, plain?.record));
   const rows = fieldsIn(record.data, '').map(
-    ([path, value]) => html`<tr><th><bdi>${visible(path)}</bdi></th><td><bdi>${visible(value)}</bdi></td></tr>`,
+    ([path, value]) => html`<tr><th><bdi>${visible(path)}</bdi></th><td>${foldedText(visible(value))}</td></tr>`,
   );
-  put(body, rows.length === 0 ? html`<p>The record has no fields.</p>` : html`<table class="pairs">${rows}</table>`);
+  put(body, rows.length === 0 ? html`<p>The record has no fields.</p>` : foldedTable(rows));
 }
 
 /** @param {import('./masks.js').ShownRecord} record @param {import('./masks.js').ShownRecord | undefined} plain */
@@ -158,14 +159,14 @@ function maskedFields(record, plain) {
   const sent = new Map(fieldsIn(withoutBox(record).data, ''));
   const rows = (plain === undefined ? [...sent] : fieldsIn(plain.data, '')).map(
     ([path, value]) => html`<tr><th><bdi>${visible(path)}</bdi></th>
-      <td><bdi>${visible(value)}</bdi> <span class="tag v-E">${modeOf(sent.get(path))}</span></td></tr>`,
+      <td>${foldedText(visible(value))} <span class="tag v-E">${modeOf(sent.get(path))}</span></td></tr>`,
   );
   const rest = html`<tr><th>other fields</th><td><span class="tag v-E">hidden</span></td></tr>`;
   const note =
     plain === undefined
       ? 'Only the member that has masked this record can read all of it.'
       : 'Your member has masked this record. The marks say how the other members get each field.';
-  return html`<table class="pairs">${rows}${plain === undefined && rest}</table><p>${note}</p>`;
+  return html`${foldedTable(plain === undefined ? [...rows, rest] : rows)}<p>${note}</p>`;
 }
 
 /** The values of a record by path. They stay JSON, because the text "5" is not the number 5. @param {object} data @param {string} prefix @returns {[string, string][]} */

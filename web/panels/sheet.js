@@ -3,6 +3,7 @@
 import { has } from '../known/network.js';
 import { tell } from '../known/story.js';
 import { byId, html, put } from '../markup.js';
+import { foldedText } from '../pages/folded.js';
 import { isMasked, readableOf } from '../pages/masks.js';
 import { duration, percent, REASONS, sentence, tag, VERDICTS } from '../words.js';
 import { EXPLANATIONS } from './explain.js';
@@ -108,7 +109,7 @@ export class Sheet {
 }
 
 const recordText = ({ kind, key, data }) =>
-  html`<h4>Record of kind ${kind}${key && html`, key <b>${key}</b>`}</h4><pre>${JSON.stringify(data, null, 2)}</pre>`;
+  html`<h4>Record of kind ${kind}${key && html`, key <b>${key}</b>`}</h4><pre>${foldedText(JSON.stringify(data, null, 2))}</pre>`;
 
 function voteText(vote) {
   if (!vote) return 'no vote in time';
