@@ -47,7 +47,7 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
     }
   }
   if (first !== undefined && !hasObject) throw errorOf(first.problems[0]!);
-  if (first !== undefined && count === 1) checkOnlyObject(first.data, notes);
+  if (first !== undefined && count === 1) checkOnlyObject(first.data, notes, options.text);
   const columns = [...profiles].map(([name, profile]) => {
     const named = namedType(name, options);
     const expected = named ?? options.expects?.(name);
@@ -78,7 +78,7 @@ function rowOf(item: JsonItem): TableRow {
 }
 
 /** A whole table inside of one object would be judged as a single record. */
-function checkOnlyObject(data: JsonObject, notes: string[]): void {
+function checkOnlyObject(data: JsonObject, notes: string[], named: readonly string[] = []): void {
   const values = Object.values(data);
   const isIndexed = (value: Json): boolean => isObject(value) && Object.keys(value).every((key) => /^\d+$/.test(key));
   if (values.length > 1 && values.every((value) => isIndexed(value) && Object.keys(value!).length > 0)) {
@@ -87,7 +87,8 @@ function checkOnlyObject(data: JsonObject, notes: string[]): void {
     throw new UsageError('RECORD_JSON', message);
   }
   const list = Object.entries(data).find(([, value]) => Array.isArray(value) && typeof value[0] === 'object');
-  if (list !== undefined)
+  // A user who names a field of this object, such as its key, means it as a record.
+  if (list !== undefined && !named.some((name) => Object.hasOwn(data, name)))
     notes.push(`The file is read as one record. If the list ${list[0]} holds the records, save this list alone.`);
 }
 

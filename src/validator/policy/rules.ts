@@ -1,5 +1,6 @@
 /** Makes the rulebook of the settings `rules` and `lists`, and checks it against the other settings and the network. */
 
+import { EachModel } from '../../agent/each-model.ts';
 import { isAsked } from '../../agent/modules.ts';
 import type { Policy } from '../../agent/policy.ts';
 import { PqError } from '../../errors.ts';
@@ -71,7 +72,9 @@ export function ruleWarnings(
     rules = [],
     modules,
     models,
-  }: Pick<Policy, 'rules' | 'modules'> & { readonly models: readonly { readonly kind: string }[] },
+  }: Pick<Policy, 'rules' | 'modules'> & {
+    readonly models: readonly { readonly kind: string }[];
+  },
   review: Settings['review'] = {},
   forests: Settings['forests'] = {},
 ): string[] {
@@ -80,13 +83,16 @@ export function ruleWarnings(
       own.find((rule) => rule.verdict === verdict)?.name;
     const [approving, reviewing] = [first('approve'), first('review')];
     const hasModel = judgesOf(models, kind).length > 0 || Object.hasOwn(forests, kind);
+    // A model with `each` gives no score for an empty list, so a rule must approve that.
+    const scoresAll =
+      judgesOf(models, kind).some((model) => !(model instanceof EachModel)) || Object.hasOwn(forests, kind);
     const stopsOthers = own.some(({ when, verdict }) => when === OTHERWISE && verdict !== 'approve');
     return [
       reviewing !== undefined &&
         !Object.hasOwn(review, kind) &&
         `The rule ${reviewing} asks for a review, but this validator's setting review lacks ${kind}. Without reviews, its records expire: every member needs review: {${kind}: {}}.`,
       approving !== undefined &&
-        hasModel &&
+        scoresAll &&
         !stopsOthers &&
         `The rule ${approving} approves nothing, because a model judges records of kind ${kind}. Only reject and review go before a model.`,
       approving === undefined &&
