@@ -1,0 +1,43 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { inBackground, readGuide, stopping } from './reader.ts';
+import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
+
+const [GENERATE, ...STEPS] = stepsOf(readGuide('blocks.md'));
+const MODEL = 'examples/blocks/transactions.onnx';
+
+async function shellWithBlocks() {
+  const enter = openShell(freshClone());
+  await enter(stepsOf(readGuide('tutorial.md'))[0].command);
+  expect((await enter(GENERATE.command)).output).toContain('generated');
+  return enter;
+}
+
+test('the example of blocks.md prints what the page shows', async () => {
+  const enter = await shellWithBlocks();
+  onTestFinished(() => enter('pq testnet stop'));
+  for (const { command, shown } of STEPS) {
+    const result = await enter(command);
+    expect(result, command).toEqual({ code: 0, output: expect.stringMatching(wholePatternOf(shown)) });
+    expect(result.output).not.toMatch(/approves nothing|read as one record/);
+  }
+});
+
+test('a rehearsal takes large records only with the limit of their network', async () => {
+  const enter = await shellWithBlocks();
+  const rehearse = `pq rehearse blocks.jsonl --member ${MODEL}`;
+  expect(await enter(rehearse)).toEqual({ code: 2, output: expect.stringContaining('--max-record-bytes') });
+  expect((await enter(`${rehearse} --max-record-bytes 200000`)).output).toMatch(/network +2 \(66.7 %\) +1 /);
+});
+
+test('pq node takes a limit for good, and pq propose learns it without a genesis document', async () => {
+  const enter = await shellWithBlocks();
+  const [port, api] = await freePorts(2);
+  const node = `pq node --node 1 --validators 1 --port ${port} --api ${api} --model ${MODEL} --open-ms 10s --timeout-phase 5s`;
+  await enter(inBackground(`./${node} --max-record-bytes 200000`, 'node'));
+  await expect.poll(async () => (await enter('cat node.log')).output, { timeout: 120_000 }).toContain('listens at');
+  expect((await enter(`pq propose blocks.jsonl --api ${api}`)).output).toContain('2 APPROVED, 1 REJECTED');
+  await enter(stopping('node'));
+  const raised = await enter(`${node} --max-record-bytes 300000 --home .pq/devnet-of-*-records-200000/node-1`);
+  expect(raised.output).toContain('takes records of 200000 bytes');
+});
