@@ -24,7 +24,7 @@ def free_address():
 class Validator:
     """It judges the kinds `order` and `pool` by their amount, reviews orders, and has a client with the scope `own`."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, genesis_options=""):
         self.options = {"cwd": folder, "env": os.environ | {"PQ_PASSWORD": "a password for tests", "NO_COLOR": "1"}}
         self.genesis = folder / "genesis.json"
         self.api = free_address()
@@ -33,7 +33,7 @@ class Validator:
             model = {"kind": kind, "input": ["amount"], "weights": [0.1], "bias": -10}
             (folder / f"{kind}.json").write_text(json.dumps(model))
         self.pq(f"init --home alice --name alice --address {free_address()}")
-        self.pq("genesis create alice/validator.json --chain orders --pooled pool")
+        self.pq(f"genesis create alice/validator.json --chain orders --pooled pool {genesis_options}")
         self.token = self.pq("clients add shop --role propose,read,report,review --scope own --home alice").strip()
         self.http = httpx.Client(base_url=self.url, headers={"authorization": f"Bearer {self.token}"}, timeout=60)
 

@@ -56,3 +56,14 @@ test('an archive of format 1 opens with all its decisions', () => {
     true,
   ]);
 });
+
+test('an archive with large rows opens with all its records', () => {
+  const { reader } = opened('../archive-1-large/archive.tar.gz');
+  const notes = Array.from(reader.after({ commit: 0, position: 0 }), (decision) => decision.record().data.note);
+  expect(notes).toEqual([10, 70_000, 999_000, 20].map((length) => 'x'.repeat(length)));
+});
+
+test('a step of the archive’s upkeep ends after a large row', () => {
+  const segment = opened('../archive-1-large/archive.tar.gz').archive.segmentAt(1);
+  expect(Array.from(segment.scanUpTo(0, 128), ([number]) => number)).toEqual([0, 1, 2]);
+});

@@ -85,3 +85,15 @@ test('a newcomer joins after all keys of genesis were replaced, with no snapshot
   const counters = await returns({ ...settings, history: { retain: 20, snapshotEvery: 5_000 } });
   expect(counters).toMatchObject({ epochs: 5, newcomers: 5 });
 });
+
+test('a validator that returns through a snapshot gets the large records that it has missed', async () => {
+  const send = (stage) => {
+    for (let i = 0; i < 6; i++) stage.at(300, () => stage.submitRecord(stage.validators[i % 3], 400_000));
+  };
+  const settings = longAbsence('crash', send);
+  const clients = { ...settings.clients, expiryMs: [15_000, 25_000] };
+  const simulation = simulate(1, { ...settings, clients, maxRecordBytes: 1_000_000 });
+  expect((await simulation.run()).counters.snapshotInstalls).toBe(1);
+  const decisions = simulation.validators.at(-1).node.service.archive.before();
+  expect([...decisions].filter((each) => each.record()?.data.note?.length === 400_000)).toHaveLength(6);
+});

@@ -262,3 +262,12 @@ test.each([
   const { url } = await startEndpoint((response) => response.end(body));
   expect([...(await modelAt(url, { answer: 'text' }).score([BAD], 30_000))]).toEqual([p]);
 });
+
+test('a model reads a long record only if maxCharacters allows it', async () => {
+  const body = JSON.stringify({ choices: [{ message: { content: 'No' } }], usage: { prompt_tokens: 9100 } });
+  const { url } = await startEndpoint((response) => response.end(body));
+  const scoreWith = async (more) =>
+    (await modelAt(url, { answer: 'text', ...more }).score([note('x'.repeat(9000))], 30_000))[0];
+  expect(await scoreWith({})).toBeNaN();
+  expect(await scoreWith({ maxCharacters: 10_000 })).toBeCloseTo(0.05);
+});

@@ -263,3 +263,21 @@ test('a proposal that no commit opens enters a limited number of blocks', () => 
     mempool.retry(payload.idOf(0));
   expect(blocks).toBe(1 + MAX_EMISSION_RETRIES);
 });
+
+test('large records keep their pace and their order, and take no room from other clients', () => {
+  const records = [200_000, 200_001, 1, 2].map((length) =>
+    encodeProposal(
+      recordProposal(hashing, { kind: 'block', data: { a: 'x'.repeat(length) } }, new Uint8Array(16), 1000),
+    ),
+  );
+  const payload = payloadOf(...identifyProposals(hashing, records));
+  const mempool = filled();
+  for (const [i, client] of [1, 1, 1, 2].entries()) mempool.add(payload, i, client);
+  const blocks = Array.from({ length: 5 }, () => {
+    const taken = mempool.take(1000, ++round, { bodyBytes: 300_000, payloadBytes: 500_000 });
+    for (const id of idsOf(taken)) mempool.settle(id);
+    return taken.positions;
+  });
+  expect(blocks.flat()).toEqual([0, 3, 1, 2]);
+  expect(blocks.findIndex((block) => block.includes(1))).toBe(3);
+});

@@ -405,3 +405,26 @@ test('an opaque payload is taken without a check of each proposal', async () => 
   await submit(makeMany(1));
   expect(check).toHaveBeenCalledTimes(1);
 });
+
+const recordOf = (length: number, expiryMs: number, kind = 'block') =>
+  recordProposal(kernels, { kind, data: { a: 'x'.repeat(length) } }, new Uint8Array(16), expiryMs);
+
+test('a proposal that would make a block invalid is refused', async () => {
+  const { submit, clock } = await setUp({ maxRecordBytes: () => 20_000 });
+  const fitting = recordOf(20_000 - '{"data":{"a":""},"kind":"block"}'.length, clock.now() + 10_000);
+  const proposals = [
+    fitting,
+    { ...fitting, body: new Uint8Array(20_017) },
+    { ...fitting, kind: 1, body: new Uint8Array(8193) },
+  ];
+  const results = await submit(proposals.map((each) => encodeProposal(each)));
+  expect(results.map(({ code }) => code)).toEqual([undefined, 'RECORD_BIG', 'PROPOSAL_BIG']);
+});
+
+test('large records leave a part of their client’s share to small ones', async () => {
+  const { submit, clock } = await setUp({ store: NO_DISK, maxRecordBytes: () => 1_000_000, hasQuorum: () => false });
+  const send = (count, length) =>
+    submit(Array.from({ length: count }, (_, i) => encodeProposal(recordOf(length + i, clock.now() + 10_000))));
+  expect((await send(36, 990_000)).at(-1).code).toBe('MEMPOOL_FULL');
+  expect((await send(200, 7000)).filter(({ taken }) => !taken)).toEqual([]);
+});

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
 import { logitByte, VERDICT } from '../../../src/agent/opinion.ts';
 import { SimpleModel } from '../../../src/agent/simple-model.ts';
@@ -22,6 +22,21 @@ const item = (data: Record<string, unknown>) => ({ kind: 'card', data, text: '' 
 const many = (length: number): number[] => Array.from({ length }, (_, i) => i);
 
 test.each<[string, Record<string, unknown>, boolean | RegExp]>([
+  ['number(a) + number(b) + number(c) == 44.5', { a: '0x1F', b: '12.5', c: 1 }, true],
+  ['number(a) > 1e77', { a: `0x${'f'.repeat(64)}` }, true],
+  ...['0x', '0b1', '-0x1', 'Infinity', '1,5', `0x${'f'.repeat(65)}`, true, [1]].map((a) => [
+    'number(a) > 0',
+    { a },
+    /^number\(\) cannot use/,
+  ]),
+  ['a.sum() == 0.3 && b.sum() == 0', { a: [0.1, 0.2], b: [] }, true],
+  ['a.sum() > 0', { a: [1, '2'] }, /^sum\(\) cannot use/],
+  ['a.all(x, a.sum() >= 0)', { a: many(1000) }, /too many steps/],
+  ['a.map(t, number(t.value)).sum() > 5', { a: [{ value: '0x1' }, {}] }, /missing/],
+  ['number(number) + sum + a.sum + a.number.sum() == 10', { number: '0x1', sum: 2, a: { sum: 3, number: [4] } }, true],
+  ['a.map(t, number(t.value)).sum() == 9000', { a: Array(9000).fill({ value: '0x1', note: 'x'.repeat(20) }) }, true],
+  ['a.all(x, a.all(y, x + y >= 0))', { a: many(2000), note: 'x'.repeat(900_000) }, /too many steps/],
+  ['size(a) > 0', { a: Array(20_002).fill({ b: 1 }) }, /more than 20000 lists/],
   ['2 * amount > 5', { amount: 2.75 }, true],
   ['amount / 2 == 1.5 && amount % 2 == 1 && 1 / 2 > 0', { amount: 3 }, true],
   ['size(items) * 1.5 - amount > 0', { items: [1, 2], amount: 2 }, true],
@@ -217,4 +232,23 @@ test('a time zone that does not exist is refused before any record needs it', as
   const when = 'tries > 3 && timestamp(time).getHours("America/Los Angeles") < 6';
   const error = { code: 'CONFIG_RULE', message: expect.stringContaining('zone "America/Los Angeles"') };
   await expect(rulebookOf([{ when, verdict: 'reject' }])).rejects.toMatchObject(error);
+});
+
+test('other work runs between the slow rules of one record', async () => {
+  const rulebook = await rulebookOf(many(12).map((i) => ({ when: `a.sum() > ${i}`, verdict: 'reject' })));
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs++);
+  onTestFinished(() => clock.mockRestore());
+  const budget = { untilMs: Infinity, signal: new AbortController().signal, onWork: vi.fn() };
+  const [outcome] = await rulebook.ask([item({ a: [3, 4] })], budget);
+  expect(outcome.fired).toEqual(many(7).map((i) => `card.${i + 1}`));
+  expect(budget.onWork.mock.calls.length).toBeGreaterThan(3);
+});
+
+test('a rule that approves empty lists gets no warning beside a model of items', () => {
+  const model = SimpleModel.of({ kind: 'card', each: 'items', input: ['number(value)'], weights: [1], bias: 0 });
+  const agent = new Agent();
+  agent.addModel(model);
+  const rules = [{ kind: 'card', name: 'empty', when: 'size(items) == 0', verdict: 'approve' }];
+  expect(ruleWarnings({ rules, models: agent.models(), modules: [] })).toEqual([]);
 });

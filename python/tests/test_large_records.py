@@ -1,0 +1,52 @@
+import gzip
+import json
+
+import pytest
+from conftest import ROOT
+from test_client import order, wait_for
+from validator import Validator
+
+from photon_quasar import connect
+from photon_quasar._records import canonical
+
+BLOCK = ROOT.parent / "shared/data/ethereum-block-16899757.json.gz"
+LIMIT = 400_000
+
+
+def order_of(key, size):
+    # Python's own encoder writes this number with one more digit.
+    empty = order(key, tiny=1e-7, note="")
+    return order(key, tiny=1e-7, note="x" * (size - len(canonical(empty))))
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    validator = Validator(tmp_path_factory.mktemp("node"), f"--max-record-bytes {LIMIT}")
+    validator.start()
+    with connect(validator.url, token=validator.token, timeout=90):
+        wait_for(lambda: validator.http.get("/readyz").is_success)
+    yield validator
+    validator.kill()
+
+
+def test_batches_end_by_bytes_and_have_no_record_past_the_limit(node):
+    calls = []
+
+    def proxy(method, request):
+        calls.append([each["key"] for each in request["records"]])
+        return node.call(method, **request)
+
+    sizes = {"a": LIMIT, "b": LIMIT + 1, "c": 10 * LIMIT, "d": LIMIT, "e": LIMIT}
+    with node.proxy(proxy) as url, connect(url, genesis=node.genesis, timeout=90) as network:
+        a, b, c, d, e = network.propose_many(order_of(key, size) for key, size in sizes.items())
+    assert all(each.act == "YES" and each.verified for each in (a, d, e))
+    assert b.code == c.code == "RECORD_BIG"
+    assert calls[0] == ["a", "d"]
+    assert calls[-1] == ["e"]
+
+
+@pytest.mark.skipif(not BLOCK.exists(), reason=f"{BLOCK.name} is not in ../shared/data")
+def test_a_real_block_is_verified(node):
+    with connect(node.url, token=node.token, genesis=node.genesis, timeout=90) as network:
+        answer = network.propose(order("block", **json.loads(gzip.decompress(BLOCK.read_bytes()))))
+        assert network.get(answer.id, votes=True).verified

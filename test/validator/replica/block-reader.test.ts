@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { blockBetween, placeAfter } from '../../../src/validator/replica/block-reader.ts';
+
+const cursorOf = (i) => String(i).padStart(5, '0');
+const END = { cursor: cursorOf(9999), decidedMs: 1, accepted: true };
+
+/** A node with so many accepted records before one state record. Without a `note`, all bodies are deleted. */
+function sourceOf(count, note?) {
+  const record = note && { kind: 'block', data: { note } };
+  const node = {
+    genesis: { application: { state: { records: { maxRecordBytes: 1_000_000 } } } },
+    list: () => Array.from({ length: count }, (_, i) => ({ accepted: true, cursor: cursorOf(i + 1), record })),
+    status: () => ({ ready: true }),
+    get: () => END,
+    follow: () => [END],
+  };
+  return { node, kind: 'block', signal: new AbortController().signal };
+}
+
+test.each([
+  [8000, 1000],
+  [999_000, 34],
+])('a block of records with %i bytes ends after %i of them', async (bytes, count) => {
+  const { through } = await blockBetween(sourceOf(1200, 'x'.repeat(bytes)), '0', END);
+  expect(through).toBe(cursorOf(count));
+});
+
+test('a replica stops if the end of its block depends on the sizes of deleted records', async () => {
+  expect(await placeAfter(sourceOf(33), 1, '0')).toMatchObject({ through: END.cursor });
+  await expect(placeAfter(sourceOf(40), 1, '0')).rejects.toMatchObject({ code: 'APP_HISTORY' });
+});
