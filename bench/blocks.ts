@@ -95,7 +95,7 @@ async function flood(_: RecordsNetwork, [client]: readonly Connection[]): Promis
 
 async function memory(network: RecordsNetwork, clients: readonly Connection[]): Promise<void> {
   const next = blocksOf(500);
-  const first = new HttpNode(`http://127.0.0.1:${network.ports[0]}`);
+  const first = new HttpNode(`http://127.0.0.1:${network.ports[0]}`, undefined);
   for (let sent = STEP_RECORDS; sent <= Number(options.records); sent += STEP_RECORDS) {
     const labels: object[] = [];
     const counts = { approved: 0, reviewed: 0, peakMb: 0 };
