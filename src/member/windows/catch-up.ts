@@ -2,7 +2,10 @@
  * Holds back votes and vetoes while the windows lack decisions that the network has made. That is so after a start, and whenever this node
  * was behind or cut off. The records of that time were never in flight here, so the windows would count too little.
  */
+import { cursorBehind } from '../../node/archive/reader.ts';
+import { compareCursors } from '../../node/archive/segment.ts';
 import type { Clock } from '../../node/clock.ts';
+import type { Progress } from './window-book.ts';
 
 /** Once the node has caught up, votes wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
 const RESUME_WINDOWS = 15;
@@ -18,18 +21,26 @@ export interface CatchUpParts {
 /** `vote`: a record in a block, or on its way into one. `client`: a record that a client waits to hand in. */
 export type Waiter = 'vote' | 'client';
 
+/** `behind`: nobody can say yet how far the windows must read. */
+type Position = { readonly state: 'behind' } | { readonly state: 'reading'; readonly commit: number };
+
 export class CatchUp {
   readonly #parts: CatchUpParts;
-  #commit = Number.POSITIVE_INFINITY;
+  #position: Position = { state: 'behind' };
   #wait: (Record<Waiter, PromiseWithResolvers<void>> & { cancel?: () => void }) | undefined = newWait();
 
   constructor(parts: CatchUpParts) {
     this.#parts = parts;
   }
 
-  /** The windows must have read this commit. It is infinite while nobody can say. {@link look} updates it. */
-  get commit(): number {
-    return this.#commit;
+  /** The windows must have read this commit. It is undefined while the node is behind. {@link look} updates it. */
+  get commit(): number | undefined {
+    return this.#position.state === 'reading' ? this.#position.commit : undefined;
+  }
+
+  isReachedBy({ cursor }: Progress): boolean {
+    const { commit } = this;
+    return cursor !== undefined && commit !== undefined && compareCursors(cursor, cursorBehind(commit)) >= 0;
   }
 
   get isAwaited(): boolean {
@@ -38,9 +49,10 @@ export class CatchUp {
 
   look(): void {
     if (this.#parts.mayLackCommits()) {
-      this.#commit = Number.POSITIVE_INFINITY;
+      this.#position = { state: 'behind' };
       this.#wait ??= newWait();
-    } else if (this.#commit === Number.POSITIVE_INFINITY) this.#commit = this.#parts.decidedCommit();
+    } else if (this.#position.state === 'behind')
+      this.#position = { state: 'reading', commit: this.#parts.decidedCommit() };
   }
 
   /**
@@ -55,11 +67,12 @@ export class CatchUp {
     const countDown = (left: number): (() => void) =>
       this.#parts.clock.after(windowMs, () => {
         wait.client.resolve();
-        if (this.#commit === Number.POSITIVE_INFINITY) wait.cancel = countDown(most);
+        if (this.#position.state === 'behind') wait.cancel = countDown(most);
         else if (left > 1) wait.cancel = countDown(left - 1);
         else return this.end();
         // The votes on decided blocks are dropped now, so the windows must read those records from the archive.
-        this.#commit = Math.max(this.#commit, this.#parts.decidedCommit());
+        if (this.#position.state === 'reading')
+          this.#position = { state: 'reading', commit: Math.max(this.#position.commit, this.#parts.decidedCommit()) };
         wait.vote.resolve();
         wait.vote = Promise.withResolvers();
       });

@@ -5,7 +5,8 @@ import { withWindows } from '../../records/windows/window-values.ts';
 import type { FeatureHost } from '../host.ts';
 import type { MaskGuard } from '../masks/feature.ts';
 import type { Policies } from '../policies/policies.ts';
-import { type AsJudged, isReadBy, Windows } from './windows.ts';
+import { isReadBy } from './reload.ts';
+import { type AsJudged, Windows } from './windows.ts';
 
 export function createWindows(core: FeatureHost, masks: MaskGuard): Windows {
   const { parts, consensus } = core;
