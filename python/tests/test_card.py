@@ -182,3 +182,14 @@ def test_a_list_may_stand_beside_prepared_columns_but_not_be_prepared(tmp_path, 
     np.testing.assert_allclose(validator_scores(path, raw), p, atol=1e-5)
     with pytest.raises(PqError, match="inside the model"):
         save_card(path, kind="loan", records=raw, features=[ROWS / 2, raw.history.map(np.exp)], scores=p)
+
+
+def test_scores_of_a_whole_batch_are_taken_if_the_sample_agrees(tmp_path, pq):
+    path = tmp_path / "int8.onnx"
+    quantize_dynamic(written(tmp_path, *LINEAR), path, reduce_range=True)
+    # Only the last row has another range alone than in the batch.
+    rows = pd.DataFrame([*([a / 250, 4] for a in range(1000)), [4, 1], [0.007, 0]], columns=["a", "b"])
+    p = onnxruntime.InferenceSession(path).run(None, {"x": rows.to_numpy("float32")})[0]
+    with pytest.warns(UserWarning, match="by up to 0.002"):
+        save_card(path, kind="loan", records=rows, features=rows, scores=p)
+    assert "agree" in pq("model", "check", path).stdout

@@ -7,6 +7,7 @@ import { assess, GAP } from '../../src/agent/assessment.ts';
 import { openModel } from '../../src/agent/model-file.ts';
 import { loadOnnx } from '../../src/agent/onnx/load.ts';
 import { node, nodeWith, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
+import { References } from '../../src/agent/reasons/reference.ts';
 import { fieldsWithoutColumn } from '../../src/cli/model/columns.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { openTable } from '../../src/tables/table.ts';
@@ -137,6 +138,14 @@ test.each([
   const items = itemsOf(JSON.parse(lists).map((history) => ({ history })));
   const { gaps } = await assess(await open(summing(inputs), ['history']), items, budgetOf());
   expect([...gaps]).toEqual(items.map(() => GAP.UNREADABLE));
+});
+
+test('the reference for reasons has a usual list, which the model can read', async () => {
+  const model = await open(summing({ x: ['n', 't', 1] }), ['history']);
+  const approved = [[[2]], [[1], [5]], [[3], [-4], [9]]].map((history) => ({ history }));
+  const { data } = new References(new Map(), () => approved).of('payment', model.reader.fields);
+  expect(data).toEqual({ history: [[2], [-4]] });
+  expect(await scoresOf(model, data)).toEqual(near(-2));
 });
 
 test('a fraction in a list of ids is not rounded', async () => {

@@ -1,7 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { node, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
+import { write } from '../agent/fixtures.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
 import { freeRange } from './free-range.ts';
@@ -71,4 +73,19 @@ test('a test network votes by the thresholds in its file of rules', async () => 
   };
   const said = await start(`--model ${LOAN} --rules ${jsonFile(settings)}`);
   expect(await propose(said, { kind: 'loan', data: LOAN_DATA })).toMatchObject({ decision: 'REJECTED' });
+});
+
+test('a test network takes the operators that its model needs, and keeps them', async () => {
+  const bytes = writeModel({
+    inputs: [valueInfo('amount', 'float32', ['n', 1])],
+    outputs: [valueInfo('p', 'float32', ['n', 1])],
+    nodes: [node('RandomUniformLike', ['amount'], ['unused']), node('Sigmoid', ['amount'], ['p'])],
+  });
+  const folder = temporaryDirectory();
+  const said = await start(`--model ${write(bytes, { kind: 'loan' })} --allow-operator RandomUniformLike`, folder);
+  expect(await propose(said, { kind: 'loan', data: { amount: 9 } })).toMatchObject({ decision: 'REJECTED' });
+  await runPq(folder, 'testnet stop');
+  const again = await runPq(folder, 'testnet start');
+  expect(again.code, again.stderr).toBe(0);
+  expect(said + again.stdout).not.toContain('MODEL_OPERATOR');
 });

@@ -54,10 +54,18 @@ function usualRecord(approved: readonly Data[], read: readonly Field[] | undefin
     const values = approved.map((data) => leafAt(data, steps)).filter((value) => !isAbsent(value));
     if (2 * values.length < approved.length) return usual;
     const name = plainName(steps.join('.'));
-    const { categories = [], wants } = read?.find(({ path }) => plainName(path) === name) ?? {};
+    const { categories = [], wants, shape } = read?.find(({ path }) => plainName(path) === name) ?? {};
     const typed = wants === 'number' ? values.map((value) => decimalOf(value) ?? value) : values;
-    return withLeaf(usual, steps, usualValue(typed, categories));
+    return withLeaf(usual, steps, shape ? usualList(typed, shape.length) : usualValue(typed, categories));
   }, {});
+}
+
+/** A list of the median length, with the median of each place. A model could not read the empty list that stands for other lists. */
+function usualList(values: readonly unknown[], depth: number): unknown {
+  const lists = values.filter(Array.isArray).sort((a, b) => a.length - b.length);
+  if (depth === 0 || lists.length === 0) return usualValue(values, []);
+  const valuesAt = (place: number): unknown[] => lists.flatMap((list) => list.slice(place, place + 1));
+  return lists[(lists.length - 1) >> 1]!.map((_, place) => usualList(valuesAt(place), depth - 1));
 }
 
 function usualValue(values: readonly unknown[], categories: readonly unknown[]): unknown {
