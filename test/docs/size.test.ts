@@ -6,6 +6,7 @@ import { referencePages } from '../../scripts/reference.ts';
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url));
 const MAX_WORDS = 55_000;
+const MAX_CHANGELOG_WORDS = 4_000;
 const SPECIFICATIONS = ['protocol.md', 'qzmq.md'];
 
 test('the guides and the written pages of the reference stay within their budget of words', () => {
@@ -16,4 +17,9 @@ test('the guides and the written pages of the reference stay within their budget
   ];
   const words = pages.flatMap((page) => readFileSync(`${DOCS}/${page}`, 'utf8').match(/\S+/g));
   expect(words.length, 'Remove what nobody needs; do not compress sentences.').toBeLessThanOrEqual(MAX_WORDS);
+});
+
+test('the changelog stays within its budget of words', () => {
+  const words = readFileSync(`${DOCS}/../CHANGELOG.md`, 'utf8').match(/\S+/g);
+  expect(words.length, 'Shorten earlier releases; do not compress sentences.').toBeLessThanOrEqual(MAX_CHANGELOG_WORDS);
 });
