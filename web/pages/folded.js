@@ -10,7 +10,7 @@ const MAX_ROWS = 100;
 export function foldedText(text) {
   if (text.length <= MAX_CHARACTERS) return html`<bdi>${text}</bdi>`;
   const preview = text.slice(0, PREVIEW_CHARACTERS).replace(/\s+/g, ' ');
-  const summary = html`<bdi>${preview}</bdi>… <b>${text.length.toLocaleString('en')} characters</b>`;
+  const summary = html`<b>${text.length.toLocaleString('en')} characters:</b> <bdi>${preview}</bdi>…`;
   return html`<details class="folded"><summary>${summary}</summary><div tabindex="0"><bdi>${text}</bdi></div></details>`;
 }
 
