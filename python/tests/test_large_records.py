@@ -1,5 +1,7 @@
 import gzip
 import json
+import subprocess
+import sys
 
 import pytest
 from conftest import ROOT
@@ -50,3 +52,14 @@ def test_a_real_block_is_verified(node):
     with connect(node.url, token=node.token, genesis=node.genesis, timeout=90) as network:
         answer = network.propose(order("block", **json.loads(gzip.decompress(BLOCK.read_bytes()))))
         assert network.get(answer.id, votes=True).verified
+
+
+@pytest.mark.parametrize("size", [8176, 8177])
+def test_the_command_shortens_only_a_large_record(node, size):
+    with connect(node.url, token=node.token, timeout=90) as network:
+        answer = network.get(network.propose(order_of(str(size), size)).id, votes=True)
+    text = json.dumps(node.call("Get", id=answer.id, votes=True, proof=True))
+    command = [sys.executable, "-m", "photon_quasar", "verify", "-", "--genesis", node.genesis]
+    said = subprocess.check_output(command, input=text, text=True)
+    assert f'"key": "{size}"' in said
+    assert (len(said) < 1000) == ("whole record" in said) == (size > 8176)

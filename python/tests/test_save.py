@@ -240,3 +240,25 @@ def test_each_makes_a_judge_of_lists_and_stays_in_the_card(table, save, pq):
         with pytest.raises(PqError) as refusal:
             save(model, X, X, **wrong)
         assert refusal.value.code == "MODEL_ARGUMENT"
+
+
+@pytest.mark.filterwarnings("error::UserWarning")
+@pytest.mark.parametrize(("spell", "each"), [(hex, "transactions"), (hex, None), (str, None), (float, None)])
+def test_wei_are_read_as_numbers_also_in_new_records(spell, each, save, validator_scores):
+    wei = pd.DataFrame({"value": np.random.default_rng(0).lognormal(41, 2, 300).round()})
+    wei.loc[::20] = np.nan
+    raw = wei.map(lambda value: spell(int(value)), na_action="ignore")
+    X = np.log1p(wei / 1e18) if each else wei
+    model = trees(X, wei.value > 1e18)
+    assert "number(value)" in save(model, raw[:200], X[:200], each=each)["input"][0]
+    sent = wei.dropna().map(lambda value: hex(int(value)))
+    assert validator_scores("model", sent) == pytest.approx(model.predict_proba(X.dropna())[:, 1], abs=1e-5)
+
+
+@pytest.mark.filterwarnings("ignore:gas is text")
+@pytest.mark.parametrize(("spell", "kept"), [(hex, "lookup(gas, 'gas')"), (str, "gas")])
+def test_a_card_that_works_without_number_gets_it_only_with_each(spell, kept, save):
+    X = pd.DataFrame({"gas": np.arange(200) % 40 * 1000, "type": np.arange(200) % 3})
+    model = trees(X, X.gas * X.type > 20_000)
+    assert save(model, X.map(spell), X)["input"] == [kept, "lookup(type, 'type')"]
+    assert save(model, X.map(spell), X, each="transactions")["input"] == ["number(gas)", "lookup(type, 'type')"]

@@ -7,6 +7,18 @@ from pathlib import Path
 
 from ._answers import Verifier
 from ._errors import PqError, reading
+from ._records import DEFAULT_RECORD_BYTES, Json, canonical
+
+SHOWN_CHARACTERS = 200
+
+
+def shown(record: Json) -> str:
+    size = len(canonical(record))
+    if size <= DEFAULT_RECORD_BYTES:
+        return json.dumps(record)
+    start = json.dumps(dict(sorted(record.items(), reverse=True)))[:SHOWN_CHARACTERS]
+    return f"{start}... ({size} bytes: the answer's file has the whole record)"
+
 
 parser = ArgumentParser(prog="python -m photon_quasar", description=__doc__)
 parser.add_argument("command", choices=["verify"])
@@ -32,9 +44,9 @@ except PqError as error:
     print("REFUSED", error)
     sys.exit(1)
 print("VERIFIED" if answer.verified else "INCOMPLETE", answer.act, answer.id)
-print(json.dumps(answer.record or {"kind": answer.kind, "key": answer.key}))
+print(shown(answer.record or {"kind": answer.kind, "key": answer.key}))
 if answer.plain:
-    print(json.dumps(answer.plain))
+    print(shown(answer.plain))
 for vote in answer.signed_votes or []:
     print(json.dumps(vote.validator), vote.verdict, vote.policy + (" late: not counted" if vote.late else ""))
 unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", "recordConfidence"]

@@ -11,9 +11,10 @@ import numpy as np
 import pandas as pd
 
 from .._errors import PqError
+from .amounts import with_amounts
 from .arguments import probabilities, records_table, stated_entries, without_tensor
 from .conversion import CLOSE, TOLERANCE, Conversion, convert, scores_agree
-from .features import Array
+from .features import Array, Field
 from .files import card_text, earlier_card, replace_files, sample_of, sample_rows
 from .graph import Graph
 from .lists import ListInput, list_columns, list_input
@@ -63,7 +64,7 @@ def save_card(
     with warnings.catch_warnings():
         # numpy warns of the readings that are tried here.
         warnings.simplefilter("ignore")
-        graph, found = _with_any_lists(path, table, features, p)
+        graph, found = _with_any_lists(path, table, features, p, "each" in card)
     if unclear := next((feature for feature in found.read if feature.twin), None):
         message = f"{unclear.field.name} and {unclear.twin} are equal in all rows, so the model may read either."
         raise PqError("MODEL_COLUMN", f"{message} Name the columns after their fields, or drop one from records.")
@@ -82,12 +83,14 @@ def save_card(
         warnings.warn(warning, stacklevel=2)
 
 
-def _with_any_lists(path: Path, table: pd.DataFrame, features: Any, p: Array) -> tuple[Graph, Conversion]:
+def _with_any_lists(
+    path: Path, table: pd.DataFrame, features: Any, p: Array, has_each: bool
+) -> tuple[Graph, Conversion]:
     """Single fields come first, because clients may not send a list that the records have beside them."""
     names = list_columns(table)
     single = table.drop(columns=names)
     try:
-        return _converted(path, single, _tables(features, len(table)), p)
+        return _converted(path, single, _tables(features, len(table)), p, has_each)
     except (PqError, TypeError, ValueError) as error:
         # numpy refuses lists of different lengths.
         if not names:
@@ -106,24 +109,31 @@ def _with_any_lists(path: Path, table: pd.DataFrame, features: Any, p: Array) ->
         found or _tables([_table(without_tensor(each))], len(table))[0]
         for found, each in zip(lists, given, strict=True)
     ]
-    return _converted(path, single, parts, p)
+    return _converted(path, single, parts, p, has_each)
 
 
 def _converted(
-    path: Path, table: pd.DataFrame, parts: Sequence[pd.DataFrame | ListInput], p: Array
+    path: Path, table: pd.DataFrame, parts: Sequence[pd.DataFrame | ListInput], p: Array, has_each: bool
 ) -> tuple[Graph, Conversion]:
     graph = Graph(path, parts)
     fields = list(_fields(table))
+
+    def read(source: Graph, tolerance: float) -> Conversion:
+        def attempt(tried: list[Field]) -> Conversion:
+            return convert(None, graph.table, None, tried, p, path.suffix, source.readings, tolerance)
+
+        return with_amounts(attempt, fields, p, has_each)
+
     try:
-        return graph, convert(None, graph.table, None, fields, p, path.suffix, graph.readings, TOLERANCE)
+        return graph, read(graph, TOLERANCE)
     except PqError as error:
         if error.code != "MODEL_SCORES":
             raise
         # Scores of whole batches may differ only in rows outside the sample. A validator takes such a card.
         with suppress(PqError):
             plain = Graph(path, parts, is_plain=True)
-            convert(None, graph.table, None, fields, p, path.suffix, plain.readings, CLOSE)
-            return graph, convert(None, graph.table, None, fields, p, path.suffix, graph.readings, np.inf)
+            read(plain, CLOSE)
+            return graph, read(graph, np.inf)
         raise PqError(error.code, f"{error.message} {AS_VALIDATOR}") from None
 
 

@@ -132,6 +132,9 @@ def _with_gap(feature: Feature, gap: float) -> Feature | None:
 
 def _as_it_is(column: Column, field: Field, wanted: Array) -> Feature | None:
     """A number, or a category that the trees know by its own name."""
+    if column.categories is None and (amounts := field.amounts) and amounts.decides(column.values):
+        found = numeric_feature(amounts, column.values[amounts.first_rows[: len(amounts.keys)]], column.is_float32)
+        return found and replace(found, field=field, values=found.column()[field.first_rows[: len(wanted)]])
     if column.categories is None:
         return None if field.is_text else numeric_feature(field, wanted, column.is_float32)
     codes = {category: code for code, category in enumerate(column.categories)}

@@ -10,6 +10,8 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
+from .._records import MAX_NUMBER
+
 Array = NDArray[Any]
 
 # A key that stands for every category that a pipeline's encoders do not know.
@@ -40,6 +42,10 @@ class Field:
         _, self.first_rows, counts = np.unique(self.places, return_index=True, return_counts=True)
         self.counts: Array = counts[: len(keys)]
         self.path = f"`{name}`" if re.search(r"""[,'"()]""", name) else name
+        # The same column as `number(x)` reads it, if the card may use that.
+        self.amounts: Field | None = None
+        # The rows whose number a record can hold only as text.
+        self.too_large: Array = np.zeros(len(cells), bool) if self.is_text else cells.abs().to_numpy() > MAX_NUMBER
 
     def decides(self, column: Array) -> bool:
         """True if rows with the same value here also have the same value in the column."""

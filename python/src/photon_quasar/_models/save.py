@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 
 from .._errors import PqError
+from .amounts import AMOUNT, with_amounts
 from .calibration import calibration_of, for_other_class, rounding_errors, uncalibrated
 from .classes import rejected_class
 from .conversion import CLOSE, EXACT, Conversion, convert
@@ -68,7 +69,7 @@ def save_model(
     with warnings.catch_warnings():
         # The libraries warn of the rows and exports that are tried here.
         warnings.simplefilter("ignore")
-        found, p, calibration = _calibrated(unwrapped(model), records, _table(features), scores, path)
+        found, p, calibration = _calibrated(unwrapped(model), records, _table(features), scores, path, "each" in card)
     classes = np.asarray(getattr(unwrapped(model), "classes_", [0, 1])).tolist()
     rejected, card["_classes"] = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
     card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
@@ -97,14 +98,14 @@ def save_model(
 
 
 def _calibrated(
-    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path
+    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path, has_each: bool
 ) -> tuple[Conversion, Array, dict[str, Any] | None]:
     """As `_saved`, with the card's calibration of class 1 if the model has one. The scores are those before it."""
     inner = uncalibrated(model)
     if inner is None:
-        return *_saved(model, records, features, scores, path), None
+        return *_saved(model, records, features, scores, path, has_each), None
     try:
-        found, before = _saved(inner, records, features, None, path)
+        found, before = _saved(inner, records, features, None, path, has_each)
         features = _in_order(inner, features)
         after = _scores(model, features, None)
         calibration = calibration_of(model, before, after)
@@ -112,7 +113,7 @@ def _calibrated(
         # ONNX can hold some calibrated models of scikit-learn whole.
         if library_of(final_step(inner)) != "sklearn":
             raise
-        return *_saved(model, records, features, scores, path), None
+        return *_saved(model, records, features, scores, path, has_each), None
     given = _scores(model, features, scores)
     for side, own, p in ((1, after, before), (0, 1 - after, 1 - before)):
         if np.abs(given - own).max() <= CLOSE:
@@ -120,7 +121,9 @@ def _calibrated(
     raise PqError("MODEL_SCORES", "scores must be this model's unrounded probabilities for these rows.")
 
 
-def _saved(model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path) -> tuple[Conversion, Array]:
+def _saved(
+    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path, has_each: bool
+) -> tuple[Conversion, Array]:
     """The model as a validator gets it, and Python's scores."""
     if library_of(final_step(model)) not in TREE_LIBRARIES and path.suffix == ".json":
         raise PqError("MODEL_ARGUMENT", f"This model is saved as ONNX: name its file {path.with_suffix('.onnx')}.")
@@ -130,7 +133,8 @@ def _saved(model: Any, records: pd.DataFrame, features: Any, scores: Any, path: 
         raise PqError("MODEL_ARGUMENT", f"{message} Give the same rows, such as records=raw.loc[X.index].")
     p = _scores(model, features, scores)
     records, features = with_all_categories(model, records, features)
-    return _converted(model, features, list(_fields(records)), p, path.suffix), p
+    fields = list(_fields(records))
+    return with_amounts(lambda tried: _converted(model, features, tried, p, path.suffix), fields, p, has_each), p
 
 
 def _read_fields(found: Conversion) -> list[Field]:
@@ -237,7 +241,9 @@ def _warnings(found: Conversion) -> Iterator[str]:
             yield feature.doubt
         if len(field.places) < FEW_ROWS and feature.text != field.path:
             yield "So few rows may not show how the columns were prepared, and scores can be wrong. Give all rows."
-        if field.was_text:
+        if field.too_large.any() and "number(" not in feature.text:
+            yield f"Clients must send a {field.name} beyond 2^53 as text. In the card, read it by number({field.path})."
+        elif field.was_text:
             yield f"{field.name} is text in the records. Clients must send it as a number, or the model abstains."
         if field.is_decimal:
             yield (
@@ -254,7 +260,9 @@ def _warnings(found: Conversion) -> Iterator[str]:
         if field.novelty > MAX_NOVELTY and any(
             table.keys() <= {"keys", "values"} for table in (feature.table or {}).values()
         ):
+            is_amount = field.is_text and all(map(AMOUNT.fullmatch, field.keys))
+            advice = f" If it is an amount, use number({field.path}) in the card instead." if is_amount else ""
             yield (
                 f"About {field.novelty:.0%} of new records will have a {field.name} that no given row has, and the "
-                "model abstains on them. Give more rows, or train without this field."
+                f"model abstains on them. Give more rows, or train without this field.{advice}"
             )

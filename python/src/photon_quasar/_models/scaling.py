@@ -26,6 +26,8 @@ FLOAT32_FORMS: list[tuple[Form, bool]] = [
 ]
 MAX_HALVINGS = 64
 MAX_EXPONENT = 64
+# An amount is often divided before its logarithm, as from wei to gwei or ether.
+COIN_UNITS = (1e6, 1e8, 1e9, 1e18)
 # A number that stands for a gap, such as -999, has at least this many rows.
 MIN_MARKER_ROWS = 3
 
@@ -79,6 +81,8 @@ def _bases(x: Feature) -> Iterator[Feature]:
     yield x.apply("clip", 0, np.nan).apply("log_plus", 1)
     for exponent in (0.5, 2):
         yield x.apply("power", exponent)
+    for unit in COIN_UNITS if x.field.path.startswith("number(") else ():
+        yield x.apply("scale", 0, unit).apply("log_plus", 1)
 
 
 def _bounded(base: Feature, wanted: Array, among: Array) -> Feature | None:
