@@ -126,7 +126,11 @@ export const CODES = {
     API_ORIGIN: ['this web page may not call the API', 'add its origin to the setting apiOrigins'],
   }),
   ...described('InvalidArgument', { API_METHOD: ['the call has the wrong method', 'send JSON with POST'] }, 405),
-  ...described('InvalidArgument', { API_BIG: ['the request is too large', 'send fewer records at once'] }, 413),
+  ...described(
+    'InvalidArgument',
+    { API_BIG: ['the request is too large', 'send fewer records at once, or smaller ones'] },
+    413,
+  ),
   ...described('InvalidArgument', { API_TYPE: ['the content type is wrong', 'send application/json'] }, 415),
   ...described(null, {
     API_UNREACHABLE: [

@@ -35,7 +35,10 @@ export class ReceivedBytes {
 
   #problemWith(bytes: number, more: number): PqError | null {
     if (bytes > MAX_REQUEST_BYTES) {
-      return new PqError('API_BIG', `A request has at most ${MAX_REQUEST_BYTES} bytes: send fewer records at once.`);
+      return new PqError(
+        'API_BIG',
+        `A request has at most ${MAX_REQUEST_BYTES} bytes: send fewer records at once, or a smaller record. Status states maxRecordBytes.`,
+      );
     }
     if (this.#held + more <= MAX_RECEIVED_BYTES) return null;
     return new PqError('NODE_BUSY', 'Too many large requests arrive at once: send this one again later.');

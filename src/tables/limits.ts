@@ -31,7 +31,7 @@ export function refuseRows(limit: number): never {
 }
 
 export function refuseLongRow(line: number): never {
-  const message = `The row that begins in line ${line} has more than ${MAX_ROW_BYTES / MIB} MiB: look for a quote or a bracket that is never closed.`;
+  const message = `The row that begins in line ${line} has more than ${MAX_ROW_BYTES / MIB} MiB, which no record may have: make it smaller. If it should be short, look for a quote or a bracket that is never closed.`;
   throw new UsageError('RECORD_BIG', message, { line, limit: MAX_ROW_BYTES });
 }
 

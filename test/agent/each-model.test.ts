@@ -6,6 +6,7 @@ import { recordJudgeOf } from '../../src/agent/each-model.ts';
 import { MAX_LIST_ITEMS } from '../../src/agent/limits.ts';
 import { openModel } from '../../src/agent/model-file.ts';
 import { modelKeyOf } from '../../src/agent/model-source.ts';
+import { checkModelFile } from '../../src/cli/model/check.ts';
 import { readingOf } from '../../src/cli/propose/readings.ts';
 import { Agent, SimpleModel } from '../../src/index.ts';
 import { KeptModels } from '../../src/member/policies/kept-models.ts';
@@ -13,6 +14,7 @@ import { recordData } from '../../src/node/drive/described.ts';
 import { checkPolicy } from '../../src/records/policy-check.ts';
 import { schemaOf } from '../../src/records/schema.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { printed } from '../support/printed.ts';
 import { budgetOf } from './budget.ts';
 import { torchMlp, write } from './fixtures.ts';
 import { loans, startServer, writeModel } from './served/server.ts';
@@ -176,4 +178,10 @@ test('a schema may leave the items open, or declare their amounts as text', asyn
     data: { transactions: [{ value: '1.5' }, { value: '20' }] },
   });
   expect(fields).toMatchObject([{ field: 'transactions[1].value' }]);
+});
+
+test('the example of pq model check has the list', async () => {
+  const file = write(JSON.stringify({ ...EACH, input: ['value'], weights: [1], bias: -10 }), undefined, 'm.json');
+  const { stdout } = await printed(() => checkModelFile(file, { allowOperator: [] }));
+  expect(stdout).toContain('{"data":{"transactions":[{"value":1}]},"kind":"block"}');
 });

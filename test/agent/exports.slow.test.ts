@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { toBinary } from '@bufbuild/protobuf';
 import { parse } from 'csv-parse/sync';
 import { ModelProtoSchema } from 'onnx-buf';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseCard } from '../../src/agent/onnx/card.ts';
 import { ModelFolder } from '../../src/agent/onnx/folder.ts';
 import { loadOnnx } from '../../src/agent/onnx/load.ts';
@@ -16,23 +16,10 @@ import { checkModelFile } from '../../src/cli/model/check.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { printed } from '../support/printed.ts';
 
 const FOLDER = join(import.meta.dirname, 'fixtures/exports');
 const INPUT = ['amount', 'risk', 'age'];
-
-/** Runs a command in this process. A coded error is its result too. */
-async function printed(command) {
-  const text = { stdout: '', stderr: '' };
-  const spies = Object.keys(text).map((name) =>
-    vi.spyOn(process[name], 'write').mockImplementation((chunk) => {
-      text[name] += chunk;
-      return true;
-    }),
-  );
-  const result = await command().catch((error) => error);
-  for (const spy of spies) spy.mockRestore();
-  return { ...text, result };
-}
 
 /** A copy of a model in a folder of its own. `card` replaces its card; null removes it. */
 function copyOf(name, card?) {

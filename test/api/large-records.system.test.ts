@@ -2,12 +2,15 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { Command } from 'commander';
 import { chromium } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { blockAt } from '../../examples/blocks/blocks.ts';
+import { addReviewCommand } from '../../src/cli/commands/review.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { type Connection, connect } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { printed } from '../support/printed.ts';
 import { findChromium } from '../verify/chromium.ts';
 
 const LIMIT = 900_000;
@@ -101,6 +104,16 @@ test('large cases come in short pages, and a review approves one', async () => {
   const { cases, next } = await client.listReviews();
   expect(cases.map(({ key }) => key)).toEqual([records[0].key]);
   expect((await client.listReviews({ after: next })).cases.map(({ key }) => key)).toEqual([records[1].key]);
+  const review = async (...words) => {
+    const program = new Command();
+    addReviewCommand(program);
+    const run = () => program.parseAsync(['review', ...words, '--api', network.urls[0]], { from: 'user' });
+    return (await printed(run)).stdout;
+  };
+  expect((await review('list')).match(/ due |More follow/g)).toEqual([' due ', ' due ']);
+  expect((await review('list', '--limit', '1')).match(/ due |More follow/g)).toEqual([' due ', 'More follow']);
+  expect(await review('show', cases[0].id)).toMatch(/^data .{400,500}--json prints the whole/m);
+  expect(JSON.parse(await review('show', cases[0].id, '--json')).record).toEqual(records[0]);
   await client.answerReview(cases[0].id, 'APPROVE');
   await expect.poll(() => client.get(records[0]), WAIT).toMatchObject({ act: 'YES', verified: true });
 });

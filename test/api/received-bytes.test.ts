@@ -5,6 +5,14 @@ import { expect, it } from 'vitest';
 import { ReceivedBytes } from '../../src/api/received-bytes.ts';
 import { MAX_RECEIVED_BYTES, MAX_REQUEST_BYTES } from '../../src/client/limits.ts';
 
+it('the refusal of a large request also fits a single record', () => {
+  const request = Object.assign(new PassThrough(), { headers: {} });
+  const messages = [];
+  new ReceivedBytes().watch(request, new EventEmitter(), ({ message }) => messages.push(message));
+  request.emit('data', Buffer.alloc(MAX_REQUEST_BYTES + 1));
+  expect(messages).toEqual([expect.stringContaining('a smaller record')]);
+});
+
 it('the bodies that are being received are bounded together, and count no more once they are answered or read', () => {
   const received = new ReceivedBytes();
   const refused: string[] = [];

@@ -166,6 +166,13 @@ it('a kind for which no model is made is named before anything is sent', async (
   expect(said).toMatch(/^No model is made for the kind lone, only for loan/);
 });
 
+it('a kind for which no model is made gets no warning if a module judges it', async () => {
+  const { run, folder } = tableOf(loans('module', 1));
+  const model = join(folder, 'rent.json');
+  writeFileSync(model, JSON.stringify({ kind: 'rent', input: ['area'], weights: [1], bias: 0 }));
+  expect(await run({ model })).toMatchObject({ code: 0, said: expect.not.stringContaining('No model') });
+});
+
 it('rate limits, lost answers, timeouts and a new epoch lose no row', async () => {
   const refusals = ['RATE_LIMITED', 'NODE_BUSY', 'PROPOSAL_EXPIRY_FAR'];
   const expiries = ['TIMEOUT', 'EPOCH'];

@@ -105,3 +105,7 @@ describe('pq model features', () => {
     expect(stderr).toMatch(/^1 record .* formula, first in line 3/);
   });
 });
+
+test('a valid line above 1 MiB is called too large for a record', async () => {
+  await expect(score(JSON.stringify({ note: 'x'.repeat(2 ** 21) }))).rejects.toThrow('make it smaller');
+});

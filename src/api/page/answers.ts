@@ -7,7 +7,7 @@
  *   /v1/record?id=ID       the record; null for a payment, and after its deletion
  *   /v1/summaries?ids=A,B  one line about each decided proposal, by id
  *   /v1/learned            the states of the shared models
- *   /v1/kinds              the fields that models read
+ *   /v1/kinds              the fields that models read; with ?judged=KIND, true if a model, a rule or a module names that kind
  *   /v1/genesis            the genesis document
  *   /v1/epochs?from=EPOCH  the chain from that epoch's committee to the newest one
  */
@@ -31,7 +31,10 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
     response.writeHead(204).end();
   },
   '/v1/genesis': ({ serviceNow, response }) => sendJson(response, serviceNow().genesis),
-  '/v1/kinds': ({ serviceNow, caller, response }) => {
+  '/v1/kinds': ({ serviceNow, caller, request, response }) => {
+    // The list leaves out the kinds of modules, because clients choose a table's kind from it.
+    const judged = parameterOf(request, 'judged');
+    if (judged !== '') return sendJson(response, hasKind(caller, judged) && serviceNow().judges(judged));
     const kinds = serviceNow().kinds();
     sendJson(
       response,

@@ -1,8 +1,8 @@
 /** The cases of undecided records, for people. */
-import { escapeControls } from '../../api/escape.ts';
 import { isMaskedKind, needsMask, withoutBox } from '../../app/masked-format.ts';
 import type { FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../client/review.ts';
 import { answerLines, timeOf } from './answer.ts';
+import { recordLine } from './record.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
 
 /** A longer record is cut in a list. */
@@ -45,7 +45,7 @@ export function showCase(terminal: Terminal, shown: ReviewCase): void {
   say('case', `${review.case ?? id}  ${review.state}`);
   if ((review.case ?? id) !== id) say('id', id);
   say('record', `${nameOf(shown)}, ${shown.accepted ? 'approved' : 'left undecided'} at ${timeOf(shown.decidedMs)}`);
-  say('data', escapeControls(dataOf(shown)));
+  say('data', recordLine(dataOf(shown)));
   const cast = votes.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', ');
   say('votes', shown.accepted ? `${cast}: they only carry out the ruling` : cast);
   if (review.state === 'OPEN') {

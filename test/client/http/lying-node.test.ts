@@ -99,6 +99,14 @@ describe('pq verify', () => {
     expect(text).toContain('not checked votes, winner, note');
   });
 
+  it.each([8176, 8177])('shortens a record of %i bytes only if it is above the default limit', async (bytes) => {
+    const record = { kind: 'loan', data: { note: 'é'.repeat(4000) + 'x'.repeat(bytes - 8034) } };
+    let text = '';
+    printReport(new Terminal({ write: (part) => (text += part) }, {}), { ...(await verify(GOOD)), record });
+    expect(text.includes(record.data.note)).toBe(bytes === 8176);
+    expect(text.includes('"kind":"loan"} (8177 bytes: --json')).toBe(bytes === 8177);
+  });
+
   it.each([
     ...CHANGED,
     ['the id', { ...GOOD, id: BAD.id }],
