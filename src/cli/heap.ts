@@ -6,7 +6,22 @@ import { setFlagsFromString } from 'node:v8';
  */
 export const HEAP_GROWTH_FLAG = '--heap-growing-percent=300';
 
-/** Sets {@link HEAP_GROWTH_FLAG} in this process. V8 reads it at the end of each full collection. */
+/**
+ * V8 shrinks the heap every 100 seconds, also under load. That discards the young generation and the compiled code of the busiest functions.
+ * With these flags, it looks only every ten minutes, so an idle validator still gives memory back. Other collections keep the shapes of
+ * short-lived objects, on which compiled code depends.
+ */
+const STEADY_HEAP_FLAGS = [
+  '--gc-memory-reducer-start-delay-ms=600000',
+  '--memory-reducer-delay-ms=600000',
+  '--retain-maps-for-n-gc=100',
+];
+/** Older versions of Node.js may not know these flags, and would print an error. */
+const FIRST_MAJOR_WITH_FLAGS = 26;
+
+/** Sets the flags above in this process. V8 reads them at each full collection. */
 export function collectGarbageLessOften(): void {
   setFlagsFromString(HEAP_GROWTH_FLAG);
+  if (Number.parseInt(process.versions.node, 10) < FIRST_MAJOR_WITH_FLAGS) return;
+  for (const flag of STEADY_HEAP_FLAGS) setFlagsFromString(flag);
 }
