@@ -166,12 +166,9 @@ export class BlockWindows {
     pages.loadAll(this.#namesIn(0, end));
   }
 
-  /** The names among the results, from an offset up to an address. */
-  #namesIn(offset: number, end: number): string[] {
-    const text = this.#results.u8.toString('latin1', offset, end - this.#results.at);
-    const names: string[] = [];
-    for (let at = 0; at < text.length; at += HASH_BYTES) names.push(text.slice(at, at + HASH_BYTES));
-    return names;
+  /** The names among the results, from an offset up to an address. They are a copy, because the heap may grow. */
+  #namesIn(offset: number, end: number): Int32Array {
+    return this.#results.i32.slice(offset / 4, (end - this.#results.at) / 4);
   }
 
   /** A trap may leave a record counted in part. So the pages are neither read nor stored afterwards. */

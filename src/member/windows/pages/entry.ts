@@ -10,6 +10,9 @@
 const PAGE_HEAD_BYTES = 24;
 const LENGTH_BYTES = 4;
 
+/** A text, or the words of a group's name. Names from the kernel stay words, because a text for each costs more than counting its record. */
+export type Key = string | Int32Array;
+
 export interface StoredPage {
   readonly series: number;
   readonly span: number;
@@ -75,11 +78,17 @@ export class EntryBytes {
   }
 
   /** Writes the head of an entry whose pages have `bytes` bytes, and returns their place. */
-  writeHead(at: number, key: string, bytes: number): number {
-    this.buffer[at] = key.length;
-    for (let i = 0; i < key.length; i++) this.buffer[at + 1 + i] = key.charCodeAt(i);
-    this.view.setUint32(at + 1 + key.length, bytes, true);
+  writeHead(at: number, key: Key, bytes: number): number {
+    this.view.setUint32(this.writeKey(at, key), bytes, true);
     return this.pagesAt(at);
+  }
+
+  /** Writes a key behind its length, and returns its end. */
+  writeKey(at: number, key: Key): number {
+    if (typeof key === 'string') for (let i = 0; i < key.length; i++) this.buffer[at + 1 + i] = key.charCodeAt(i);
+    else for (let i = 0; i < key.length; i++) this.view.setInt32(at + 1 + 4 * i, key[i]!, true);
+    this.buffer[at] = keyBytesOf(key);
+    return at + 1 + this.buffer[at]!;
   }
 
   /** It needs {@link pageBytesOf} bytes. */
@@ -101,8 +110,12 @@ export class EntryBytes {
   }
 }
 
-export function headBytesOf(key: string): number {
-  return 1 + key.length + LENGTH_BYTES;
+function keyBytesOf(key: Key): number {
+  return typeof key === 'string' ? key.length : 4 * key.length;
+}
+
+export function headBytesOf(key: Key): number {
+  return 1 + keyBytesOf(key) + LENGTH_BYTES;
 }
 
 export function pageBytesOf(pages: readonly StoredPage[]): number {

@@ -12,7 +12,15 @@ import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import type { PqError } from '../../../errors.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import { windowsDamaged } from '../damage.ts';
-import { compareKeys, EntryBytes, type FoundEntry, headBytesOf, pageBytesOf, type StoredPage } from './entry.ts';
+import {
+  compareKeys,
+  EntryBytes,
+  type FoundEntry,
+  headBytesOf,
+  type Key,
+  pageBytesOf,
+  type StoredPage,
+} from './entry.ts';
 import { KeyFilter, keyHashOf } from './key-filter.ts';
 
 const BLOCK_BYTES = 4096;
@@ -175,7 +183,7 @@ export class RunWriter {
     this.#filter = KeyFilter.forKeys(mostEntries);
   }
 
-  add(key: string, pages: readonly StoredPage[]): void {
+  add(key: Key, pages: readonly StoredPage[]): void {
     const bytes = pageBytesOf(pages);
     const at = this.#reserve(headBytesOf(key) + bytes);
     this.#chunk.writePages(this.#chunk.writeHead(at, key, bytes), pages);
@@ -183,7 +191,7 @@ export class RunWriter {
   }
 
   /** As {@link add}, with the bytes of the pages. */
-  addBytes(key: string, pages: Uint8Array): void {
+  addBytes(key: Key, pages: Uint8Array): void {
     const at = this.#reserve(headBytesOf(key) + pages.length);
     this.#chunk.buffer.set(pages, this.#chunk.writeHead(at, key, pages.length));
     this.#added(at);
