@@ -14,6 +14,7 @@ export class WaitingKeys {
   readonly #home: string;
   readonly #password: string;
   readonly #passwordFile: string | undefined;
+  readonly #files: readonly (string | undefined)[];
   readonly #timer = setInterval(() => this.look(), LOOK_MS).unref();
   #last: { readonly stamp: string; readonly keys: Promise<NextKeys> } | undefined;
 
@@ -22,13 +23,13 @@ export class WaitingKeys {
     this.#home = home;
     this.#password = password;
     this.#passwordFile = passwordFile;
+    const { entry, nextKeys } = homePaths(home);
+    this.#files = [homePaths(nextKeys).keystore, entry, passwordFile];
   }
 
   /** The result is kept until one of the files changes. Throws `NEXT_KEYS_MISSING`. */
   async open(): Promise<NextKeys> {
-    const { entry, nextKeys } = homePaths(this.#home);
-    const files = [homePaths(nextKeys).keystore, entry, this.#passwordFile];
-    const stamp = files.map((file) => file && statSync(file, { throwIfNoEntry: false })?.ctimeMs).join();
+    const stamp = this.#files.map((file) => file && statSync(file, { throwIfNoEntry: false })?.ctimeMs).join();
     if (this.#last?.stamp !== stamp) this.#last = { stamp, keys: this.#unlock() };
     return this.#last.keys;
   }

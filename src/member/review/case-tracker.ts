@@ -172,9 +172,13 @@ export class CaseTracker {
     return this.#book.get(idOf(decision)) !== undefined || this.#rulings.on(decision) !== undefined;
   }
 
-  /** True for an approved record under whose key there is no case. */
+  /** True for an approved or rejected record under whose key there is no case. A rejection must not be a copy of an approved record. */
   #changesNothing(decision: RecentDecision): boolean {
-    if (decision.kind === '' || decision.kind === RULING_KIND || !decision.isCarriedOut) return false;
+    if (decision.kind === '' || decision.kind === RULING_KIND) return false;
+    if (!decision.isCarriedOut) {
+      const { isRejected, keyHash } = decision;
+      if (!isRejected || (keyHash !== undefined && this.#parts.keys.winner(keyHash) !== undefined)) return false;
+    }
     return !decision.hasKey || this.#book.size === 0 || this.#book.underKey(decision.keyHash!).size === 0;
   }
 

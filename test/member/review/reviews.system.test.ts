@@ -232,6 +232,18 @@ test('a case that ended by the ruling on a copy stays ended when its record gets
   expect(await net.review(id)).toMatchObject({ case: id, answer: 'REJECT' });
 });
 
+test('a rejected copy of an approved record still joins its case', async () => {
+  const net = await reviewNetwork();
+  const id = await net.propose(0, loan('k'));
+  await net.answer(id, 'APPROVE');
+  await net.run(10_000);
+  expect(await net.review(id)).toMatchObject({ answer: 'APPROVE' });
+  net.votes = 'rrrr';
+  const copy = await net.propose(LIAR, loan('k'));
+  expect(net.decided(copy).decision).toBe('REJECTED');
+  expect(await net.review(copy)).toMatchObject({ case: id });
+});
+
 test('a missed deadline ends in a ruling and an alarm, and a fast clock does not bring it forward', async () => {
   const net = await reviewNetwork({ terms: () => ({ withinMs: 40_000 }) });
   net.lie = 'a';
