@@ -1,7 +1,7 @@
 /**
  * Compares the pace of two builds: `npm run build && npm run bench:pace -- --against FOLDER [--filter ROW,…] [--turns N] [--json FILE]`. The
  * folder has a built package, such as the last release. Both get the same loads in alternating turns. A ratio is the median of the turns'
- * ratios, and every turn is printed. The rows are `cold`, `lone`, `rate`, `loaded`, `cpu`, `verified` and `ten`.
+ * ratios, and every turn is printed. The rows are `cold`, `lone`, `rate`, `loaded`, `cpu`, `down`, `far`, `verified` and `ten`.
  */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -12,24 +12,24 @@ import { table } from '../src/cli/ui/table.ts';
 import { highestRates } from './consensus/records/highest-rate.ts';
 import { RecordsClient, type RecordsLoad } from './consensus/records/load.ts';
 import { medianOf } from './consensus/records/marks.ts';
-import { RecordsNetwork } from './consensus/records/network.ts';
+import { type NetworkOptions, RecordsNetwork } from './consensus/records/network.ts';
 import { costsInTurns } from './consensus/records/record-cost.ts';
 import { THIS_BUILD, wholePolicy } from './pace/setup.ts';
 import { verifiedCalls } from './programs/ways.ts';
 
-const P99_LIMIT_MS = 1000;
 const FIRST_RATE = 1600;
 const COLD_SECONDS = 20;
 const WARM_TURN_RECORDS = 5000;
 const WARM_TURNS = 6;
 const TURN_SECONDS = 5;
 const LONE_RATE = 10;
+const FAR_ROUND_TRIP_MS = 50;
 
 const { values: options } = parseArgs({
   options: {
     own: { type: 'string', default: THIS_BUILD },
     against: { type: 'string' },
-    filter: { type: 'string', default: 'cold,lone,rate,loaded,cpu,verified,ten' },
+    filter: { type: 'string', default: 'cold,lone,rate,loaded,cpu,down,far,verified,ten' },
     turns: { type: 'string', default: '5' },
     json: { type: 'string' },
     /** Records a second in the rows `cold`, `loaded` and `ten`. */
@@ -60,7 +60,8 @@ const rows: Row[] = [];
 const wants = (row: string): boolean => options.filter.split(',').includes(row);
 
 if (wants('cold')) await inTurns(`first ${COLD_SECONDS} s at ${options.cold}/s`, builds, coldStart);
-if (['lone', 'rate', 'loaded', 'cpu'].some(wants)) await withBoth(4, measureFour);
+if (['lone', 'rate', 'loaded', 'cpu', 'down'].some(wants)) await withBoth(4, measureFour);
+if (wants('far')) await withBoth(4, measureFar, { roundTripMs: FAR_ROUND_TRIP_MS });
 if (wants('verified')) await withBoth(4, measurePrograms);
 if (wants('ten')) await withBoth(10, measureTen);
 const result = { ...report([]), rows };
@@ -68,8 +69,13 @@ console.log(`\n${table(['figure', 'this build', 'other build', 'ratio'], rows.ma
 console.log(headline(result));
 if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
 
-function run<Result>(build: string, validators: number, work: (running: Running) => Promise<Result>): Promise<Result> {
-  return RecordsNetwork.run(wholePolicy(build, validators), (network) => work({ build, network }));
+function run<Result>(
+  build: string,
+  validators: number,
+  work: (running: Running) => Promise<Result>,
+  more: Partial<NetworkOptions> = {},
+): Promise<Result> {
+  return RecordsNetwork.run({ ...wholePolicy(build, validators), ...more }, (network) => work({ build, network }));
 }
 
 function clientOf({ build, network }: Running): Promise<RecordsClient> {
@@ -77,8 +83,12 @@ function clientOf({ build, network }: Running): Promise<RecordsClient> {
 }
 
 /** Both networks run at once. An idle one makes no blocks. */
-function withBoth(validators: number, work: (both: readonly Running[]) => Promise<void>): Promise<void> {
-  return run(builds[0]!, validators, (own) => run(builds[1]!, validators, (other) => work([own, other])));
+function withBoth(
+  validators: number,
+  work: (both: readonly Running[]) => Promise<void>,
+  more?: Partial<NetworkOptions>,
+): Promise<void> {
+  return run(builds[0]!, validators, (own) => run(builds[1]!, validators, (other) => work([own, other]), more), more);
 }
 
 function coldStart(build: string): Promise<Figures> {
@@ -92,9 +102,28 @@ async function measureFour(both: readonly Running[]): Promise<void> {
   const clients = await Promise.all(both.map(clientOf));
   await warmUp(clients, (client) => client.saturate(WARM_TURN_RECORDS));
   if (wants('lone')) await atRate('four validators', clients, LONE_RATE);
-  if (wants('rate')) await searchRates(clients);
+  if (wants('rate')) addRow('highest rate with a p99 of one second', [await highestRates(clients, FIRST_RATE, false)]);
   if (wants('loaded')) await atRate('four validators', clients, Number(options.loaded));
-  if (wants('cpu')) addRow('CPU time of a record in a validator, µs', [await costsInTurns(clients, false)]);
+  if (wants('cpu')) {
+    const rounds = (): Promise<number[]> => Promise.all(both.map(({ network }) => network.round()));
+    const before = await rounds();
+    addRow('CPU time of a record in a validator, µs', [await costsInTurns(clients, false)]);
+    addRow('rounds for these records', [(await rounds()).map((round, i) => round - before[i]!)]);
+  }
+  if (wants('down')) await withOneDown('one validator down', both, clients);
+}
+
+async function measureFar(both: readonly Running[]): Promise<void> {
+  const clients = await Promise.all(both.map(clientOf));
+  await Promise.all(clients.map((client) => client.saturate(WARM_TURN_RECORDS)));
+  const where = `${FAR_ROUND_TRIP_MS} ms apart`;
+  await atRate(where, clients, LONE_RATE);
+  await withOneDown(`${where}, one down`, both, clients);
+}
+
+async function withOneDown(where: string, both: readonly Running[], clients: readonly RecordsClient[]): Promise<void> {
+  for (const { network } of both) await network.killLast();
+  await atRate(where, clients, LONE_RATE);
 }
 
 /** These networks have no other client, whose stream of events would count as the program's CPU time. */
@@ -114,18 +143,6 @@ function atRate(where: string, clients: readonly RecordsClient[], perSecond: num
   return inTurns(`${where} at ${perSecond}/s`, clients, async (client) =>
     figuresOf(await client.load(perSecond, TURN_SECONDS)),
   );
-}
-
-async function searchRates(clients: readonly RecordsClient[]): Promise<void> {
-  const subjects = clients.map((client) => ({
-    firstStep: 0,
-    async holds(perSecond: number, seconds: number): Promise<boolean> {
-      const load = await client.load(perSecond, seconds);
-      console.log(`${client.name} at ${perSecond}/s: ${textOf(figuresOf(load))}`);
-      return load.approved === load.submitted && load.latencyMs.p99 <= P99_LIMIT_MS;
-    },
-  }));
-  addRow('highest rate with a p99 of one second', [await highestRates(subjects, FIRST_RATE, false)]);
 }
 
 /** The build's own client asks the build's network. */

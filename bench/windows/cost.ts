@@ -7,7 +7,8 @@ import { RecordsClient } from '../consensus/records/load.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';
 import { type Cards, PQ, WINDOW_OPTIONS } from './cards.ts';
 
-const [TREES, FIRST_RATE, P99_LIMIT_MS] = [100, 1250, 1000];
+const TREES = 100;
+const FIRST_RATE = 1250;
 const HEAP = ['--max-old-space-size=500'];
 
 /** Processor seconds of `pq model features` for the table, and for one with `times` as many customers and terminals. */
@@ -35,17 +36,7 @@ export function rates(): Promise<number[]> {
   return RecordsNetwork.run({ ...options, hasWindows: true }, (windowed) =>
     RecordsNetwork.run(options, async (plain) => {
       const clients = [await RecordsClient.connect(windowed, 'windows'), await RecordsClient.connect(plain, 'none')];
-      const subjects = clients.map((client) => ({
-        firstStep: 0,
-        async holds(perSecond: number, seconds: number): Promise<boolean> {
-          const { approved, latencyMs, cpuUs } = await client.load(perSecond, seconds);
-          process.stderr.write(
-            `${client.name}: ${perSecond}/s, p99 ${Math.round(latencyMs.p99)} ms, ${Math.round(cpuUs)} µs\n`,
-          );
-          return approved >= perSecond * seconds && latencyMs.p99 <= P99_LIMIT_MS;
-        },
-      }));
-      return highestRates(subjects, FIRST_RATE, false);
+      return highestRates(clients, FIRST_RATE, false);
     }),
   );
 }

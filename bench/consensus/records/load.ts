@@ -39,6 +39,8 @@ export interface RecordsLoad extends Outcome {
 export class RecordsClient {
   /** Tells the builds apart in the output. */
   readonly name: string;
+  /** Is told of each id, and of the port that has acknowledged it. */
+  onAcknowledged: ((id: string, port: number) => void) | undefined;
   readonly #network: RecordsNetwork;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 1024, timeout: 4000 });
   /** The awaited decisions, keyed by id. A decision can come before the answer with its id. */
@@ -141,6 +143,7 @@ export class RecordsClient {
     const results = await this.#call(port, body).catch(() => 'NO_ANSWER');
     for (const [i, atMs] of dueMs.entries()) {
       const { id, code } = typeof results === 'string' ? { id: undefined, code: results } : results[i]!;
+      if (id !== undefined) this.onAcknowledged?.(id, port);
       if (id === undefined) tally.refused(code!);
       else this.#await(id, (decision) => tally.certified(decision, atMs));
     }

@@ -1,13 +1,12 @@
 /** The workload `records`: JSON records over HTTP to validators with an ONNX model. Its results are ratios within one run, each with a goal. */
 import { MAX_RECORD_KEYS } from '../../../src/app/records.ts';
 import { BenchNetwork } from '../network.ts';
-import { highestRates, type Subject } from './highest-rate.ts';
+import { highestRates, P99_LIMIT_MS, type Subject } from './highest-rate.ts';
 import { RecordsClient, type RecordsLoad } from './load.ts';
 import { type NetworkOptions, RecordsNetwork } from './network.ts';
 import { costsInTurns } from './record-cost.ts';
 import { POLICY_SETTINGS } from './workload.ts';
 
-const P99_LIMIT_MS = 1000;
 /** The rate at which the searches begin. The search for opaque proposals begins some steps higher. */
 const FIRST_RATE = 1250;
 const OPAQUE_FIRST_STEP = 6;
@@ -259,11 +258,8 @@ export class RecordsBench {
 
   #recordsSubject(client: RecordsClient): Subject {
     return {
-      firstStep: 0,
-      holds: async (perSecond, seconds) => {
-        const load = shown(client, await client.load(perSecond, seconds));
-        return load.approved === load.submitted && load.latencyMs.p99 <= P99_LIMIT_MS;
-      },
+      name: client.name,
+      load: async (perSecond, seconds) => shown(client, await client.load(perSecond, seconds)),
     };
   }
 
@@ -352,11 +348,8 @@ function markRow({ what, figures, value, goal, isMet }: Mark): string {
 function opaqueSubject(network: BenchNetwork): Subject {
   return {
     firstStep: OPAQUE_FIRST_STEP,
-    holds: async (perSecond, seconds) => {
-      const { decisions, submitted, latencyMs } = await network.load({ perSecond, seconds });
-      process.stderr.write(`  opaque ${perSecond}/s offered: p99 ${Math.round(latencyMs.p99)} ms\n`);
-      return decisions.APPROVED === submitted && latencyMs.p99 <= P99_LIMIT_MS;
-    },
+    name: 'opaque',
+    load: (perSecond, seconds) => network.load({ perSecond, seconds }),
   };
 }
 

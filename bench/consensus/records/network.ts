@@ -10,6 +10,7 @@ import { ChildProcesses } from '../../../src/cli/devnet/child-processes.ts';
 import { freePorts } from '../../../src/cli/devnet/ports.ts';
 import { anonymousMbOf, FLAGS_GIVEN } from '../processes.ts';
 import { consensusFor } from '../rules.ts';
+import { openDistance } from './distance.ts';
 import { writeNativeTrees, writeSchema, writeTrees, writeWindows } from './workload.ts';
 
 const ENVIRONMENT = { ...process.env, PQ_PASSWORD: 'only for the benchmark' };
@@ -28,6 +29,10 @@ export interface NetworkOptions {
   readonly isNative?: boolean;
   /** True for a schema of the records. */
   readonly hasSchema?: boolean;
+  /** The `pq.js` of each validator, for a network of several releases. */
+  readonly pqOf?: (validator: number) => string;
+  /** Proxies add this time to each round trip between validators. */
+  readonly roundTripMs?: number;
   /** Further options of `pq genesis create`. */
   readonly genesis?: readonly string[];
   /** Further options of `pq start`, and of Node.js. */
@@ -40,8 +45,8 @@ export interface NetworkOptions {
 }
 
 export class RecordsNetwork {
-  /** The ports of the validators' APIs on 127.0.0.1. */
-  readonly ports: readonly number[];
+  /** The ports of the running validators' APIs on 127.0.0.1. */
+  ports: readonly number[];
   /** The time from the start of the processes until all were ready. */
   startMs = 0;
   readonly #folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
@@ -57,13 +62,17 @@ export class RecordsNetwork {
     options: NetworkOptions,
     work: (network: RecordsNetwork) => Promise<Result>,
   ): Promise<Result> {
-    const ports = await freePorts(2 * options.validators);
-    const network = new RecordsNetwork(ports.splice(options.validators));
+    const { validators, roundTripMs } = options;
+    const ports = await freePorts(3 * validators);
+    const network = new RecordsNetwork(ports.splice(0, validators));
+    const peerPorts = ports.splice(0, validators);
+    const proxies = roundTripMs === undefined ? [] : await openDistance(peerPorts, ports, roundTripMs);
     try {
-      await network.#start(options, ports);
+      await network.#start(options, peerPorts, roundTripMs === undefined ? peerPorts : ports);
       return await work(network);
     } finally {
       await network.#processes.stop();
+      await Promise.all(proxies.map((proxy) => proxy.close()));
       rmSync(network.#folder, { recursive: true, force: true });
     }
   }
@@ -96,6 +105,13 @@ export class RecordsNetwork {
     return times.reduce((sum, ns) => sum + ns / 1e6, 0) / times.length;
   }
 
+  async killLast(): Promise<void> {
+    const child = this.#children.pop()!;
+    this.ports = this.ports.slice(0, -1);
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+  }
+
   anonymousMb(): number {
     return anonymousMbOf(this.#children);
   }
@@ -103,6 +119,7 @@ export class RecordsNetwork {
   async #start(
     { pq, trees, hasWindows, isNative, genesis = [], nodeFlags = [], ...options }: NetworkOptions,
     peerPorts: readonly number[],
+    listenPorts: readonly number[],
   ): Promise<void> {
     const cwd = this.#folder;
     const run = (...args: string[]) => promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: ENVIRONMENT });
@@ -138,15 +155,21 @@ export class RecordsNetwork {
         'genesis.json',
         '--models',
         model,
+        '--listen',
+        `127.0.0.1:${listenPorts[i]}`,
         '--api',
         `${this.ports[i]}`,
         ...(options.settingsOf?.(i) ?? []),
       ];
-      const child = spawn(process.execPath, [...FLAGS_GIVEN, ...nodeFlags, pq, ...args, ...settings], {
-        cwd,
-        env: ENVIRONMENT,
-        stdio: ['ignore', log, log],
-      });
+      const child = spawn(
+        process.execPath,
+        [...FLAGS_GIVEN, ...nodeFlags, options.pqOf?.(i) ?? pq, ...args, ...settings],
+        {
+          cwd,
+          env: ENVIRONMENT,
+          stdio: ['ignore', log, log],
+        },
+      );
       this.#children.push(this.#processes.add(child));
       await once(child, 'spawn');
     }
