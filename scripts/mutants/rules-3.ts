@@ -18,6 +18,63 @@ const OLD_TIME = {
 export const SIMULATED_RULES_3_MUTANTS: readonly SimulatedMutant[] = [{ ...OLD_TIME, scenario: 'silence' }];
 
 export const RULES_3_MUTANTS: readonly Mutant[] = [
+  // The waits before a block
+  {
+    name: 'whole rounds: the free wait takes a whole round',
+    file: 'consensus/photon/pacemaker.ts',
+    from: 'FREE_WAIT_DIVISOR = 3',
+    to: 'FREE_WAIT_DIVISOR = 1',
+    tests: ['consensus/photon/pacemaker'],
+  },
+  {
+    name: 'whole rounds: rules 2 have a free wait too',
+    file: 'consensus/photon/pacemaker.ts',
+    from: ' || this.#committee.rules !== 3) return',
+    to: ') return',
+    tests: ['consensus/photon/late-authors'],
+  },
+  {
+    name: 'whole rounds: the free wait is charged',
+    file: 'consensus/photon/pacemaker.ts',
+    from: 'awaited.length > 0 && nowMs < this.#freeUntilMs',
+    to: 'false',
+    tests: ['consensus/photon/late-authors'],
+  },
+  {
+    name: 'whole rounds: a late author gets every free wait',
+    file: 'consensus/photon/pacemaker.ts',
+    from: 'return !this.#late.isPassedOver(author, round - 1);',
+    to: 'return true;',
+    tests: ['consensus/photon/late-authors'],
+  },
+  {
+    name: 'whole rounds: a late author gets no wait for its try',
+    file: 'consensus/photon/pacemaker.ts',
+    from: 'return !this.#late.isPassedOver(author, round - 1);',
+    to: 'return !this.#late.has(author);',
+    tests: ['consensus/photon/late-authors'],
+  },
+  {
+    name: 'whole rounds: a busy thread waits for opinions for ever',
+    file: 'consensus/photon/pacemaker.ts',
+    from: 'grace.renewals < MAX_GRACE_RENEWALS',
+    to: 'true',
+    tests: ['consensus/photon/pacemaker'],
+  },
+  {
+    name: 'whole rounds: a punctual look renews the wait for opinions',
+    file: 'consensus/photon/pacemaker.ts',
+    from: 'grace.endMs + LATE_LOOK_MS',
+    to: 'grace.endMs',
+    tests: ['consensus/photon/pacemaker'],
+  },
+  {
+    name: 'whole rounds: a block leaves with the first opinion',
+    file: 'node/drive/driver.ts',
+    from: "if (input.type === 'opinion') {",
+    to: 'if (false) {',
+    tests: ['node/drive/driver'],
+  },
   // The commit rule
   {
     name: 'rules 3: a skip at R + 1',

@@ -3,6 +3,7 @@ import type { NodeParts } from '../member/host.ts';
 import type { HistoryOptions } from '../node/history/history.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 import type { DamageSettings } from './damage.ts';
+import type { Move } from './liars/moves.ts';
 import type { Stage } from './stage.ts';
 
 /** A range that values are drawn from. */
@@ -66,6 +67,8 @@ export interface Settings {
   readonly pooled: boolean;
   /** Number of Byzantine validators, which act together. They are the last ones of the committee, and have at most f of the stake. */
   readonly liars: number;
+  /** The only move of the liars. Default: they search for the most harmful one. */
+  readonly move?: Move;
   /** The liars make no blocks and no noise between these times, so that a run can span days. */
   readonly liarsRestMs?: Range;
   /** Liars may make finality at most this many times slower than in the same run without them. Null: no limit. */

@@ -88,6 +88,11 @@ export class Driver {
    */
   post(input: Input): void {
     if (this.#stopped) return;
+    if (input.type === 'opinion') {
+      // Blocks that came together are judged together. The next own block must not leave after the first of their opinions.
+      if (this.#inputs.push(input) === 1) process.nextTick(() => this.#drain());
+      return;
+    }
     if (input.type !== 'message') {
       this.#inputs.push(input);
       if (!this.#stepping) this.#drain();

@@ -24,12 +24,13 @@ export class Chooser {
   /** The harm of the present move in its last turn. Null in its first turn, which still shows the effect of the move before. */
   #lastHarm: number | null = null;
 
-  constructor(random: SeededRandom) {
+  /** `only`: a move that the liars make all the time. */
+  constructor(random: SeededRandom, only?: Move) {
     this.#random = random;
     this.#isCareful = random.chance(0.7);
-    this.#isStubborn = random.chance(0.3);
+    this.#isStubborn = random.chance(0.3) || only !== undefined;
     this.#untried = openings(random).filter((move) => !this.#isCareful || !isEquivocal(move));
-    this.#move = this.#untried.pop()!;
+    this.#move = only ?? this.#untried.pop()!;
   }
 
   /** The move to make now. */

@@ -57,6 +57,8 @@ export interface Move {
   readonly proposals: number;
   /** Sends messages that are not blocks of its own: noise, old messages, false claims. */
   readonly isNoisy: boolean;
+  /** Each receiver gets a block only after this share of its free wait. Only {@link atTheEdge} sets it. */
+  readonly freeWaitShare?: number;
 }
 
 /** Milliseconds to just before the leader timeout, so that a block with this delay is not late. */
@@ -139,6 +141,11 @@ export const OPENINGS = {
   flood: { ...HONEST, proposals: 20, isNoisy: true, answers: 'spoiled' },
 } as const satisfies Record<string, Move>;
 
+/** Every block comes in the last moment of the free wait, or so many times as late. It has no votes. */
+export function atTheEdge(freeWaitShare: number): Move {
+  return { ...HONEST, opinion: 'none', freeWaitShare };
+}
+
 function tell(to: Receivers, after: Delay = AT_ONCE, rest: Delay | null = null): Telling {
   return { to, after, rest };
 }
@@ -147,7 +154,7 @@ function always(telling: Telling): Pick<Move, 'lead' | 'next' | 'other'> {
   return { lead: telling, next: telling, other: telling };
 }
 
-type Draws = { readonly [Field in keyof Move]: (random: SeededRandom) => Move[Field] };
+type Draws = { readonly [Field in Exclude<keyof Move, 'freeWaitShare'>]: (random: SeededRandom) => Move[Field] };
 
 const DRAWS: Draws = {
   victim: (random) => random.below(MAX_VALIDATORS),
@@ -165,7 +172,7 @@ const DRAWS: Draws = {
   proposals: (random) => random.pick([0, 0, 0, 20]),
   isNoisy: (random) => random.chance(0.2),
 };
-const FIELDS = Object.keys(DRAWS) as readonly (keyof Move)[];
+const FIELDS = Object.keys(DRAWS) as readonly (keyof Draws)[];
 
 function drawTelling(random: SeededRandom): Telling {
   const rest = random.chance(0.5) ? null : random.pick(DELAYS);

@@ -25,9 +25,9 @@ class Bench {
   readonly pacemaker: Pacemaker;
   readonly #rounds: Ref[][] = [[...committee.genesisRefs]];
 
-  constructor(schedule = leaderSchedule(kernels, committee)) {
+  constructor(schedule = leaderSchedule(kernels, committee), rules = committee.rules) {
     const local = { ...DEFAULT_LOCAL_PARAMETERS, leaderTimeoutMs: TIMEOUT_MS };
-    this.pacemaker = new Pacemaker(this.#dag, committee, schedule, local);
+    this.pacemaker = new Pacemaker(this.#dag, { ...committee, rules }, schedule, local);
   }
 
   get round(): number {
@@ -129,6 +129,22 @@ test('a late author is linked as usual in the round of a try, and only links the
   expect(bench.addUpTo(LATE_TRY_ROUNDS + 3).pacemaker.lateAuthors).toEqual([]);
   expect(withLateAuthor().addUpTo(LATE_TRY_ROUNDS + 3, { missed: 3 }).pacemaker.lateAuthors).toEqual([3]);
 });
+
+test.for([
+  [3, LATE_TRY_ROUNDS, 20],
+  [3, LATE_TRY_ROUNDS - 1, 0],
+  [2, LATE_TRY_ROUNDS, 0],
+])(
+  'under rules %i, a late author is awaited in round %i for %i ms, if a round takes 60 ms',
+  ([rules, round, waitMs]) => {
+    const bench = new Bench(undefined, rules).addUpTo(round - 1, { missed: 3 });
+    for (const nowMs of [0, 480]) bench.pacemaker.created(nowMs);
+    expect(bench.pacemaker.roundMs).toBe(60);
+    bench.add({ missed: 3, authors: [0, 1, 2] });
+    expect(bench.waitMs(500)).toBe(waitMs);
+    expect(bench.waitMs(500 + waitMs)).toBe(0);
+  },
+);
 
 test('a wait for a block that the quorum without late authors needs costs less patience', () => {
   /** Validator 2 comes just before the timeout in one round. Returns how long it is awaited in the next. */

@@ -5,6 +5,7 @@ import { Pacemaker, type Situation } from '../../../src/consensus/photon/pacemak
 import { Dag } from '../../../src/consensus/prism/dag.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { type Committee, leaderSchedule } from '../../../src/protocol/committee/committee.ts';
+import { ALL_LEAD } from '../../../src/protocol/committee/genesis.ts';
 import { GC_DEPTH_ROUNDS } from '../../../src/protocol/constants.ts';
 import type { Ref, SignedBlock, VerifiedBlock } from '../../../src/protocol/types.ts';
 import { makeBlock, makeCommittee, ownFirst } from '../../support/chain.ts';
@@ -370,6 +371,12 @@ describe('pace', () => {
     expect(bench.ask(2, 1003, { forming: true })).toBe(true);
   });
 
+  test('waits for opinions again if the thread was busy meanwhile, at most three times', () => {
+    const bench = ready({ opinionGraceMs: 3 });
+    const advice = [1000, 1020, 1040, 1060, 1080].map((nowMs) => bench.ask(2, nowMs, { forming: true }));
+    expect(advice).toEqual([1003, 1023, 1043, 1063, true]);
+  });
+
   test('backs off by half as much again, up to ten times, until something commits', () => {
     const { pacemaker } = ready({});
     const seen = [pacemaker.timeoutMs];
@@ -381,6 +388,31 @@ describe('pace', () => {
     expect(seen.at(-1)).toBe(1000);
     pacemaker.committed();
     expect(pacemaker.timeoutMs).toBe(100);
+  });
+});
+
+describe('under rules 3, the last author of each round', () => {
+  /** The time for which the node waits in round 60, if a quorum takes 60 ms and that author comes `lateMs` later. */
+  function waitedMs(lateMs: number): number {
+    const bench = new Bench(0, {}, makeCommittee(kernels, { parameters: { leadersPerRound: ALL_LEAD } }));
+    bench.add(1, all);
+    let waited = 0;
+    for (let round = 2, nowMs = 0; round <= 60; round++, nowMs += 60 + waited) {
+      bench.add(round, [0, 1, 2]);
+      for (waited = 0; bench.ask(round + 1, nowMs + waited) !== true && waited < lateMs; ) waited++;
+      bench.add(round, [3]);
+      bench.pacemaker.created(nowMs + waited);
+      bench.pacemaker.committed();
+    }
+    return waited;
+  }
+
+  test('is awaited for a third of a round, although that exceeds its budget', () => {
+    expect(waitedMs(25)).toBe(25);
+  });
+
+  test('cannot make rounds twice as long', () => {
+    expect(waitedMs(99)).toBeLessThan(50);
   });
 });
 

@@ -5,7 +5,7 @@ import type { Output } from '../../../src/consensus/io.ts';
 import { PqError } from '../../../src/errors.ts';
 import { Driver, type DriverParts } from '../../../src/node/drive/driver.ts';
 import type { Message } from '../../../src/protocol/messages.ts';
-import type { PeerNumber } from '../../../src/protocol/types.ts';
+import type { BlockDigest, PeerNumber } from '../../../src/protocol/types.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 function unexpected(): never {
@@ -67,4 +67,18 @@ test('the next own block waits for all messages of one turn, and each message fo
     ['message', true],
     ['verified', true],
   ]);
+});
+
+test('the next own block waits for all opinions that are finished together', async () => {
+  const lasts: unknown[] = [];
+  const driver = driverOf({
+    step: (_, __, isLast) => {
+      lasts.push(isLast);
+      return [];
+    },
+  });
+  for (let i = 0; i < 3; i++)
+    driver.post({ type: 'opinion', digest: new Uint8Array(32) as BlockDigest, opinion: null });
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(lasts).toEqual([false, false, true]);
 });
