@@ -158,7 +158,10 @@ export const CODES = {
       'too many members get no usable answer from the server of a model',
       'check the server of that model',
     ],
-    PLUGIN_STOPPED: ['the replica or service of a plugin has stopped', 'mend the cause in pq status, and restart'],
+    PLUGIN_STOPPED: [
+      'the replica or service of a plugin has stopped',
+      'mend the error that its log names, and restart',
+    ],
     MODEL_PROBLEM: ['a model cannot judge well', 'see "Failing models" in docs/operate.md'],
     MODEL_DOUBT: ['a model may score otherwise than where it was trained', 'settle the doubt in its card'],
     KIND_STOPPED: ['too few members can approve a kind of records', 'run pq status at the members that are named'],

@@ -1,4 +1,4 @@
-/** The ledger as a plugin. Run `./pq testnet start --plugin examples/ledger/plugin.ts`, or give that flag to each member's `pq start`. */
+/** The ledger as a plugin. Run `./pq testnet start --plugin examples/ledger`, or give that flag to each member's `pq start`. */
 import { join } from 'node:path';
 import { type Plugin, Replica } from 'photon-quasar';
 import { Ledger } from './ledger.ts';

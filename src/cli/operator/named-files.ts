@@ -21,6 +21,8 @@ import { givenSettings } from './settings.ts';
 /** A backup is often kept where more people can read it. */
 const SECRETS: readonly unknown[] = ['passwordFile', 'apiTokenFile', 'apiKey', 'signerTls'];
 const MODELS: readonly unknown[] = ['models', 'shadowModels', 'review'];
+/** Matches code that names a file beside its own. */
+const USES_FILES = /['"]\.\.?\/|import\.meta\./;
 
 export interface NamedFiles {
   /** Relative to the home. */
@@ -54,6 +56,10 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     }
     const file = MODELS.includes(setting) ? modelFileOf(join(home, inside)) : join(home, inside);
     const files = statSync(file).isDirectory() ? filesIn(file).map((name) => join(file, name)) : [file];
+    if (setting === 'plugins' && files[0] === file && USES_FILES.test(readTextSync(file)))
+      doubts.add(
+        `The plugin ${inside} is copied without the files that it uses: name its folder in the setting plugins.`,
+      );
     if (MODELS.includes(setting)) {
       files.push(samplePathOf(file), ...(await companionsOf(file, operators)));
       cards.push(...[...likelyCardPathsOf(file), samplePathOf(file)].map((card) => withSlashes(relative(home, card))));

@@ -8,7 +8,7 @@ import { codeOfFiles, type PluginCode } from '../../agent/plugin-code.ts';
 import { pluginFiles, pluginPlaceOf } from '../../records/plugin-places.ts';
 import type { Plugin } from '../../validator/plugin.ts';
 
-const INDEX_FILES = ['index.ts', 'index.mts', 'index.js', 'index.mjs'];
+const INDEX_FILES = ['index.ts', 'index.mts', 'index.js', 'index.mjs', 'plugin.ts'];
 const LIBRARY = new URL(import.meta.url.endsWith('.ts') ? '../../index.ts' : '../../index.js', import.meta.url);
 const OWN_ENTRY = /^photon-quasar(?:\/(client|connect|qzmq|testing|verify|wasm))?$/;
 const LOCAL_IMPORT = /^(?:[./#]|file:)/;
@@ -56,7 +56,17 @@ const resolve: module.ResolveHookSync = (specifier, context, next) => {
   const own = OWN_ENTRY.exec(specifier);
   if (own) return { url: new URL((own[1] ?? 'index') + extname(LIBRARY.pathname), LIBRARY).href, shortCircuit: true };
   const parent = sources.get(context.parentURL ?? '');
-  const found = next(specifier, context);
+  let found: module.ResolveFnOutput;
+  try {
+    found = next(specifier, context);
+  } catch (error) {
+    // Node.js names no line for an import that it cannot find.
+    const line = String(parent?.bytes ?? '')
+      .split('\n')
+      .findIndex((text) => text.includes(specifier));
+    if (line >= 0) (error as Error).stack += `\n    at ${context.parentURL}:${line + 1}`;
+    throw error;
+  }
   if (parent !== undefined && found.url.startsWith('file:') && LOCAL_IMPORT.test(specifier)) {
     note(found.url);
     parent.imports.add(found.url);

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import type { Model } from '../../agent/model.ts';
+import type { Policy } from '../../agent/policy.ts';
 import { PLUGIN_DATA } from '../../disk/home-layout.ts';
 import type { Problem } from '../../node/problem.ts';
 import { type ReloadResult, reload } from '../../validator/policy/reload.ts';
@@ -12,6 +13,7 @@ import { attachedNode } from '../../validator/start-node.ts';
 import { Plugins } from './plugins.ts';
 
 const CHANGED = 'The plugins have changed, and their old code runs until you restart the validator.';
+const NOT_REREAD = "The plugins' models were not read again: restart the validator if their files have changed.";
 
 export class PluggedValidator {
   readonly #config: ValidatorConfig;
@@ -48,10 +50,13 @@ export class PluggedValidator {
   }
 
   async #open(): Promise<Validator> {
-    const { agent, home, genesis, settings, problems } = this.#config;
+    const { agent, home, genesis, settings, problems, log } = this.#config;
     const plugins = this.#plugins;
+    const builtIn = agent.policy.modules.length;
     await plugins.load(this.#paths, agent, resolve(home, PLUGIN_DATA));
     for (const model of agent.untrainedModels()) requireShared(model, genesis);
+    if (this.#paths?.length)
+      log({ level: 'info', code: 'PLUGINS', message: loadedText(this.#paths, agent.policy, builtIn) });
     this.#ownConfig = agent.config;
     const own = this.#models();
     const changed: Problem = { code: 'POLICY_CHANGED', level: 'warn', about: 'plugins', message: CHANGED };
@@ -87,8 +92,9 @@ export class PluggedValidator {
     const result = await reload(this.#config, read, validator, isForced, own);
     this.#ofSettings = this.#models().difference(own);
     this.look();
-    if (!result.isReplaced || !this.#hasChanged) return result;
-    return { ...result, code: 'MODEL_KEPT', message: `${CHANGED} ${result.message}` };
+    if (result.isReplaced && this.#hasChanged)
+      return { ...result, code: 'MODEL_KEPT', message: `${CHANGED} ${result.message}` };
+    return own.size === 0 ? result : { ...result, message: `${result.message} ${NOT_REREAD}` };
   }
 
   #models(): Set<Model> {
@@ -102,4 +108,15 @@ export class PluggedValidator {
     if (!this.#config.settings.plugins?.length) return settings;
     return { confidenceThreshold, ...settings, thresholds: { ...thresholds, ...settings.thresholds } };
   }
+}
+
+/** `builtIn`: the number of modules that the command itself has added before. */
+function loadedText(paths: readonly string[], { models, modules }: Policy, builtIn: number): string {
+  const parts = [
+    ...modules
+      .slice(builtIn)
+      .map(({ name, kinds }) => `the module ${name} for ${kinds?.join(' and ') ?? 'every kind'}`),
+    ...models.map(({ name, kind }) => `the model ${name} for ${kind}`),
+  ];
+  return `The code of ${paths.join(', ')} has added ${parts.join(', ') || 'no module and no model'}.`;
 }

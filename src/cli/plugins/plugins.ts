@@ -51,6 +51,8 @@ export class Plugins {
         const plugin = await importPlugin(entry);
         const service: PluginService = (await plugin({ agent, dataFolder })) ?? {};
         this.#loaded.push({ path, code: codeOf(entry), service });
+        if (Object.hasOwn(service, 'verdict'))
+          throw new Error('It exports a module. Export ({ agent }) => agent.addModule(name, module, kinds) instead.');
         if (replicas() > before && service.run === undefined)
           throw new Error('It has made a Replica that nothing runs: return the replica from its function.');
       };
@@ -78,7 +80,7 @@ export class Plugins {
         await service.run?.(node);
       } catch (error) {
         if (isStopping && isPqError(error, 'NODE_STOPPED')) return;
-        const message = `The plugin ${basename(path)} has stopped${causeOf(error)}`;
+        const message = `The plugin ${join(basename(dirname(path)), basename(path))} has stopped${causeOf(error)}`;
         this.problems.push({ code: 'PLUGIN_STOPPED', level: 'error', about: 'plugins', message });
         this.#log({ level: 'error', code: 'PLUGIN_STOPPED', message });
       }

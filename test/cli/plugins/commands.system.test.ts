@@ -53,6 +53,7 @@ test('a plugin votes under pq start, through failures, a reload, a backup and a 
   const members = await startMembers({ a: MODEL }, { configOf });
   const { pq, folder } = members;
   const node = members.running.get('a');
+  await node.says(/PLUGINS.*the module limit for order, the model .* for order/);
   const client = await members.client('a');
   expect(await client.propose(order({ amount: 1 }))).toMatchObject({ act: 'YES' });
   expect(await client.propose(order({ amount: 11 }))).toMatchObject({ decision: 'REJECTED' });
@@ -104,6 +105,12 @@ test('a plugin votes under pq start, through failures, a reload, a backup and a 
   const broken = await pq('start --home a');
   expect(broken.code).toBe(2);
   expect(broken.stdout + broken.stderr).toMatch(/PLUGIN_LOAD.*limit\.ts:1/s);
+
+  folderWith({ 'a/config.yaml': 'plugins: [home:own/index.ts]' }, folder);
+  expect((await pq('backup --home a --out partial')).stderr).toContain('name its folder');
+  folderWith({ 'a/config.yaml': 'models: [a.json]' }, folder);
+  members.start('a');
+  await members.running.get('a').says(/POLICY_DOUBTFUL.*fewer plugins/);
 });
 
 test.for(['README.md', 'docs/plugins.md'])(
@@ -160,7 +167,7 @@ export default ({ agent }) => {
 });
 
 test('four members keep one hash of the ledger through SIGKILL, a reload and new keys', async () => {
-  const configOf = (name) => `models: [${name}.json]\nplugins: [${join(ROOT, 'examples/ledger/plugin.ts')}]`;
+  const configOf = (name) => `models: [${name}.json]\nplugins: [${join(ROOT, 'examples/ledger')}]`;
   const members = await startMembers({ a: MODEL, b: MODEL, c: MODEL, d: MODEL }, { configOf });
   const { pq, folder, names } = members;
   const balancesAt = (name) => {

@@ -34,7 +34,8 @@ test.for([
     { 'a.ts': '\nexport default ({ agent }) => agent.addModule("a", 1);' },
     '(a.ts:2): MODULE_INVALID',
   ],
-  ['lacks a package', { 'a.ts': 'import "absent";' }, "'absent'"],
+  ['lacks a package', { 'a.ts': 'import "absent";' }, "(a.ts:1): Cannot find package 'absent'"],
+  ['exports its module', { 'a.ts': 'export default () => ({ verdict: "reject", weight: 1 });' }, 'exports a module'],
   ['exports no function', { 'a.ts': 'export const a = 1;' }, 'default export'],
   ['forgets to return its replica', { 'a.ts': REPLICA }, 'return the replica'],
 ])('a plugin that %s does not load, and its error says where', async ([, files, text]) => {
@@ -86,6 +87,18 @@ test('a plugin that is only tried gets a folder that is deleted afterwards', asy
   expect(existsSync(globalThis.tried)).toBe(true);
   await plugins.close();
   expect(existsSync(globalThis.tried)).toBe(false);
+});
+
+test("a plugin's module is a problem while it has failed ten times in a row", async () => {
+  const module = "({ data }) => ({ verdict: data.iban.trim() && 'approve', weight: 1 })";
+  const { agent } = await load({ 'a.js': `export default ({ agent }) => agent.addModule('iban', ${module});` });
+  for (let i = 0; i < 10; i++) {
+    expect(agent.stats().problems).toEqual([]);
+    await agent.validateProposal({ kind: 'order', data: {} });
+  }
+  expect(agent.stats().problems).toEqual([expect.stringContaining('"iban" failed (a.js:1)')]);
+  await agent.validateProposal({ kind: 'order', data: { iban: 'DE1' } });
+  expect(agent.stats().problems).toEqual([]);
 });
 
 test('startNode refuses the setting plugins', async () => {
