@@ -54,6 +54,7 @@ test(
     expect(image.config).toMatchObject({ User: '1000:1000', Entrypoint: ['pq'] });
     const shell = (script: string) => image.run({ command: ['sh', '-ec', script] });
     expect(await shell(`test -w .; test ! -w ${PACKAGE}; id -u`)).toBe('1000\n');
+    expect(await shell(`pq version; find ${PACKAGE}/build/cache -type f`)).toContain('build/cache/');
     const bytes = Number.parseInt(await shell(`du -s --block-size=1 ${PACKAGE}`), 10);
     console.log(`The application takes ${Math.round(bytes / 1e6)} MB of the image.`);
     expect(bytes).toBeLessThan(MAX_APPLICATION_BYTES);

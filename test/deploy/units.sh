@@ -34,9 +34,21 @@ pq init --home /var/lib/pq --name alice --address 127.0.0.1:5001 --password-file
 pq genesis create /var/lib/pq/validator.json --chain units --open-ms 20s --out /etc/pq/genesis.json
 cp "$PACKAGE"/examples/fraud.onnx* /var/lib/pq/
 printf 'api: 8080\nmodels: [home:fraud.onnx]\ntimeoutPhase: 9s\n' >> /var/lib/pq/config.yaml
+mkdir -p /var/lib/pq/own/node_modules
+cp -r "$PACKAGE"/node_modules/yaml /var/lib/pq/own/node_modules/
+cat > /var/lib/pq/own/index.ts << 'END'
+import { Agent, type PluginContext } from 'photon-quasar';
+import { parse } from 'yaml';
+export default ({ agent }: PluginContext) => {
+  if (agent instanceof Agent) agent.addModule('own', () => parse('{verdict: approve, weight: 1}'), ['lease']);
+};
+END
+echo 'plugins: [home:own]' >> /var/lib/pq/config.yaml
 chown -R pq:pq /var/lib/pq
 systemctl enable --now pq
 pay order after-the-start
+eventually is_approved lease by-the-plugin
+test -n "$(find /var/cache/pq -type f)"
 
 for unit in pq pq-signer; do
   pid=$(systemctl show -P MainPID $unit)
