@@ -65,7 +65,7 @@ describe('a block whose records lost their bodies', () => {
     expect(record).toBeGreaterThan(at);
     expect(changed(record + 19)).toBe('BLOCK_PAYLOAD_BYTES');
     expect(changed(record + 2)).toBe('PROPOSAL_STRIPPED');
-    expect(changed(record + 21)).toBe('PROPOSAL_STRIPPED');
+    expect(changed(record + 22)).toBe('PROPOSAL_STRIPPED');
   });
 });
 
