@@ -147,5 +147,6 @@ def test_other_servers_than_mlflow_get_only_the_integers_that_the_user_states(ro
         return json.loads(path.read_text()).get("integers")
 
     assert integers_after({}) is None
+    assert integers_after({"body": {"dataframe_records": "$records"}}) == {"amount": "int64", "age": "int64"}
     assert integers_after({"integers": {"age": "int8", "gone": "int8"}}) == {"age": "int8"}
     assert integers_after({"protocol": "mlflow"}) == {"amount": "int64", "age": "int64"}

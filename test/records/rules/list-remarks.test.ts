@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EntryList } from '../../../src/records/rules/entry-list.ts';
+import { EntryList, RESPELT } from '../../../src/records/rules/entry-list.ts';
 import { ListPacker } from '../../../src/records/rules/list-packer.ts';
 import { readListFile } from '../../../src/tables/list-file.ts';
 import { readLists } from '../../../src/validator/policy/rule-settings.ts';
@@ -68,4 +68,11 @@ test.for([null, '', 'None', ' #', true])('the remark %j is refused with an examp
 
 test('all files of a list need the same remark', () => {
   expect(() => readLists({ a: [{ file: 'a.csv', remark: '#' }, 'b.csv'] }, 'lists')).toThrow('the same remark');
+});
+
+test('a name that contains the sign of remarks still stops its records', async () => {
+  const list = await listOf('Harbour Store #12\n', { holds: 'names', remark: '#' });
+  expect(list.has('Harbour Store #12')).toBe(RESPELT);
+  expect(list.has('HARBOUR STORE #12')).toBe(RESPELT);
+  expect(list.has('Hill Store #12')).toBe(false);
 });

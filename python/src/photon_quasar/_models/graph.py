@@ -29,6 +29,7 @@ BATCH_ROWS = 4096
 MAX_BATCH_ELEMENTS = 2**24
 # An output with more columns holds no classes.
 MAX_CLASSES = 64
+BATCH_FIRST = "A sequence model must classify a whole list, and take the batch first (batch_first=True in PyTorch)."
 
 
 class Graph:
@@ -95,7 +96,8 @@ class Graph:
             outputs = self._run(columns, np.split(rows, rows[self.step :: self.step]))
             self._last = (columns, {name: each for name, each in outputs.items() if each.shape[1] <= MAX_CLASSES})
         if not self._last[1]:
-            raise PqError("MODEL_UNSUPPORTED", "The export gives no probabilities or logits: export a classifier.")
+            message = "The export gives no probabilities or logits: export a classifier."
+            raise PqError("MODEL_UNSUPPORTED", BATCH_FIRST if self.lists else message)
         return self._last[1]
 
     def _run(self, columns: list[Array], batches: list[Array]) -> dict[str, Array]:
@@ -110,6 +112,7 @@ class Graph:
         except Exception as error:
             # ONNX Runtime raises errors of many types.
             message = "The export must take these features, and give one result for each row"
+            message = f"{BATCH_FIRST} {message}" if self.lists else message
             raise PqError("MODEL_ARGUMENT", f"{message}: {str(error)[:500]}") from error
         declared = {each.name: each.shape[-1] if each.shape else 1 for each in self.session.get_outputs()}
         # A validator refuses a result for each step of a list.

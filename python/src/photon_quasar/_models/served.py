@@ -114,7 +114,8 @@ def _is_boolean(cells: "pd.Series[Any]") -> bool:
 def _integers(table: pd.DataFrame, card: dict[str, Any], earlier: Any) -> dict[str, Any]:
     """Only MLflow takes its types from a frame. For other servers, the user states them."""
     is_mlflow_path = urlsplit(card["url"]).path.rstrip("/").endswith("/invocations")
-    if card["protocol"] == "mlflow" if "protocol" in card else is_mlflow_path:
+    is_mlflow_body = isinstance(card.get("body"), dict) and any(name.startswith("dataframe_") for name in card["body"])
+    if card["protocol"] == "mlflow" if "protocol" in card else is_mlflow_path or is_mlflow_body:
         return {str(name): found for name, cells in table.items() if (found := _integer_type(cells))}
     return {name: each for name, each in earlier.items() if name in table} if isinstance(earlier, dict) else {}
 
