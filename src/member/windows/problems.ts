@@ -3,7 +3,6 @@
 import type { Coverage } from './coverage.ts';
 import type { KindWindows } from './kind-windows.ts';
 import { lackedImportsOf } from './lacked-imports.ts';
-import type { RecordGaps } from './record-gaps.ts';
 import type { Tracker } from './tracker.ts';
 import type { Progress } from './window-book.ts';
 import type { WindowParts } from './window-parts.ts';
@@ -14,8 +13,8 @@ export interface WindowView {
   readonly coverage: Coverage;
 }
 
-/** Says which windows are unknown, and until when. For the operator. */
-export function problemsOf(view: WindowView, gaps: RecordGaps): string[] {
+/** Says which windows are unknown, and until when. `details` follow, unless one cause makes all windows unknown. */
+export function problemsOf(view: WindowView, details: () => string[]): string[] {
   const { parts, tracker, coverage } = view;
   if (tracker.sets.size === 0) return [];
   if (tracker.life.failure !== undefined) return [tracker.life.failure];
@@ -31,8 +30,7 @@ export function problemsOf(view: WindowView, gaps: RecordGaps): string[] {
   const ofDisk = [tracker.life.flusher.problem, tracker.life.database?.upkeep.problem].flatMap(
     (problem) => problem ?? [],
   );
-  const ofRecords = tracker.sets.values().flatMap((set) => gaps.problemsOf(set));
-  return [...ofDisk, ...unfilled, ...ofRecords, ...lackedImportsIn(view)];
+  return [...ofDisk, ...unfilled, ...details()];
 }
 
 export function unfilledIn(view: WindowView, windows: KindWindows): string[] {
