@@ -5,11 +5,11 @@ import type { Model } from '../../agent/model.ts';
 import type { Policy } from '../../agent/policy.ts';
 import { PLUGIN_DATA } from '../../disk/home-layout.ts';
 import type { Problem } from '../../node/problem.ts';
+import { attachedNode } from '../../validator/attached-node.ts';
 import { type ReloadResult, reload } from '../../validator/policy/reload.ts';
 import type { Settings } from '../../validator/settings.ts';
 import { requireShared } from '../../validator/shared-models.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../validator/start.ts';
-import { attachedNode } from '../../validator/start-node.ts';
 import { Plugins } from './plugins.ts';
 
 const CHANGED = 'The plugins have changed, and their old code runs until you restart the validator.';
