@@ -52,6 +52,7 @@ const wrongSettings = (port: number, api: number) => [
   { maxProposalsPerSec: 0 },
   { models: ['home:loan.json', 'home:loan.json'] },
   { reject: ['threat'] },
+  { plugins: ['home:gone.ts'] },
   { shadowModels: Array(5).fill('home:loan.json') },
   { schemas: { loan: 'home:other.schema.json' } },
   { masks: { 'masked.loan': { open: ['amount'], secret: 'home:junk' } } },

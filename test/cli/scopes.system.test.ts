@@ -1,5 +1,6 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { connect } from '../../src/connect.ts';
@@ -54,21 +55,18 @@ test('clients keep their own records after new keys, also when these are made fr
 
   expect((await pq('clients add west --role read --scope member --home d')).stderr).toContain('cannot hide windows');
 
-  // Without a quorum, the rounds end. The last of these records expires without a block.
+  // Without a quorum, the later ones of these records enter no block.
   await Promise.all(['a', 'b'].map((name) => members.stop(name, 'SIGKILL')));
   const [north, accepted] = [await client('north'), []];
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const followed = north.lapsed({ follow: true, signal: stop.signal }).next();
-  const roundNow = async () => (await north.status()).round;
-  let round: number;
-  do {
-    round = await roundNow();
-    const expiryMs = Date.now() + 1500;
-    accepted.push(await north.submit({ kind: 'loan', data: { amount: 1 } }, { expiryMs }));
-    await expect.poll(async () => (await roundNow()) > round || Date.now() > expiryMs, SOON).toBe(true);
-  } while ((await roundNow()) > round);
+  for (let i = 0; i < 4; i++) {
+    accepted.push(await north.submit({ kind: 'loan', data: { amount: 1 } }, { expiryMs: Date.now() + 1500 }));
+    await delay(400);
+  }
   await members.stop('d', 'SIGKILL');
+  await delay(1500);
   for (const name of ['a', 'b', 'd']) members.start(name);
   expect(accepted).toContain((await followed).value.id);
   const lapsed = { id: accepted.at(-1), state: 'FINAL', act: 'NO', commit: 0 };
