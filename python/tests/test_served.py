@@ -150,3 +150,13 @@ def test_other_servers_than_mlflow_get_only_the_integers_that_the_user_states(ro
     assert integers_after({"body": {"dataframe_records": "$records"}}) == {"amount": "int64", "age": "int64"}
     assert integers_after({"integers": {"age": "int8", "gone": "int8"}}) == {"age": "int8"}
     assert integers_after({"protocol": "mlflow"}) == {"amount": "int64", "age": "int64"}
+
+
+@pytest.mark.parametrize("form", ["dataframe_records", "dataframe_split"])
+def test_the_first_save_knows_mlflow_by_the_given_body(form, tmp_path):
+    path = tmp_path / "risk.json"
+    records = pd.DataFrame({"cents": range(40)})
+    scores = records["cents"] / 40
+    url = "http://127.0.0.1:8000/risk"
+    save_served_model(path, url=url, kind="loan", body={form: "$records"}, records=records, scores=scores)
+    assert json.loads(path.read_text())["integers"] == {"cents": "int64"}

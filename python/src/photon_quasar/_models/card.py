@@ -16,7 +16,7 @@ from .arguments import probabilities, records_table, stated_entries, without_ten
 from .conversion import CLOSE, TOLERANCE, Conversion, convert, scores_agree
 from .features import Array, Field
 from .files import card_text, earlier_card, replace_files, sample_of, sample_rows
-from .graph import Graph
+from .graph import BATCH_FIRST, Graph
 from .lists import ListInput, list_columns, list_input
 from .retraining import without_stale_entries
 from .save import _fields, _table, _warnings
@@ -134,7 +134,8 @@ def _converted(
             plain = Graph(path, parts, is_plain=True)
             read(plain, CLOSE)
             return graph, read(graph, np.inf)
-        raise PqError(error.code, f"{error.message} {AS_VALIDATOR}") from None
+        message = f"{error.message} {AS_VALIDATOR}"
+        raise PqError(error.code, f"{BATCH_FIRST} {message}" if graph.lists else message) from None
 
 
 def _require_agreement(graph: Graph, found: Conversion, p: Array, rows: list[int]) -> None:

@@ -78,7 +78,7 @@ def save_served_model(
     # A sample has one spelling for both, so only a column without other gaps shows what an empty cell means.
     if emptied := [name for name, cells in table.items() if cells.notna().all() and (cells.astype(str) == "").any()]:
         card["absentAsEmpty"] = emptied
-    if integers := _integers(table, card, card.pop("integers", None)):
+    if integers := _integers(table, card, body or card.get("body"), card.pop("integers", None)):
         card["integers"] = integers
     if body is not None:
         card["body"] = body
@@ -111,10 +111,10 @@ def _is_boolean(cells: "pd.Series[Any]") -> bool:
     return pd.api.types.infer_dtype(cells.dropna().astype(object)) == "boolean"
 
 
-def _integers(table: pd.DataFrame, card: dict[str, Any], earlier: Any) -> dict[str, Any]:
+def _integers(table: pd.DataFrame, card: dict[str, Any], body: Any, earlier: Any) -> dict[str, Any]:
     """Only MLflow takes its types from a frame. For other servers, the user states them."""
     is_mlflow_path = urlsplit(card["url"]).path.rstrip("/").endswith("/invocations")
-    is_mlflow_body = isinstance(card.get("body"), dict) and any(name.startswith("dataframe_") for name in card["body"])
+    is_mlflow_body = isinstance(body, dict) and any(str(name).startswith("dataframe_") for name in body)
     if card["protocol"] == "mlflow" if "protocol" in card else is_mlflow_path or is_mlflow_body:
         return {str(name): found for name, cells in table.items() if (found := _integer_type(cells))}
     return {name: each for name, each in earlier.items() if name in table} if isinstance(earlier, dict) else {}
