@@ -1,9 +1,13 @@
+/** The limit is read once, because the report that has it takes milliseconds. */
+let limit: number | undefined;
+
 /**
  * How many connections a listener may hold in this process: `max`, or this share of the files that the system lets it open (`ulimit -n`) if
  * that is less. The shares of all listeners leave a quarter for the store, for dials and for models.
  */
 export function connectionsAllowed(max: number, share: number): number {
-  return Math.min(max, Math.floor(openFilesLimit() * share));
+  limit ??= openFilesLimit();
+  return Math.min(max, Math.floor(limit * share));
 }
 
 /** Infinity where the system has no such limit. */

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ChildProcesses } from '../../src/cli/devnet/child-processes.ts';
 import { NODE_ENVIRONMENT, NODE_FLAGS } from '../../src/cli/devnet/launch.ts';
+import { HEAP_GROWTH_FLAG } from '../../src/cli/heap.ts';
 import type { SignerName } from '../../src/validator/signer.ts';
 import type { Load, LoadOrder } from './client.ts';
 import { anonymousMbOf, FLAGS_GIVEN } from './processes.ts';
@@ -100,7 +101,7 @@ export class BenchNetwork {
       stdio: ['ignore', log, 'inherit', 'ipc'],
       // JSON would turn the figures of a load without decisions, which are NaN, into null.
       serialization: 'advanced',
-      execArgv: [...NODE_FLAGS, ...FLAGS_GIVEN],
+      execArgv: [...NODE_FLAGS, HEAP_GROWTH_FLAG, ...FLAGS_GIVEN],
       env: { ...NODE_ENVIRONMENT, ...process.env, NODE_COMPILE_CACHE: CODE_CACHE },
     });
     closeSync(log);

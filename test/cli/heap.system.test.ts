@@ -1,5 +1,6 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { NODE_FLAGS } from '../../src/cli/devnet/launch.ts';
 
 const run = (input) => spawnSync(process.execPath, ['--input-type=module'], { input, encoding: 'utf8' });
 
@@ -11,4 +12,9 @@ test('V8 knows all flags that a validator sets for its heap', () => {
     stdout: '',
     stderr: '',
   });
+});
+
+test('the flags of a test network leave cached code valid', () => {
+  const tagWith = (flags) => execFileSync(process.execPath, [...flags, '-p', 'v8.cachedDataVersionTag()']);
+  expect(tagWith(NODE_FLAGS)).toEqual(tagWith([]));
 });
