@@ -14,6 +14,7 @@ const MOST = {
   address: '[2001:db8::1]:443',
   listenHost: '[::]',
   clientsSecret: 'clients',
+  imagePullPolicy: 'Never',
   imagePullSecrets: [{ name: 'registry' }],
   tls: { secret: 'tls', clientCertificates: true },
   settings: { retain: 'all', thresholds: { loan: { approveBelow: 0.1, rejectAbove: 0.4 } } },
@@ -68,6 +69,8 @@ test('Kubernetes accepts the chart at the level restricted, and uninstalling kee
   await expect.poll(() => cluster.list('pods'), { ...POLL, interval: 1000 }).toHaveLength(1);
   const [{ metadata, spec }] = await cluster.list('pods');
   expect(metadata.labels).toMatchObject(MOST.podLabels);
+  for (const container of [...spec.initContainers, ...spec.containers]) expect(container.imagePullPolicy).toBe('Never');
+  expect(await render(context, LEAST)).not.toContain('imagePullPolicy');
   expect(spec.containers).toMatchObject([{ env: MOST.env, volumeMounts: expect.arrayContaining(MOST.volumeMounts) }]);
   expect(Object.keys(spec.securityContext)).toEqual(['fsGroupChangePolicy', 'runAsNonRoot', 'seccompProfile']);
   const [policy] = await cluster.list('networkpolicies');

@@ -86,6 +86,9 @@ signerTls: /secrets/signer-tls
 
 {{/* The fields that all containers have. */}}
 {{- define "pq.container" -}}
+{{- with .Values.imagePullPolicy -}}
+imagePullPolicy: {{ . }}
+{{ end -}}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
