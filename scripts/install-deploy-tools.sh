@@ -144,6 +144,12 @@ install_kubernetes() {
   conda_forge kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose
 }
 
+# Only scripts/emulated-cluster.sh needs these, so they are installed only when they are named.
+install_emulator() {
+  debian debootstrap e2fsprogs gcc libc6-dev openssh-client openssl qemu-system-x86 socat
+  conda_forge coredns kubernetes-node
+}
+
 install_prometheus() {
   debian_programs prometheus usr/bin/prometheus usr/bin/promtool
 }
