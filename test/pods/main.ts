@@ -1,18 +1,31 @@
 /** `npm run test:pods` follows docs/deploy.md on a real cluster. */
 import assert from 'node:assert/strict';
-import { Command, Option } from 'commander';
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { Namespace } from './namespace.ts';
 import { oneValidator } from './one-validator.ts';
 import { trialNetwork } from './trial-network.ts';
 
 const SCENARIOS = { validator: oneValidator, trial: trialNetwork };
 
+/** npm runs scripts in the clone's root. An empty name is refused too, because kubectl would take the user's usual cluster. */
+function existingFile(name) {
+  const path = resolve(process.env.INIT_CWD ?? '.', name);
+  if (statSync(path, { throwIfNoEntry: false })?.isFile()) return path;
+  throw new InvalidArgumentError(`There is no file ${path}.`);
+}
+
 const options = new Command('npm run test:pods --')
   .description('Runs the chart in new namespaces, and deletes them afterwards. It needs kubectl and helm.')
-  .requiredOption('--kubeconfig <file>', 'the cluster; the current context of this file counts')
+  .requiredOption('--kubeconfig <file>', 'the cluster; the current context of this file counts', existingFile)
   .requiredOption('--image <name>', 'an image of this clone, which the nodes have or can pull')
-  .option('--values <file>', 'further values of the chart, such as storage.className')
-  .option('--objects <file>', 'objects to create in each namespace first, such as the Secret of a registry')
+  .option('--values <file>', 'further values of the chart, such as storage.className', existingFile)
+  .option(
+    '--objects <file>',
+    'objects to create in each namespace first, such as the Secret of a registry',
+    existingFile,
+  )
   .addOption(new Option('--only <scenario>', 'run one scenario').choices(Object.keys(SCENARIOS)))
   .showHelpAfterError()
   .parse()
@@ -29,7 +42,8 @@ async function run(scenario) {
     await scenario(namespace);
     assert.deepEqual(await namespace.restarted(), [], 'Containers have restarted.');
   } catch (error) {
-    if (!interruption.signal.aborted) await namespace.describe();
+    interruption.signal.throwIfAborted();
+    await namespace.describe();
     throw error;
   }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { accessSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -31,8 +31,6 @@ export class Namespace {
   #programs = {};
 
   static async create(options, interruption) {
-    // With an empty name, kubectl would take the user's usual cluster.
-    accessSync(options.kubeconfig);
     const namespace = new Namespace();
     namespace.#options = options;
     for (const name of ['kubectl', 'helm'])
