@@ -14,6 +14,7 @@ import { installed } from '../deploy/programs.ts';
 /** The limit of each command and each wait. It leaves time to pull an image, or to emulate a node. */
 const WAIT_MS = 900_000;
 const POLL_MS = 5000;
+const SILENCE_MS = 120_000;
 /** The kubelet gives these reasons for a container that waiting will not start. */
 const HOPELESS = ['ErrImageNeverPull', 'ImagePullBackOff', 'InvalidImageName', 'CrashLoopBackOff'];
 /** Helm's variables would override the named kubeconfig. */
@@ -77,11 +78,16 @@ export class Namespace {
   /** Repeats `attempt` until it does not throw. */
   async until(attempt) {
     const deadlineMs = performance.now() + WAIT_MS;
+    let spokeMs = performance.now();
     for (;;) {
       try {
         return await attempt();
       } catch (error) {
         if (performance.now() > deadlineMs) throw error;
+        if (performance.now() > spokeMs + SILENCE_MS) {
+          say(`Still waiting: ${error.message.trim()}\n${await this.kubectl('get pods,pvc')}`);
+          spokeMs = performance.now();
+        }
       }
       for (const { name, state } of await this.#containers())
         assert(!HOPELESS.includes(state.waiting?.reason), `${name} cannot start: ${state.waiting?.message}`);

@@ -36,6 +36,7 @@ export async function oneValidator(namespace) {
     await decide(first, order('against-the-plugin', { isStolen: true }), 'REJECTED'),
   ];
   say('The validator is ready. Its model and its plugin decide.');
+  console.log(await namespace.until(() => namespace.kubectl('exec alice-0 -- pq status --home /homes/validator')));
 
   const goesOn = async (event, token) => {
     const node = await clientWith(token);
