@@ -24,7 +24,6 @@ const OPTIONS = {
   maxMessageSize: FRAME_BYTES_MAX.client,
   handshakeInterval: 3_000,
   tcpKeepalive: 1,
-  ipv6: true,
   reconnectInterval: 50,
   reconnectMaxInterval: 2_000,
   // No heartbeatInterval: libzmq aborts under back-pressure (issues 3937 and 4767). Keepalives are records.
@@ -32,8 +31,8 @@ const OPTIONS = {
 } as const;
 
 class ClientSocket extends Client {
-  constructor() {
-    super(OPTIONS);
+  constructor(ipv6: boolean) {
+    super({ ...OPTIONS, ipv6 });
     this.setStringOption(ZMQ_HICCUP_MSG, HICCUP);
   }
 }
@@ -49,11 +48,11 @@ export class LibzmqSocket {
   #isUp = false;
 
   /** Throws `QZMQ_BAD_ADDRESS`, `QZMQ_NO_DRAFT`. */
-  constructor(endpoint: Endpoint, handlers: DialedSocketHandlers) {
+  constructor(endpoint: Endpoint, handlers: DialedSocketHandlers, { ipv6 } = { ipv6: true }) {
     if (capability.draft !== true) {
       throw new PqError('QZMQ_NO_DRAFT', 'this build of zeromq lacks CLIENT sockets; reinstall the pinned version');
     }
-    const { socket, signal } = WakeSignal.opening(() => new ClientSocket());
+    const { socket, signal } = WakeSignal.opening(() => new ClientSocket(ipv6));
     this.#socket = socket;
     this.#signal = signal;
     this.#handlers = handlers;
@@ -68,9 +67,6 @@ export class LibzmqSocket {
     // A failure of the reader is an error of this program and must be seen, so it is not caught.
     void this.#read();
   }
-
-  /** Does nothing: only clients dial with this socket, and the longest frame that they read is always the same. */
-  setStanding(): void {}
 
   get isFull(): boolean {
     return this.#isUp && !this.#socket.closed && !this.#socket.writable;

@@ -8,7 +8,7 @@ import { CONNECTIONS_MAX, CONNECTIONS_SHARE, type Standing } from '../constants.
 import { type Endpoint, requireEndpoint } from '../endpoint.ts';
 import { Listener } from '../listener.ts';
 import { DialedSocket } from './dialed-socket.ts';
-import { LibzmqSocket } from './libzmq-socket.ts';
+import { DualStackSocket } from './dual-stack-socket.ts';
 
 /** Names a connection of one wire; never reused while the wire lives. */
 export type ConnectionId = number;
@@ -64,7 +64,7 @@ export class Wire {
   readonly connectionsMax: number;
   readonly #listener: Listener | undefined;
   readonly #clientListener: Listener | undefined;
-  readonly #dialed = new Map<ConnectionId, DialedSocket | LibzmqSocket>();
+  readonly #dialed = new Map<ConnectionId, DialedSocket | DualStackSocket>();
   #nextDialed = DIALED_FROM;
   #handlers: WireHandlers | undefined;
 
@@ -97,7 +97,7 @@ export class Wire {
     const handlers = this.#handlers;
     if (handlers === undefined) throw new PqError('QZMQ_NOT_STARTED', 'start the wire before dialing');
     const connection = this.#nextDialed++;
-    const Socket = this.#listener === undefined ? LibzmqSocket : DialedSocket;
+    const Socket = this.#listener === undefined ? DualStackSocket : DialedSocket;
     const socket = new Socket(endpoint, {
       onUp: () => handlers.onConnected(connection),
       onFrame: (frame) => handlers.onFrame(connection, frame),
