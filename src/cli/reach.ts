@@ -182,6 +182,7 @@ function notKnown({ endpoint, epochs }: NodeChoice): UsageError {
   const which = epochs === undefined ? 'the genesis document' : `the genesis document and ${epochs}`;
   const message =
     `The node at ${endpoint} is none of the validators in ${which}. If it joined later or has new keys, ` +
-    'let a member write a new chain of epochs (pq committee chain --home HOME --out epochs.bin), and give --epochs epochs.bin.';
+    'let a member write a new chain of epochs (pq committee chain --home HOME --out epochs.bin), and give --epochs epochs.bin. ' +
+    'If either machine is very busy, the handshake may only have been too slow: try again.';
   return new UsageError('NODE_NOT_KNOWN', message, { endpoint });
 }
