@@ -13,7 +13,7 @@ const SCENARIOS = { validator: oneValidator, trial: trialNetwork };
 function existingFile(name) {
   const path = resolve(process.env.INIT_CWD ?? '.', name);
   if (statSync(path, { throwIfNoEntry: false })?.isFile()) return path;
-  throw new InvalidArgumentError(`There is no file ${path}.`);
+  throw new InvalidArgumentError(`${path} is not a file.`);
 }
 
 const options = new Command('npm run test:pods --')
