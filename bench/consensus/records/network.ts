@@ -112,6 +112,15 @@ export class RecordsNetwork {
     await once(child, 'exit');
   }
 
+  /** Stops a validator, and starts it again with the same options and this `pq.js`. Resolves when it is ready. */
+  async restart(validator: number, pq: string): Promise<void> {
+    const child = this.#children[validator]!;
+    await this.#processes.stop('SIGTERM', [child]);
+    const at = child.spawnargs.indexOf('start') - 1;
+    await this.#launch(validator, child.spawnargs.with(at, pq).slice(1));
+    await this.#untilReady();
+  }
+
   anonymousMb(): number {
     return anonymousMbOf(this.#children);
   }
@@ -145,7 +154,6 @@ export class RecordsNetwork {
     );
     for (const home of homes) await options.prepare?.(join(cwd, home), join(cwd, 'windows.json'));
     const beganMs = performance.now();
-    const log = openSync(join(cwd, 'log'), 'a');
     for (const [i, home] of homes.entries()) {
       const args = [
         'start',
@@ -161,28 +169,29 @@ export class RecordsNetwork {
         `${this.ports[i]}`,
         ...(options.settingsOf?.(i) ?? []),
       ];
-      const child = spawn(
-        process.execPath,
-        [...FLAGS_GIVEN, ...nodeFlags, options.pqOf?.(i) ?? pq, ...args, ...settings],
-        {
-          cwd,
-          env: ENVIRONMENT,
-          stdio: ['ignore', log, log],
-        },
-      );
-      this.#children.push(this.#processes.add(child));
-      await once(child, 'spawn');
+      await this.#launch(i, [...FLAGS_GIVEN, ...nodeFlags, options.pqOf?.(i) ?? pq, ...args, ...settings]);
     }
+    await this.#untilReady();
+    this.startMs = performance.now() - beganMs;
+  }
+
+  async #launch(validator: number, args: readonly string[]): Promise<void> {
+    const log = openSync(join(this.#folder, 'log'), 'a');
+    const child = spawn(process.execPath, args, { cwd: this.#folder, env: ENVIRONMENT, stdio: ['ignore', log, log] });
     closeSync(log);
+    this.#children[validator] = this.#processes.add(child);
+    await once(child, 'spawn');
+  }
+
+  async #untilReady(): Promise<void> {
     const untilMs = performance.now() + START_MS;
     for (const port of this.ports) {
       while (!(await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => undefined))?.ok) {
         if (performance.now() > untilMs || this.#children.some(({ exitCode }) => exitCode !== null)) {
-          throw new Error(`The validators did not start:\n${readFileSync(join(cwd, 'log'), 'utf8')}`);
+          throw new Error(`The validators did not start:\n${readFileSync(join(this.#folder, 'log'), 'utf8')}`);
         }
         await delay(200);
       }
     }
-    this.startMs = performance.now() - beganMs;
   }
 }
