@@ -48,7 +48,7 @@ export class LibzmqSocket {
   #isUp = false;
 
   /** Throws `QZMQ_BAD_ADDRESS`, `QZMQ_NO_DRAFT`. */
-  constructor(endpoint: Endpoint, handlers: DialedSocketHandlers, { ipv6 } = { ipv6: true }) {
+  constructor(endpoint: Endpoint, handlers: DialedSocketHandlers, { ipv6 }: { readonly ipv6: boolean }) {
     if (capability.draft !== true) {
       throw new PqError('QZMQ_NO_DRAFT', 'this build of zeromq lacks CLIENT sockets; reinstall the pinned version');
     }
