@@ -20,6 +20,7 @@ import {
   startNode,
   validatorEntry,
 } from '../src/index.ts';
+import { spreadOf } from './spread.ts';
 
 const MEMBERS = 4;
 const ROUNDS = 5;
@@ -89,7 +90,8 @@ async function measure(): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'pq-ledger-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const members = await startMembers(folder);
-  const lone: Times[] = [];
+  const yesMs: number[] = [];
+  const certifiedMs: number[] = [];
   const rates: number[] = [];
   for (let round = 0; round <= ROUNDS; round++) {
     const times = await ask<Times[]>(members[round % MEMBERS]!, LONE);
@@ -97,16 +99,14 @@ async function measure(): Promise<void> {
     const { length } = (await Promise.all(members.map((member) => ask<Times[]>(member, FULL)))).flat();
     if (round === 0) continue;
     rates.push(Math.round((1000 * length) / (performance.now() - startMs)));
-    lone.push(...times);
+    yesMs.push(median(times.map((each) => each.yesMs)));
+    certifiedMs.push(median(times.map((each) => each.certifiedMs)));
   }
   for (const member of members) member.disconnect();
-  const yesMs = median(lone.map((times) => times.yesMs));
-  const certifiedMs = median(lone.map((times) => times.certifiedMs));
-  console.log(`Transfers a second: ${median(rates)} (rounds: ${rates.join(', ')})`);
-  console.log(`A lone transfer until YES: ${yesMs.toFixed(0)} ms`);
-  console.log(
-    `Until its state is certified: ${certifiedMs.toFixed(0)} ms, ${(certifiedMs / yesMs).toFixed(1)} times as long`,
-  );
+  const ratio = median(certifiedMs) / median(yesMs);
+  console.log(`Transfers a second: ${spreadOf(rates)}`);
+  console.log(`A lone transfer until YES: ${spreadOf(yesMs)} ms`);
+  console.log(`Until its state is certified: ${spreadOf(certifiedMs)} ms, ${ratio.toFixed(1)} times as long`);
   console.log(headline(report([])));
 }
 

@@ -24,6 +24,7 @@ import {
   verifiedCalls,
   type Way,
 } from './programs/ways.ts';
+import { spreadOf } from './spread.ts';
 import { PQ } from './windows/cards.ts';
 
 const ROUNDS = 5;
@@ -107,7 +108,7 @@ function cellsOf(name: string): string[] {
     percentiles(rounds.map((round) => of(round[name]!, round[BARE]!))).p50;
   return [
     name,
-    median((own) => own.perSecond).toFixed(0),
+    spreadOf(rounds.map((round) => round[name]!.perSecond)),
     median((own, bare) => own.perSecond / bare.perSecond).toFixed(2),
     median((own) => own.medianMs).toFixed(1),
     median((own) => own.validatorUs).toFixed(0),

@@ -15,6 +15,7 @@ import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import type { Receipt } from './qzmq/receiver.ts';
 import { type Contact, cpuUs, END_BYTES, NAMES, type Send, TRANSPORTS } from './qzmq/transports.ts';
+import { spreadOf } from './spread.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -47,6 +48,8 @@ for (const [name, [bytes, count]] of Object.entries(SIZES)) {
   for (let turn = 0; turn <= TURNS; turn++) {
     for (const [i, send] of senders.entries()) turns[i]!.push(await measure(send, message, SHARE * count));
   }
+  for (const [i, transport] of NAMES.entries())
+    console.error(`${name}, ${transport}: ${spreadOf(turns[i]!.slice(1).map((turn) => turn.perSecond))} a second`);
   const medians = (figure: keyof Turn): Record<string, number> =>
     Object.fromEntries(NAMES.map((each, i) => [each, percentiles(turns[i]!.slice(1).map((turn) => turn[figure])).p50]));
   rows.push(

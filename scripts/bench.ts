@@ -10,10 +10,10 @@ interface Benchmark {
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   blocks: { measures: 'the CPU time and memory of large records, and small ones beside them' },
   consensus: { measures: 'the rate, latency and CPU time of whole networks' },
-  distance: { measures: 'the latency of validators that are far apart, also with one down' },
   finality: { measures: 'where the time of a lone proposal goes' },
   history: { measures: 'lookups and restarts with a large archive' },
   ledger: { measures: 'the rate and latency of an application with certified states' },
+  network: { measures: 'latency and costs at fixed rates, also over a distance and with one down' },
   pace: { measures: 'this build against another one' },
   programs: { measures: 'the rates at which programs get decisions' },
   quality: { measures: 'shared models and forests on labelled tables' },

@@ -4,6 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { percentiles } from '../../src/cli/statistics.ts';
+import { spreadOf } from '../spread.ts';
 import { fill, PER_SEGMENT } from './filled.ts';
 import { makeOldHome } from './old-home.ts';
 import type { ReadingFigures } from './reading.ts';
@@ -35,10 +36,11 @@ export async function archiveRows(folder: string, isQuick: boolean): Promise<Row
   // The two homes take turns, so that a change of the machine's speed affects both.
   const runs = Array.from({ length: RUNS }, () => homes.map((home, i) => reading(home, counts[i]!, isQuick)));
   const compared = (what: string, unit: string, pick: (figures: ReadingFigures) => number): Row => {
-    const [few = 0, many = 0] = homes.map((_, i) => percentiles(runs.map((run) => pick(run[i]!))).p50);
+    const values = homes.map((_, i) => runs.map((run) => pick(run[i]!)));
+    const [few = 0, many = 0] = values.map((each) => percentiles(each).p50);
     return {
       what: `${what}, with ${counts.map((count) => count.toLocaleString('en')).join(' and ')} decisions`,
-      measured: `${few.toFixed(0)} and ${many.toFixed(0)} ${unit}`,
+      measured: `${values.map((each) => spreadOf(each)).join(' and ')} ${unit}`,
       goal: 'at most twice',
       isMet: many <= 2 * few,
     };
