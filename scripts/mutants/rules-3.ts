@@ -41,17 +41,17 @@ export const RULES_3_MUTANTS: readonly Mutant[] = [
     tests: ['consensus/photon/late-authors'],
   },
   {
-    name: 'whole rounds: a late author gets every free wait',
+    name: 'whole rounds: a block that passes over a late author has a free wait',
     file: 'consensus/photon/pacemaker.ts',
-    from: 'return !this.#late.isPassedOver(author, round - 1);',
-    to: 'return true;',
+    from: '(author) => this.#late.isPassedOver(author, round - 1)',
+    to: '() => false',
     tests: ['consensus/photon/late-authors'],
   },
   {
     name: 'whole rounds: a late author gets no wait for its try',
     file: 'consensus/photon/pacemaker.ts',
-    from: 'return !this.#late.isPassedOver(author, round - 1);',
-    to: 'return !this.#late.has(author);',
+    from: '(author) => this.#late.isPassedOver(author, round - 1)',
+    to: '() => true',
     tests: ['consensus/photon/late-authors'],
   },
   {

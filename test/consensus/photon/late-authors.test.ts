@@ -43,9 +43,9 @@ class Bench {
   }
 
   /** Adds a round without one author. Returns a function that adds its block. */
-  addWithout(absent: number): () => void {
-    this.add({ authors: ALL.filter((author) => author !== absent) });
-    return () => this.#addBlock(absent, -1);
+  addWithout(absent: number, missed = -1): () => void {
+    this.add({ missed, authors: ALL.filter((author) => author !== absent) });
+    return () => this.#addBlock(absent, missed);
   }
 
   #addBlock(author: number, missed: number): void {
@@ -158,6 +158,25 @@ test('a wait for a block that the quorum without late authors needs costs less p
   };
   expect(secondWaitMs(new Bench().addUpTo(6))).toBe(19);
   expect(secondWaitMs(withLateAuthor())).toBe(91);
+});
+
+test('beside a late author, a liar stretches rounds no more than its budget allows', () => {
+  const QUORUM_MS = 10;
+  const bench = new Bench(undefined, 3).addUpTo(6, { missed: 3 });
+  const waits = [];
+  for (let nowMs = 0; bench.round < 90; nowMs += QUORUM_MS) {
+    // The late author misses each of its tries.
+    const arrive = bench.addWithout(2, bench.round % LATE_TRY_ROUNDS === 0 ? 3 : -1);
+    const sinceMs = nowMs;
+    while (nowMs - sinceMs < TIMEOUT_MS - 1 && bench.waitMs(nowMs) > 0) nowMs++;
+    waits.push(nowMs - sinceMs);
+    arrive();
+    bench.waitMs(nowMs);
+    bench.pacemaker.created(nowMs);
+  }
+  expect(bench.pacemaker.lateAuthors).toEqual([3]);
+  // Once the saved budget is spent, the liar gets half of the time.
+  expect(new Set(waits.slice(-20))).toEqual(new Set([QUORUM_MS]));
 });
 
 test('after eight rounds without a commit, late authors are awaited and linked', () => {
