@@ -1,12 +1,14 @@
 /**
- * Measures validators with trees, windows, rules and reviews: `npm run bench -- network [--round-trip MS] [--rate N] [--validators N]
- * [--signer NAME] [--filter TEXT] [--json FILE] [--quick]`. Each figure is the median of three runs, and each run has a network of its own.
+ * Measures validators with trees, windows, rules and reviews: `npm run bench -- network`.
+ * Each figure is the median of three runs, and each run has a network of its own.
  */
 import { writeFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
+import { Command, Option } from 'commander';
 import { headline, report } from '../src/bench/report.ts';
 import { loadText } from '../src/cli/machine-load.ts';
+import { integer } from '../src/cli/options.ts';
 import { table } from '../src/cli/ui/table.ts';
+import { SIGNERS } from '../src/validator/signer.ts';
 import { RecordsClient, type RecordsLoad } from './consensus/records/load.ts';
 import { type NetworkOptions, RecordsNetwork } from './consensus/records/network.ts';
 import { THIS_BUILD, wholePolicy } from './pace/setup.ts';
@@ -14,19 +16,28 @@ import { spreadOf } from './spread.ts';
 
 const LIGHT_RATE = 10;
 
-const { values: options } = parseArgs({
-  options: {
-    'round-trip': { type: 'string' },
-    rate: { type: 'string', default: '800' },
-    validators: { type: 'string', default: '4' },
-    signer: { type: 'string' },
-    filter: { type: 'string', default: '' },
-    json: { type: 'string' },
-    quick: { type: 'boolean', default: false },
-  },
-});
-const rate = Number(options.rate);
-const validators = Number(options.validators);
+interface Options {
+  readonly roundTrip?: number;
+  readonly rate: number;
+  readonly validators: number;
+  readonly signer?: string;
+  readonly filter: string;
+  readonly json?: string;
+  readonly quick?: boolean;
+}
+
+const command = new Command('npm run bench -- network')
+  .option('--round-trip <ms>', 'milliseconds that a proxy adds between validators', integer('round-trip', 0, 2000))
+  .option('--rate <n>', 'records a second under load', integer('rate', 1, 100_000), 800)
+  .option('--validators <n>', 'size of the committee', integer('validators', 4, 31), 4)
+  .addOption(new Option('--signer <name>', 'as for pq start').choices(SIGNERS))
+  .option('--filter <text>', 'only loads that have this in their name', '')
+  .option('--json <file>', 'write every run to this file')
+  .option('--quick', 'one short run, whose figures say little')
+  .showHelpAfterError();
+await command.parseAsync().catch((error: Error) => command.error(error.message));
+const options = command.opts<Options>();
+const { rate, validators, roundTrip } = options;
 /** Windows are flushed at least every five seconds, so a load meets several flushes. */
 const seconds = options.quick ? 2 : 15;
 const allCases = [
@@ -36,7 +47,7 @@ const allCases = [
   { name: 'loaded, one down', perSecond: rate, running: validators - 1 },
 ];
 const cases = allCases.filter(({ name }) => name.includes(options.filter));
-if (cases.length === 0) throw new Error(`The filter fits none of: ${allCases.map(({ name }) => name).join('; ')}.`);
+if (cases.length === 0) command.error(`The filter fits none of: ${allCases.map(({ name }) => name).join('; ')}.`);
 
 interface Figure {
   readonly name: string;
@@ -44,7 +55,6 @@ interface Figure {
   of(load: RecordsLoad, running: number): number;
 }
 
-/** Each of the two CPU times is all of one validator's time, divided by the records or by the rounds. */
 const FIGURES: readonly Figure[] = [
   { name: 'decided a second', of: (load) => load.finalizedPerSecond },
   { name: 'median ms', of: (load) => load.latencyMs.p50 },
@@ -65,7 +75,7 @@ function setup(): NetworkOptions {
   return {
     ...policy,
     settings: options.signer === undefined ? settings : [...settings, '--signer', options.signer],
-    ...(options['round-trip'] !== undefined && { roundTripMs: Number(options['round-trip']) }),
+    ...(roundTrip !== undefined && { roundTripMs: roundTrip }),
   };
 }
 
@@ -96,6 +106,9 @@ const lines = FIGURES.map(({ name, digits, of }) => {
   return [name, ...values.map((each) => spreadOf(each, digits))];
 });
 const result = { ...report([]), options, rows };
-console.log(table(['', ...cases.map(({ name }) => name)], lines).join('\n'));
+const offered = ['offered a second', ...cases.map(({ perSecond }) => String(perSecond))];
+console.log(`${validators} validators, with ${roundTrip ?? 0} ms added to each round trip`);
+console.log(table(['', ...cases.map(({ name }) => name)], [offered, ...lines]).join('\n'));
+console.log("Both CPU rows divide all of one validator's time. At light load, nearly all of it goes to rounds.");
 console.log(headline(result));
 if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);

@@ -4,5 +4,5 @@ import { percentiles } from '../src/cli/statistics.ts';
 export function spreadOf(values: readonly number[], digits = 0): string {
   const figures = [percentiles(values).p50, Math.min(...values), Math.max(...values)];
   const [median, least, most] = figures.map((figure) => figure.toFixed(digits));
-  return `${median} (${least} to ${most})`;
+  return values.length === 1 ? median! : `${median} (${least} to ${most})`;
 }
