@@ -7,7 +7,7 @@ const PROMPT_REPORTS = 3;
 const REPEAT_MS = 60_000;
 
 const OVERLOADED =
-  'The models, modules and rules could not judge all records of a block in time, so this validator casts no vote on it. Send fewer records at once, or make these faster.';
+  'The models, modules and rules could not judge all records of a block in time, so this validator casts no vote on it. If this goes on after it has caught up, send fewer records at once, or make these faster.';
 
 /** Counts an agent's opinions, and tells the operator what goes wrong in them. `AgentStats` explains the figures. */
 export class Health {

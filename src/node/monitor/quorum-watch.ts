@@ -55,7 +55,7 @@ export class QuorumWatch {
       return this.#log({ level, code: 'QUORUM', message: `There is a quorum${again}: ${counts}.` });
     }
     this.#wasLost = true;
-    const message = `The quorum is lost: ${counts}. Nothing is decided until more validators are back: pq status names them.`;
+    const message = `The quorum is lost: ${counts}. This validator decides nothing until it reaches more of the others: pq status names them.`;
     this.#log({ level: 'warn', code: 'QUORUM_LOST', message });
   }
 
