@@ -117,17 +117,36 @@ test.for(['README.md', 'docs/plugins.md'])(
   'the plugin of %s judges in a rehearsal and in a test network',
   async (page) => {
     const [, plugin] = /```ts\n(.*?)```/s.exec(readFileSync(join(ROOT, page), 'utf8'));
-    const folder = folderWith({ 'fraud.ts': plugin, 'orders.csv': 'amount,shop\n50,a\n50000,b\n,c\n' });
+    const folder = folderWith({
+      'fraud.ts': plugin,
+      'model.json': JSON.stringify({ kind: 'order', input: ['risk'], weights: [1], bias: 0 }),
+      'orders.csv': 'amount,risk\n50,-9\n50000,-9\n,-9\n50,-0.2\n50,3\n',
+    });
     const pq = (words) => runPq(folder, words);
-    const expected = [{ decision: 'APPROVED' }, { decision: 'REJECTED' }, { decision: 'REJECTED' }];
-    expect(await pq('rehearse orders.csv --kind order --plugin fraud.ts --out tried.csv')).toMatchObject({ code: 0 });
+    // The model doubts the fourth order and rejects the fifth. The plugin must not help either of them.
+    const expected = ['APPROVED', 'REJECTED', 'REJECTED', 'EXPIRED', 'REJECTED'].map((decision) => ({ decision }));
+    const policy = 'model.json --plugin fraud.ts';
+    expect(await pq(`rehearse orders.csv --kind order --member ${policy} --out tried.csv`)).toMatchObject({ code: 0 });
     expect(rowsOf(readFileSync(join(folder, 'tried.csv')))).toMatchObject(expected);
     onTestFinished(() => pq('testnet stop'));
-    expect((await pq('testnet start --validators 1 --plugin fraud.ts')).stdout).toContain('--kind order');
+    expect((await pq(`testnet start --validators 1 --model ${policy}`)).stdout).toContain('--kind order');
     expect(await pq('propose orders.csv --kind order --out decided.csv')).toMatchObject({ code: 0 });
     expect(rowsOf(readFileSync(join(folder, 'decided.csv')))).toMatchObject(expected);
   },
 );
+
+test('a test network keeps a plugin that decides alone, and says when another one replaces it', async () => {
+  const plugin =
+    "export default ({ agent }) => void agent.addModule('all', { verdict: 'approve', weight: 1 }, ['order']);";
+  const folder = folderWith({ 'first.mjs': plugin, 'second.mjs': plugin, 'orders.csv': 'amount\n50\n' });
+  const pq = async (words) => (await runPq(folder, words)).stdout;
+  onTestFinished(() => pq('testnet stop'));
+  expect(await pq('testnet start --validators 1 --plugin first.mjs')).toContain('--kind order');
+  expect(await pq('testnet start')).not.toContain('no longer runs');
+  expect(await pq('propose orders.csv --kind order')).toContain('APPROVED');
+  await pq('testnet stop');
+  expect(await pq('testnet start --plugin second.mjs')).toContain('first.mjs no longer runs');
+});
 
 test('no card, file of rules or record makes a validator load a plugin', async () => {
   const plugins = ['code.js'];
