@@ -7,10 +7,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { blockAt } from '../examples/blocks/blocks.ts';
 import { headline, report } from '../src/bench/report.ts';
+import { table } from '../src/cli/ui/table.ts';
 import { HttpNode } from '../src/client/http/http-node.ts';
 import { type Connection, connect, type JsonRecord } from '../src/index.ts';
 import { medianOf } from './consensus/records/marks.ts';
 import { RecordsNetwork } from './consensus/records/network.ts';
+import { spreadOf } from './figures/spread.ts';
 import { THIS_BUILD } from './pace/setup.ts';
 
 const RULES = {
@@ -49,22 +51,41 @@ async function cpuMsOf({ meters }: RecordsNetwork): Promise<number> {
   return all.reduce((sum, { cpuMs, aiCpuMs }) => sum + cpuMs + aiCpuMs, 0) / all.length;
 }
 
-async function cost(network: RecordsNetwork, [client]: readonly Connection[]): Promise<void> {
-  const sources = [9, 90, 900].map(blocksOf);
-  for (let turn = 0; turn <= TURNS; turn++) {
-    const costs: number[] = [];
-    let approved = 0;
-    for (const next of sources) {
-      const beforeMs = await cpuMsOf(network);
-      for (let i = 0; i < TURN_RECORDS; i++) approved += Number((await client!.propose(next(), WAIT)).accepted);
-      costs.push(((await cpuMsOf(network)) - beforeMs) / TURN_RECORDS);
-    }
-    const ratios = costs.slice(1).map((ms, i) => (ms / costs[i]!).toFixed(1));
-    console.log(
-      `${turn === 0 ? 'warm-up' : `turn ${turn}`}: a record of 9, 90 and 900 KB takes ${costs.map(Math.round).join(', ')} ms of a validator's CPU;`,
-      `ratios ${ratios.join(', ')}; ${approved} of ${sources.length * TURN_RECORDS} approved`,
-    );
+/** The times are means for one record. */
+interface Turn {
+  readonly cpuMs: number;
+  readonly latencyMs: number;
+}
+
+async function turnOf(network: RecordsNetwork, client: Connection, next: () => JsonRecord): Promise<Turn> {
+  const beforeMs = await cpuMsOf(network);
+  const startMs = performance.now();
+  for (let i = 0; i < TURN_RECORDS; i++) {
+    const { accepted } = await client.propose(next(), WAIT);
+    if (!accepted) throw new Error('A valid block was not approved. Run the benchmark on an idle machine.');
   }
+  const latencyMs = (performance.now() - startMs) / TURN_RECORDS;
+  return { latencyMs, cpuMs: ((await cpuMsOf(network)) - beforeMs) / TURN_RECORDS };
+}
+
+async function cost(network: RecordsNetwork, [client]: readonly Connection[]): Promise<void> {
+  const sizes = [9, 90, 900].map((kilobytes) => ({ kilobytes, next: blocksOf(kilobytes), turns: [] as Turn[] }));
+  // These turns are not counted, because V8 still compiles the code.
+  for (const { next } of sizes) await turnOf(network, client!, next);
+  for (let turn = 0; turn < TURNS; turn++) {
+    for (const { next, turns } of sizes) turns.push(await turnOf(network, client!, next));
+  }
+  const rows = sizes.map(({ kilobytes, turns }, i) => {
+    const smaller = sizes[i - 1]?.turns;
+    const ratios = smaller?.map(({ cpuMs }, turn) => turns[turn]!.cpuMs / cpuMs);
+    return [
+      `${kilobytes} KB`,
+      spreadOf(turns.map(({ latencyMs }) => latencyMs)),
+      spreadOf(turns.map(({ cpuMs }) => cpuMs)),
+      ratios === undefined ? '' : spreadOf(ratios, 1),
+    ];
+  });
+  console.log(table(['record', 'latency ms', "a validator's CPU ms", 'CPU against the row above'], rows).join('\n'));
 }
 
 async function smallRecords(client: Connection): Promise<string> {

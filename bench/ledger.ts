@@ -20,7 +20,7 @@ import {
   startNode,
   validatorEntry,
 } from '../src/index.ts';
-import { spreadOf } from './spread.ts';
+import { spreadOf } from './figures/spread.ts';
 
 const MEMBERS = 4;
 const ROUNDS = 5;

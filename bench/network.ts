@@ -11,8 +11,8 @@ import { table } from '../src/cli/ui/table.ts';
 import { SIGNERS } from '../src/validator/signer.ts';
 import { RecordsClient, type RecordsLoad } from './consensus/records/load.ts';
 import { type NetworkOptions, RecordsNetwork } from './consensus/records/network.ts';
+import { spreadOf } from './figures/spread.ts';
 import { THIS_BUILD, wholePolicy } from './pace/setup.ts';
-import { spreadOf } from './spread.ts';
 
 const LIGHT_RATE = 10;
 

@@ -15,6 +15,7 @@ import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { connect } from '../src/connect.ts';
 import { RecordsNetwork } from './consensus/records/network.ts';
+import { spreadOf } from './figures/spread.ts';
 import {
   bareBatches,
   loneRecords,
@@ -24,7 +25,6 @@ import {
   verifiedCalls,
   type Way,
 } from './programs/ways.ts';
-import { spreadOf } from './spread.ts';
 import { PQ } from './windows/cards.ts';
 
 const ROUNDS = 5;

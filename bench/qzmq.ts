@@ -13,9 +13,9 @@ import { headline, report } from '../src/bench/report.ts';
 import { loadText, readCpu, shareOfOthers } from '../src/cli/machine-load.ts';
 import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
+import { spreadOf } from './figures/spread.ts';
 import type { Receipt } from './qzmq/receiver.ts';
 import { type Contact, cpuUs, END_BYTES, NAMES, type Send, TRANSPORTS } from './qzmq/transports.ts';
-import { spreadOf } from './spread.ts';
 
 const { values: options } = parseArgs({
   options: {

@@ -8,7 +8,7 @@ interface Benchmark {
 }
 
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
-  blocks: { measures: 'the CPU time and memory of large records, and small ones beside them' },
+  blocks: { measures: 'the latency, CPU time and memory of large records, and small ones beside them' },
   consensus: { measures: 'the rate, latency and CPU time of whole networks' },
   finality: { measures: 'where the time of a lone proposal goes' },
   history: { measures: 'lookups and restarts with a large archive' },

@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { percentiles } from '../../src/cli/statistics.ts';
-import { spreadOf } from '../spread.ts';
+import { spreadOf } from '../figures/spread.ts';
 import { fill, PER_SEGMENT } from './filled.ts';
 import { makeOldHome } from './old-home.ts';
 import type { ReadingFigures } from './reading.ts';
