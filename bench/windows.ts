@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { spreadOf } from './figures/spread.ts';
 import { Cards, MASKED_KIND, WINDOW_OPTIONS } from './windows/cards.ts';
 import { rates, tableSeconds } from './windows/cost.ts';
 import { maskCosts } from './windows/masks.ts';
@@ -83,7 +84,8 @@ try {
   const cards = wants('quality', 'network', 'masked', 'table') ? new Cards(options.data, folder) : undefined;
   if (wants('quality', 'network', 'masked')) await quality(cards!);
   if (wants('network', 'masked')) {
-    const { equal, caught, rehearsedCaught, undecided } = await replay(cards!);
+    const { equal, caught, rehearsedCaught, undecided, dayRates } = await replay(cards!);
+    show(`records a second of pq propose, on ${dayRates.length} days`, spreadOf(dayRates));
     show('decisions that equal the rehearsal', percent(equal), { text: 'at least 99.5 %', isMet: equal >= 0.995 });
     const goal = {
       text: 'at least 70 %, and within 3 points',

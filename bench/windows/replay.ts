@@ -26,6 +26,8 @@ export interface Replayed {
   readonly rehearsedCaught: number;
   /** Shares of the last day that stay undecided when it is sent again: sorted, and shuffled within ten seconds. Empty for the masked kind. */
   readonly undecided: readonly number[];
+  /** Records a second of each day's `pq propose`, with the start of that command. */
+  readonly dayRates: readonly number[];
 }
 
 export async function replay(cards: Cards): Promise<Replayed> {
@@ -40,6 +42,7 @@ export async function replay(cards: Cards): Promise<Replayed> {
   const schema = join(folder, 'card.schema.json');
   await cards.run(['schema', 'cards.csv', '--label', 'fraud', '--windows', 'windows.json', '--out', schema], 'out');
   const undecided: number[] = [];
+  const dayRates: number[] = [];
   const members = Array.from({ length: BANKS }, () => ['--member', 'model.txt']).flat();
   await cards.run(
     [
@@ -95,8 +98,12 @@ export async function replay(cards: Cards): Promise<Replayed> {
           'out',
         );
       const payments = cards.write('day.csv', (day) => day === dayAt(offset));
+      const startMs = performance.now();
       await cards.run(['propose', payments, '--key', 'ref', ...ZONE, ...labelled, ...apiOf(offset)], 'decided.csv');
-      for (const [key, , , decision] of rowsOf('decided.csv')) decided.set(key!, decision!);
+      const seconds = (performance.now() - startMs) / 1000;
+      const rows = rowsOf('decided.csv');
+      dayRates.push(rows.length / seconds);
+      for (const [key, , , decision] of rows) decided.set(key!, decision!);
     }
     if (isMasked) return;
     for (const [i, disorderMs] of [0, DISORDER_MS].entries())
@@ -109,6 +116,7 @@ export async function replay(cards: Cards): Promise<Replayed> {
     rows.filter(([ref]) => holds(ref)).length / rows.length;
   return {
     undecided,
+    dayRates,
     equal: share(test, (ref) => rehearsed.get(ref)!.includes(decided.get(ref)!)),
     caught: share(frauds, (ref) => decided.get(ref) !== 'APPROVED'),
     rehearsedCaught: share(frauds, (ref) => !rehearsed.get(ref)!.includes('APPROVED')),
