@@ -1,4 +1,4 @@
-/** The proofs that come with the answers of `Propose` and `ProposeMany`. */
+/** The proofs that come with the answers of `Propose`, `ProposeMany` and `GetMany`. */
 
 import { MAX_ANSWER_CERTIFICATE_BYTES, MAX_PAGE_PROOFS } from '../client/limits.ts';
 import type { FinalOutcome, Outcome } from '../client/outcome.ts';

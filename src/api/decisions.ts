@@ -63,6 +63,11 @@ export function decisionsService(
   reportAnyMember: boolean,
 ): DecisionsService {
   const visibilityOf = (caller: Caller): Visibility | undefined => serviceNow().visibilityOf(caller);
+  const answerOf = (caller: Caller, outcome: Outcome, rulings = false): MessageInitShape<typeof ProposalSchema> => {
+    const answer = proposalOf(namedFor(caller, outcome), rulings);
+    const outvoted = outcome.accepted && caller.roles.includes('read') && serviceNow().hasRejected(outcome.id);
+    return outvoted ? Object.assign(answer, { outvoted }) : answer;
+  };
   return {
     async propose(request, { signal, caller }) {
       const salt = request.salt.length === 0 ? undefined : request.salt;
@@ -126,10 +131,20 @@ export function decisionsService(
         visibility: visibilityOf(caller),
         ...waitOf(wait, signal),
       };
-      const outcome = await serviceNow().records.get(isByKey ? { kind, key } : id, options);
-      const answer = proposalOf(namedFor(caller, outcome), request.rulings);
-      const outvoted = outcome.accepted && caller.roles.includes('read') && serviceNow().hasRejected(outcome.id);
-      return outvoted ? Object.assign(answer, { outvoted }) : answer;
+      return answerOf(caller, await serviceNow().records.get(isByKey ? { kind, key } : id, options), request.rulings);
+    },
+
+    async getMany({ ids, wait, proof }, { signal, caller }) {
+      const { records, proofs } = serviceNow();
+      const found = await records.getMany(ids, { visibility: visibilityOf(caller), ...waitOf(wait, signal) });
+      const outcomes = found.map((each) => (each instanceof PqError ? undefined : each));
+      const { paths, certificates } = sharedProofsOf(proofs, proof ? outcomes : []);
+      const results = found.map((each) =>
+        each instanceof PqError
+          ? { code: each.code, message: each.message, status: statusOf(each) }
+          : { id: each.id, proposal: answerOf(caller, each), ...paths.get(each) },
+      );
+      return { results, certificates };
     },
 
     async list(request, { caller }) {

@@ -46,6 +46,23 @@ describe('the API', () => {
     expect((await call(api, 'Status', {})).json).toMatchObject({ ready: true, connected: 1, validators: 1 });
   });
 
+  it('answers GetMany as Get for each of 1000 ids, and sends each certificate once', async () => {
+    const { api } = await startApi();
+    const records = ['approve', 'reject'].map((verdict) => ({ kind: 'loan', data: judged(verdict) }));
+    const ids = (await call(api, 'ProposeMany', { records })).json.results.map(({ id }) => id);
+    const { json: awaited } = await call(api, 'GetMany', { ids, wait: '20s' });
+    const singles = await Promise.all(ids.map(async (id) => ({ id, proposal: (await call(api, 'Get', { id })).json })));
+    expect(awaited).toEqual({ results: singles });
+    expect(singles.map(({ proposal }) => proposal.act)).toEqual(['YES', 'NO']);
+
+    const { json } = await call(api, 'GetMany', { ids: ['00'.repeat(32), ...Array(999).fill(ids[1])], proof: true });
+    expect(json.results).toEqual([
+      { code: 'PROPOSAL_UNKNOWN', message: expect.stringContaining('no refusal'), status: 404 },
+      ...Array(999).fill({ ...singles[1], path: expect.any(String), certificate: 0 }),
+    ]);
+    expect(json.certificates).toHaveLength(1);
+  });
+
   it('speaks Connect, gRPC-Web and gRPC, over HTTP/1.1 and HTTP/2 on one port', async () => {
     const { api } = await startApi();
     const transports = [
@@ -99,6 +116,8 @@ describe('the API', () => {
       'PROPOSAL_EXPIRED',
     ],
     ['1001 records', 'ProposeMany', { records: Array(1001).fill({}) }, 400, 'BATCH_BIG'],
+    ['1001 ids', 'GetMany', { ids: Array(1001).fill('00'.repeat(32)) }, 400, 'BATCH_BIG'],
+    ['a malformed id among others', 'GetMany', { ids: ['00'.repeat(32), 'x'], wait: '60s' }, 400, 'PROPOSAL_ID'],
     ['no id', 'Get', { id: 'x' }, 400, 'PROPOSAL_ID'],
     ['an unknown id', 'Get', { id: '00'.repeat(32) }, 404, 'PROPOSAL_UNKNOWN'],
     ['an unknown method', 'Approve', {}, 404, 'API_PATH'],

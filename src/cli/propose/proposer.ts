@@ -6,9 +6,10 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { UNPROVEN } from '../../client/http/connection.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
-import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../client/http/json-outcome.ts';
+import { durationOf, fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../client/http/json-outcome.ts';
 import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../client/http/outcome-checker.ts';
 import { sendInParts } from '../../client/http/proxy-answers.ts';
+import { resultsOf, type Sent } from '../../client/http/record-sender.ts';
 import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import { isRetried } from '../../codes.ts';
@@ -19,6 +20,10 @@ import { BATCH_RECORDS, Window } from './window.ts';
 
 /** How long one node is asked to wait for a decision. Milliseconds. */
 const WAIT_MS = 10_000;
+/** When the first row of a batch is decided, one call waits so long for the others. Milliseconds. */
+const LINGER_MS = 1000;
+/** After a failure of that call, each row gets its own for this time. Earlier releases and some gateways lack it. Milliseconds. */
+const FALLBACK_MS = 60_000;
 /** Pause before the next try after a problem. Milliseconds. */
 const PAUSE_MS = 500;
 /** After a stop, running calls get this time to bring their ids and decisions. Milliseconds. */
@@ -70,6 +75,7 @@ export class Proposer {
   #current = 0;
   #lifetimeMs = DEFAULT_EXPIRY_MS;
   #progressMs = performance.now();
+  #fallbackUntilMs = 0;
   #lastProblem = '';
   #stopped: { readonly reason: unknown } | undefined;
 
@@ -141,10 +147,7 @@ export class Proposer {
         rows.filter(({ step }) => step === 'send'),
       );
       onSent();
-      await this.#askAll(
-        attempt,
-        rows.filter(({ step }) => step === 'find' || step === 'wait'),
-      );
+      await this.#askAll(attempt, rows.filter(isAwaited));
       if (attempt.isOverloaded) await delay(PAUSE_MS);
     } catch (error) {
       if (
@@ -243,8 +246,12 @@ export class Proposer {
     this.#options.onEnded(row);
   }
 
-  async #askAll(attempt: Attempt, rows: readonly Row[]): Promise<void> {
-    const left = rows.toReversed();
+  /** The rows of a batch mostly become final together. So it waits for the first, and then asks for the others in one call. */
+  async #askAll(attempt: Attempt, [first, ...rows]: readonly Row[]): Promise<void> {
+    if (first !== undefined) await this.#ask(attempt, first);
+    for (const [i, result] of (await this.#getMany(attempt, rows)).entries())
+      if (!isPqError(result) && result.answer.state === 'FINAL') await this.#takePlain(attempt, rows[i]!, result);
+    const left = rows.filter(isAwaited).reverse();
     const lanes = Array.from({ length: QUESTIONS_AT_ONCE }, async () => {
       try {
         for (let row = left.pop(); row !== undefined; row = left.pop()) await this.#ask(attempt, row);
@@ -253,6 +260,36 @@ export class Proposer {
       }
     });
     for (const lane of await Promise.allSettled(lanes)) if (lane.status === 'rejected') throw lane.reason;
+  }
+
+  /** Empty if the rows need `Get`. That call gives whole proofs, and also names a node's problem. */
+  async #getMany({ node, signal }: Attempt, rows: readonly Row[]): Promise<(Sent | PqError)[]> {
+    if (rows.length < 2 || this.#options.onProof !== undefined || performance.now() < this.#fallbackUntilMs) return [];
+    const waitMs = rows.every(({ step }) => step === 'wait') ? LINGER_MS : 0;
+    const request = {
+      ids: rows.map((row) => row.proposal!.id),
+      wait: durationOf(waitMs),
+      proof: this.#checker !== null,
+    };
+    try {
+      return resultsOf(node, await node.call('GetMany', request, waitMs, signal), rows.length);
+    } catch (error) {
+      if (!isPqError(error)) throw error;
+      this.#fallbackUntilMs = performance.now() + FALLBACK_MS;
+      return [];
+    }
+  }
+
+  /** Leaves the row as it is if the answer needs further proofs, such as those of a ruling. */
+  async #takePlain(attempt: Attempt, row: Row, { answer: json, proof }: Sent): Promise<void> {
+    const proposal = row.proposal!;
+    // No proof covers this field, so the quick check would refuse it. Only the summary reads it.
+    const { outvoted: _, ...answer } = json;
+    requireAbout(proposal.id, answer);
+    const outcome = this.#checker
+      ? await this.#checker.checkQuickly(attempt.node, answer, row.record, proof)
+      : outcomeOf(answer);
+    if (outcome !== undefined) await this.#final(attempt, row, { proposal, outcome, json });
   }
 
   async #ask(attempt: Attempt, row: Row): Promise<void> {
@@ -326,6 +363,10 @@ export class Proposer {
     this.#lastProblem = `The last problem was ${problem.code}: ${problem.message}`;
     this.#options.onProblem(problem);
   }
+}
+
+function isAwaited({ step }: Row): boolean {
+  return step === 'find' || step === 'wait';
 }
 
 /**

@@ -121,7 +121,7 @@ export class RecordSender {
       proof: this.#wantsProofs,
     };
     try {
-      return this.#resultsOf(await this.#node.call('ProposeMany', request, waitMs, signal), all.length);
+      return resultsOf(this.#node, await this.#node.call('ProposeMany', request, waitMs, signal), all.length);
     } catch (error) {
       this.#fallBackAfter(error);
       return all.map(() => undefined);
@@ -134,23 +134,6 @@ export class RecordSender {
     this.#fallbackUntilMs = this.#now() + FALLBACK_MS;
   }
 
-  #resultsOf(batch: JsonBatch | null, count: number): SharedResult[] {
-    const { url } = this.#node;
-    const unreadable = (): PqError =>
-      new PqError('PROOF_MISMATCH', `${url} has sent an answer that cannot be read: use another node.`, { url });
-    if (!Array.isArray(batch?.results) || batch.results.length !== count) throw unreadable();
-    const certificates = Array.isArray(batch.certificates) ? batch.certificates.map(bytesOf) : [];
-    return batch.results.map((result: JsonResult | null) => {
-      const { code, message, status, winner, proposal, path, certificate } = result ?? {};
-      if (typeof code === 'string' && typeof message === 'string')
-        return new PqError(code, message, { url, status, ...(winner && { winner }) });
-      if (!proposal) return unreadable();
-      const own = bytesOf(path);
-      const shared = typeof certificate === 'number' ? certificates[certificate] : undefined;
-      return { answer: proposal, proof: own && shared && { path: own, certificate: shared } };
-    });
-  }
-
   async #awaitDecision({ id, salt, expireTime }: JsonProposal, sending: Sending): Promise<Sent> {
     const { waitMs, signal } = sending;
     const request = { id, wait: durationOf(waitMs), proof: this.#wantsProofs };
@@ -160,6 +143,23 @@ export class RecordSender {
     if (answer.copyOf !== undefined) return this.#sendAlone({ ...sending, waitMs: 0 });
     return sentOf({ ...answer, ...(salt && expireTime && { salt, expireTime }) });
   }
+}
+
+/** Reads the answer of `ProposeMany` or `GetMany`. Throws `PROOF_MISMATCH`. */
+export function resultsOf({ url }: HttpNode, batch: JsonBatch | null, count: number): (Sent | PqError)[] {
+  const unreadable = (): PqError =>
+    new PqError('PROOF_MISMATCH', `${url} has sent an answer that cannot be read: use another node.`, { url });
+  if (!Array.isArray(batch?.results) || batch.results.length !== count) throw unreadable();
+  const certificates = Array.isArray(batch.certificates) ? batch.certificates.map(bytesOf) : [];
+  return batch.results.map((result: JsonResult | null) => {
+    const { code, message, status, winner, proposal, path, certificate } = result ?? {};
+    if (typeof code === 'string' && typeof message === 'string')
+      return new PqError(code, message, { url, status, ...(winner && { winner }) });
+    if (!proposal) return unreadable();
+    const own = bytesOf(path);
+    const shared = typeof certificate === 'number' ? certificates[certificate] : undefined;
+    return { answer: proposal, proof: own && shared && { path: own, certificate: shared } };
+  });
 }
 
 function sentOf({ proof, evidence: _, ...answer }: JsonProposal): Sent {
