@@ -2,9 +2,8 @@
  * Builds the earlier releases that tests run: `RELEASES_FOLDER=FOLDER node scripts/build-releases.ts`. Otherwise the first test that needs
  * a release spends its time on the build, and other tests wait for it.
  */
+import { RELEASES } from '../test/compatibility/release.ts';
 import { releasedProgram } from '../test/support/released-program.ts';
-
-const COMMITS = ['5bab973', '4606d6c0', '6a719d6f', 'cb91f39a', 'b5ac8780', 'eb6c3af1', '4aeb16b5'];
 
 /** The tests that need a missing commit are skipped, so this is no failure. */
 class MissingCommit extends Error {}
@@ -17,7 +16,7 @@ if (!process.env.RELEASES_FOLDER) {
   console.error('Name a folder for the builds in RELEASES_FOLDER, and give the tests the same folder.');
   process.exit(2);
 }
-for (const commit of COMMITS) {
+for (const { commit } of RELEASES) {
   try {
     console.log(releasedProgram(commit, skip));
   } catch (error) {

@@ -4,17 +4,21 @@ import { createGenesis, NeuralModel, validatorEntry } from '../../src/index.ts';
 import { earlierGenesis } from '../../src/protocol/committee/earlier-genesis.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { DEFAULTS } from './defaults.ts';
-import { filesOf } from './release.ts';
+import { filesOf, LAST_RELEASE, releasesFrom } from './release.ts';
 
 const files = filesOf('4aeb16b5');
 
-test.for(Object.entries(files.json('defaults.json')))(
-  'the defaults of %s are those of release 0.6.0',
-  async ([name, released]) => {
+test.for(Object.keys(filesOf(LAST_RELEASE).json('defaults.json')))(
+  'the defaults of %s are those of each release from 0.6.0 on',
+  async (name) => {
     const before = process.cwd();
     process.chdir(temporaryDirectory());
     onTestFinished(() => process.chdir(before));
-    expect(await DEFAULTS[name]()).toMatchObject(released);
+    const present = await DEFAULTS[name]();
+    for (const { version, commit } of releasesFrom('0.6.0')) {
+      const released = filesOf(commit).json('defaults.json');
+      if (name in released) expect(present, version).toMatchObject(released[name]);
+    }
   },
 );
 

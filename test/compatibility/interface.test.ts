@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import { publicInterface } from '../../scripts/public-interface.ts';
 import { givenSettings } from '../../src/cli/operator/settings.ts';
 import { parseSettings } from '../../src/validator/settings.ts';
-import { filesOf } from './release.ts';
+import { filesOf, releasesFrom } from './release.ts';
 
 const lines = publicInterface();
 
@@ -12,11 +12,11 @@ test.for([
   ['export, argument, command, flag, call and field', '5bab973', 'interface.txt'],
   ['export, argument, command, flag, call and field', '4606d6c0', 'interface.txt'],
   ['metric and label', '4606d6c0', 'metrics.txt'],
-  ['export, argument, command, flag, call, field and metric', '6a719d6f', 'interface.txt'],
-  ['export, argument, command, flag, call, field and metric', 'cb91f39a', 'interface.txt'],
-  ['export, argument, command, flag, call, field and metric', 'b5ac8780', 'interface.txt'],
-  ['export, argument, command, flag, call, field and metric', 'eb6c3af1', 'interface.txt'],
-  ['export, argument, command, flag, call, field and metric', '4aeb16b5', 'interface.txt'],
+  ...releasesFrom('0.2.0').map(({ commit }) => [
+    'export, argument, command, flag, call, field and metric',
+    commit,
+    'interface.txt',
+  ]),
 ])('every %s of release %s still exists', async ([, release, list]) => {
   const present = new Set(await lines);
   // A type that has become a value too is no break.
@@ -32,7 +32,7 @@ test('every name that release 0.1.0-a exported still exists', async () => {
   expect(names.split('\n').filter((name) => name !== '' && !present.has(name))).toEqual([]);
 });
 
-test.for(['cb91f39a', 'b5ac8780', 'eb6c3af1', '4aeb16b5'])(
+test.for(releasesFrom('0.3.0').map(({ commit }) => commit))(
   'every setting of release %s is read with the value of its example',
   (release) => {
     const { path } = filesOf(release);

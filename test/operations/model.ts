@@ -1,18 +1,11 @@
 /** The facts that must be true of the network. Events change them, and checks compare the validators with them. */
+import { RELEASES as RELEASED } from '../compatibility/release.ts';
 
 export const THIS_RELEASE = 'this';
 /** The newest comes first. */
-export const RELEASES = [
-  THIS_RELEASE,
-  '4aeb16b5',
-  'eb6c3af1',
-  'b5ac8780',
-  'cb91f39a',
-  '6a719d6f',
-  '4606d6c0',
-  '5bab973',
-] as const;
-export type Release = (typeof RELEASES)[number];
+export const RELEASES = [THIS_RELEASE, ...RELEASED.map(({ commit }) => commit)];
+/** One of `RELEASES`. */
+export type Release = string;
 
 /** `follows`: a copy of its backup runs. `lost`: it is down, and has only its backup. */
 export type Condition = 'signs' | 'follows' | 'signer down' | 'down' | 'lost';
