@@ -2,7 +2,7 @@
 import { PqError } from '../errors.ts';
 import { type Budget, batchLimitMs } from '../records/budget.ts';
 import { ANY_KIND, type ProposalData } from '../records/proposals.ts';
-import { withOwnData } from '../records/reader.ts';
+import { copyOfItem } from '../records/record-copy.ts';
 import { CallQueue, type Outcome } from './call-queue.ts';
 import type { Model } from './model.ts';
 import type { Thresholds } from './thresholds.ts';
@@ -81,9 +81,20 @@ export async function assess(model: Model, items: readonly ProposalData[], budge
 
 /** True if the model has a method that takes a budget, and no subclass has replaced its `score`. A replaced `score` must not be bypassed. */
 function keepsBudget(model: Model): boolean {
+  const holder = holderOfScore(model);
+  return Object.hasOwn(holder, 'scoreInBudget') || Object.hasOwn(holder, 'assessInBudget');
+}
+
+/** Only our classes have a `reader`. Their `score` changes no record, unless a subclass or an object has replaced it. */
+function isOurScore(model: Model): boolean {
+  const holder = holderOfScore(model);
+  return model.reader !== undefined && holder !== model && Object.getPrototypeOf(holder) === Object.prototype;
+}
+
+function holderOfScore(model: Model): object {
   let holder: object | null = model;
   while (holder !== null && !Object.hasOwn(holder, 'score')) holder = Object.getPrototypeOf(holder) as object | null;
-  return holder !== null && (Object.hasOwn(holder, 'scoreInBudget') || Object.hasOwn(holder, 'assessInBudget'));
+  return holder ?? model;
 }
 
 /** The highest gap of each proposal. */
@@ -120,7 +131,7 @@ async function scoreInQueue(
   const queue = queues.get(model) ?? new CallQueue();
   queues.set(model, queue);
   const ask = async (some: readonly ProposalData[], limitMs: number): Promise<Float64Array | null> => {
-    const p: unknown = await model.score(some.map(withOwnData), limitMs, budget.owner);
+    const p: unknown = await model.score(isOurScore(model) ? some : some.map(copyOfItem), limitMs, budget.owner);
     return p === null ? null : checked(p, some.length);
   };
   if (items.length > 1) {

@@ -39,7 +39,7 @@ const MAX_REFERENCES = 1024;
  * @example
  * const agent = new Agent();
  * agent.addModel(SimpleModel.of({ kind: 'order', input: ['log1p(amount)'], weights: [2], bias: -15 }));
- * agent.addModule('limit', ({ data }) => ({ verdict: data.amount > 10_000 ? 'reject' : 'abstain', weight: 10 }), ['order']);
+ * agent.addCheck('limit', ({ data }) => typeof data.amount === 'number' && data.amount <= 10_000, ['order']);
  * const node = await startNode({ agent });
  * const { accepted } = await agent.proposeDecision({ kind: 'order', data: { amount: 50 } });
  * await node.stop();

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Column } from '../../src/records/column.ts';
-import { RecordReader, withOwnData } from '../../src/records/reader.ts';
+import { RecordReader } from '../../src/records/reader.ts';
+import { copyOfItem } from '../../src/records/record-copy.ts';
 import { MAX_LAYOUT_NAMES } from '../../src/records/record-layout.ts';
 import { schemaOf } from '../../src/records/schema.ts';
 import { differencesOf, proposalOf, readingOf } from './scan-draws.ts';
@@ -92,6 +93,6 @@ test("one client's many names do not keep other records from the quick path for 
 
 test("users' code can copy a scanned record", () => {
   const { reading } = readingOf({ fields: [AMOUNT] });
-  expect({ ...withOwnData(reading.scan(proposalOf({ amount: 5 }))) }).toEqual({ kind: 'card', data: { amount: 5 } });
+  expect({ ...copyOfItem(reading.scan(proposalOf({ amount: 5 }))) }).toEqual({ kind: 'card', data: { amount: 5 } });
   expect(causesOf(reading)).toEqual(['whole']);
 });

@@ -14,7 +14,7 @@ import { askAsReviewer } from './review.js';
  * @property {boolean} [changed]
  * @property {string[]} [notes]
  * @property {{ name: string, p?: number }[]} [models]
- * @property {{ name: string, verdict: string, reason?: string, rule?: string }[]} [modules]
+ * @property {{ name: string, verdict: string, reason?: string, rule?: string, isCheck?: boolean }[]} [modules]
  * @property {{ rarity: number, approveBelow: number, rejectAbove: number, members: { member?: string, isOwn?: boolean, rarity: number }[] }} [forests]
  * @property {Field[]} [contributions]
  * @property {{ name: string, value?: number, unknown?: string }[]} [windows]
@@ -40,8 +40,8 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
       isOwn ? 'own forest' : `forest of ${member}`,
       `rarity ${rarityText(rarity)}`,
     ]),
-    ...modules.map(({ name, verdict, reason, rule }) => [
-      `${rule ? 'rule' : 'module'} ${name}`,
+    ...modules.map(({ name, verdict, reason, rule, isCheck }) => [
+      `${rule ? 'rule' : isCheck ? 'check' : 'module'} ${name}`,
       `${verdict === 'ABSTAIN' ? 'review' : verdict.toLowerCase()}${rule ? ` (${rule})` : ''}${reason ? `: ${reason}` : ''}`,
     ]),
     ...windows.map(({ name, value, unknown }) => [

@@ -37,11 +37,16 @@ export interface Details {
   readonly rules?: RuleOutcome;
   /** A model or module was late or failed. */
   readonly failed?: true;
-  /** A sentence about a module that failed. */
+  /** A sentence about a module or check that failed. */
   readonly problem?: string;
   /** The values of the policy's windows for the kind, in their order. */
   readonly windows?: readonly WindowValue[];
   readonly forests?: ForestFacts;
+}
+
+/** True if slow models must not settle the record: it breaks its schema, a rule asks for a person, or a part that might have stopped it has failed. */
+export function needsPerson({ rules, problem }: Details = {}): boolean {
+  return rules?.verdict === 'review' || (rules?.failed ?? rules?.breach ?? problem) !== undefined;
 }
 
 /** The facts of one vote on one record. */
@@ -86,10 +91,15 @@ export class Basis {
     return this.#answers.sums[place]!.rules;
   }
 
+  /** Names of the checks that failed. */
+  failedChecksAt(place: number): string[] {
+    return this.#answers.sums[place]!.failed?.flatMap(({ name, isCheck }) => (isCheck ? name : [])) ?? [];
+  }
+
   /** Undefined if the policy and {@link pAt} say all. */
   detailsAt(place: number, kind: string): Details | undefined {
     const { assessment, sums } = this.#answers;
-    const { fired = [], rules, problem } = sums[place]!;
+    const { fired = [], rules, failed } = sums[place]!;
     const voices = this.voices.filter(({ p }) => p[place] !== NOT_ASKED);
     const isPlain = voices.length < 2 && (voices[0] ? modelKeyOf(voices[0].model) : '') === this.#onlyModelFor(kind);
     const hasFailed = this.#failed?.[place] === 1;
@@ -105,7 +115,7 @@ export class Basis {
       ...(fired.length > 0 && { modules: fired }),
       ...(rules && { rules }),
       ...(forests && { forests }),
-      ...(hasFailed && { failed: true, ...(problem && { problem }) }),
+      ...(hasFailed && { failed: true, ...(failed && { problem: failed[0]!.problem }) }),
     };
   }
 
@@ -165,7 +175,7 @@ export function groundsOf(
     fired.push({
       name: 'schema',
       // In the stored votes of release 0.3.0, the breach itself rejects.
-      verdict: rules.verdict === 'reject' && rules.fired.length === 0 ? 'reject' : 'abstain',
+      verdict: rules.verdict === 'reject' && rules.fired.length === 0 && !rules.checks ? 'reject' : 'abstain',
       weight: 0,
       rule: 'the record does not fit',
       reason: `${rules.breach}.`,

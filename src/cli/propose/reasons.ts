@@ -111,10 +111,13 @@ function cellsOf(reasons: JsonReasons): ReasonCells {
   const { modules = [], p = 0, approveBelow = 0, contributions = [], notes = [], forests } = reasons;
   const wouldApprove = forests?.isLeading ? forests.rarity < forests.approveBelow : p < approveBelow;
   const rules = ['REJECT', 'ABSTAIN'].flatMap((wanted) =>
-    modules.filter(({ verdict, weight = 0, rule }) => verdict === wanted && (weight > 0 || rule)),
+    modules.filter(({ verdict, weight = 0, rule, isCheck }) => verdict === wanted && (weight > 0 || rule || isCheck)),
   );
   const all = [
-    ...rules.map(({ name, reason }) => ({ text: reason ?? `rule ${name}`, code: '' })),
+    ...rules.map(({ name, reason, isCheck }) => ({
+      text: reason ?? `${isCheck ? 'check' : 'rule'} ${name}`,
+      code: '',
+    })),
     ...(wouldApprove ? [] : adverseFields(reasons)).map((each) => ({
       text: each.text ?? `${each.field} is ${valueText(each)}`,
       code: each.code ?? '',

@@ -81,7 +81,12 @@ export class MembersView implements Receiver {
           const window = windows[place]!;
           return !isProposer && window.isOwn && typeof value === 'number' ? emptyValueOf(window) : value;
         });
-        return seen === undefined ? item : withWindows(item, this.set, seen);
+        const extended = (record: ProposalData): ProposalData => withWindows(record, seen && this.set, seen ?? []);
+        const { mask } = this.#policy;
+        if (mask === undefined) return extended(item);
+        const masked = (): ProposalData =>
+          extended(recordData(mask.outer({ kind: mask.kind, data: item.data as TableRow['data'] }, true)));
+        return Object.assign(extended(item), { masked });
       });
     const own = seenBy(true);
     return [own, windows.some(({ isOwn }) => isOwn) ? seenBy(false) : own];

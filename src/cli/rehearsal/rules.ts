@@ -1,5 +1,6 @@
-/** How often each rule fires in a rehearsal, and how often rightly. */
-import type { PolicyRule, Rulebook } from '../../records/rules/rulebook.ts';
+/** How often each rule and check fires in a rehearsal, and how often rightly. */
+import { isAsked } from '../../agent/modules.ts';
+import type { PolicyRule } from '../../records/rules/rulebook.ts';
 import { percent, plural } from '../ui/format.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
 import type { Judged } from './answers.ts';
@@ -7,6 +8,8 @@ import type { Judged } from './answers.ts';
 const MAX_SHOWN_CONDITION = 50;
 
 export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
+  /** True for a check, whose `when` is empty. */
+  readonly isCheck?: true;
   /** Records on which it fires, also if a stricter rule fires too. */
   readonly fired: number;
   /** How often it fired rightly: on a good record if its verdict is `approve`, and otherwise on a bad one. Absent without labels. */
@@ -17,16 +20,17 @@ export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
 }
 
 /** All members have the same rules. The figures are those of the first member, which proposes the records. */
-export function ruleFigures(
-  { kind: judgedKind, lines, hasLabels, isBad, answers }: Judged,
-  { rules }: Rulebook,
-): RuleFigures[] {
-  const { sums } = answers.values().next().value!;
-  return rules.flatMap(({ kind, ...rule }) => {
-    if (kind !== judgedKind) return [];
-    const labels = isBad.filter((_, i) => sums[i]!.rules?.fired.includes(rule.name));
+export function ruleFigures({ kind: judgedKind, lines, hasLabels, isBad, answers }: Judged): RuleFigures[] {
+  const [{ policy }, { sums }] = answers.entries().next().value!;
+  const rules = policy.rules?.flatMap(({ kind, ...rule }) => (kind === judgedKind ? rule : [])) ?? [];
+  const checks = policy.modules
+    .filter((module) => module.isCheck && isAsked(module, judgedKind))
+    .map(({ name }) => ({ name, when: '', verdict: 'reject', isCheck: true }) as const);
+  return [...rules, ...checks].map((rule) => {
+    const isCheck = 'isCheck' in rule;
+    const labels = isBad.filter((_, i) => sums[i]!.rules?.[isCheck ? 'checks' : 'fired']?.includes(rule.name));
     const failures = lines.flatMap((line, i) => {
-      const failure = sums[i]!.rules?.failed?.find(({ name }) => name === rule.name);
+      const failure = (isCheck ? sums[i] : sums[i]!.rules)?.failed?.find(({ name }) => name === rule.name);
       return failure === undefined ? [] : { line, problem: failure.problem };
     });
     const rightly = labels.filter((bad) => bad !== (rule.verdict === 'approve')).length;
@@ -41,8 +45,8 @@ export function ruleFigures(
 }
 
 export function showRules(terminal: Terminal, rules: readonly RuleFigures[], records: number): void {
-  const cells = rules.map(({ name, when, verdict, fired, rightly, failed }) => [
-    harmless(`${name}: ${shorten(when.replace(/\s+/g, ' '), MAX_SHOWN_CONDITION)}`),
+  const cells = rules.map(({ name, when, verdict, fired, rightly, failed, isCheck }) => [
+    harmless(isCheck ? `check ${name}` : `${name}: ${shorten(when.replace(/\s+/g, ' '), MAX_SHOWN_CONDITION)}`),
     verdict,
     `${fired} (${percent(fired / records)})`,
     ...(rightly === undefined ? [] : [fired === 0 ? '' : `${rightly} (${percent(rightly / fired)})`]),
@@ -50,8 +54,9 @@ export function showRules(terminal: Terminal, rules: readonly RuleFigures[], rec
   ]);
   const header = ['rule', 'verdict', 'fires', ...(rules[0]?.rightly === undefined ? [] : ['rightly']), 'fails'];
   terminal.table(header, cells);
-  for (const { name, failed, firstFailure: first } of rules) {
-    if (first === undefined) continue;
+  for (const { name, failed, firstFailure: first, isCheck } of rules) {
+    // The remarks on the table have named the failures of checks.
+    if (first === undefined || isCheck) continue;
     const text = `The rule ${name} fails on ${plural(failed, 'record')}, which no member approves. In line ${first.line}, ${first.problem}`;
     terminal.line(terminal.paint('yellow', harmless(`${text}.`)));
   }

@@ -51,6 +51,7 @@ export interface JsonReasons {
     readonly reason?: string;
     /** The condition of a rule. */
     readonly rule?: string;
+    readonly isCheck?: boolean;
   }[];
   readonly fields?: readonly JsonField[];
   /** A validator of release 0.1.0-c gives neither this nor the policy. */
@@ -95,12 +96,8 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   for (const model of models) say(`  model ${model.name}: ${scoreText(model.p)}`);
   for (const { member = '', isOwn, rarity } of forests?.members ?? [])
     say(`  ${isOwn ? 'own forest' : `forest of ${member}`}: rarity ${rarityText(rarity)}`);
-  for (const { name, verdict, weight = 0, reason, rule } of modules) {
-    const said = rule
-      ? `rule ${name} (${rule}): ${verdict === 'ABSTAIN' ? 'REVIEW' : verdict}`
-      : `module ${name}: ${verdict} with weight ${weight}`;
-    say(`  ${said}${reason === undefined ? '' : `: ${reason}`}`);
-  }
+  for (const module of modules)
+    say(`  ${verdictText(module)}${module.reason === undefined ? '' : `: ${module.reason}`}`);
   const adverse = verdict === 'APPROVE' ? [] : adverseFields(reasons);
   const more = adverse.filter(({ field }) => !fields.some((each) => each.field === field));
   const rows = [...fields, ...more].map((each) => [
@@ -118,6 +115,17 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   say('These are the reasons of this validator alone. They are not certified.');
 }
 
+function verdictText({
+  name,
+  verdict,
+  weight = 0,
+  rule,
+  isCheck,
+}: NonNullable<JsonReasons['modules']>[number]): string {
+  if (rule) return `rule ${name} (${rule}): ${verdict === 'ABSTAIN' ? 'REVIEW' : verdict}`;
+  return isCheck ? `check ${name}: ${verdict}` : `module ${name}: ${verdict} with weight ${weight}`;
+}
+
 /** A policy covers all kinds, so the text leaves out the models and modules that had no say in this record. */
 function policyText(
   { id, fromTime, untilTime, models = [], modules = [], rules = [], lists = [] }: NonNullable<JsonReasons['policy']>,
@@ -125,12 +133,13 @@ function policyText(
 ): string {
   const times = untilTime === undefined ? `since ${fromTime}` : `from ${fromTime} until ${untilTime}`;
   const asked = new Set([...scored, ...heard].map(({ name }) => name));
+  const checks = heard.flatMap(({ name, isCheck }) => (isCheck ? name : []));
   const parts = [
     ...models
       .filter(({ name }) => asked.has(name))
       .map(({ name, sha256 }) => `${name} (sha256 ${sha256.slice(0, 12)})`),
     ...(forests?.members.length ? [plural(forests.members.length, 'forest')] : []),
-    ...modules.filter((name) => asked.has(name)).map((name) => `module ${name}`),
+    ...modules.filter((name) => asked.has(name)).map((name) => `${checks.includes(name) ? 'check' : 'module'} ${name}`),
     ...(rules.length > 0 ? [plural(rules.length, 'rule')] : []),
     ...lists.map(({ name, sha256 }) => `list ${name} (sha256 ${sha256.slice(0, 12)})`),
   ];

@@ -17,7 +17,11 @@ export async function withoutWindows(policies: Policies, kind: string, whole: Vo
   const reasons: VoteReasons = {
     ...rest,
     // The text of a rule is fixed. A module's function may compute its weight and its reason from a window.
-    modules: rest.modules.map((each) => (each.rule ? each : { name: each.name, verdict: each.verdict, weight: 0 })),
+    modules: rest.modules.map(({ reason, ...each }) => ({
+      ...each,
+      weight: 0,
+      ...(each.rule && reason && { reason }),
+    })),
     // The message of a failure may quote a window.
     notes: rest.notes.filter((note) => !/\b\d/.test(note)),
   };

@@ -30,6 +30,8 @@ const ADVICE: Readonly<Record<Stopping, string>> = {
   review: 'The verdict review only abstains, so no person has seen the record. Check it before you act on it.',
 };
 
+const CHECK_ADVICE = 'A check is only one vote, so look at this record before you act on it.';
+
 export interface OutvotedParts {
   readonly clock: Pick<Clock, 'after' | 'systemMs'>;
   readonly log: Log;
@@ -42,6 +44,8 @@ export interface Stop {
   readonly verdict: Stopping;
   /** A sentence that names the rules. */
   readonly cause: string;
+  /** Default: the usual advice for the verdict. */
+  readonly advice?: string;
   /** The system time of the vote, if the record has windows. */
   readonly countedMs?: number;
 }
@@ -62,7 +66,10 @@ export function stopOf(outcome: RuleOutcome | undefined, isOwn: boolean): Stop |
   const verdict = outcome?.verdict;
   if (verdict === undefined || verdict === 'approve') return undefined;
   if (verdict !== 'veto' && !isOwn) return undefined;
-  return { verdict, cause: `These rules have fired: ${outcome!.fired.join(', ')}.` };
+  const { fired, checks } = outcome!;
+  if (checks === undefined || verdict === 'veto')
+    return { verdict, cause: `These rules have fired: ${fired.join(', ')}.` };
+  return { verdict, cause: `These checks have rejected it: ${checks.join(', ')}.`, advice: CHECK_ADVICE };
 }
 
 export class OutvotedRules {
@@ -111,7 +118,7 @@ export class OutvotedRules {
   /** Takes the id that says `YES`, and the time of its approval. */
   warn(
     { id, timeMs }: { readonly id: string; readonly timeMs: number },
-    { verdict, cause, countedMs = 0 }: Stop,
+    { verdict, cause, advice = ADVICE[verdict], countedMs = 0 }: Stop,
   ): void {
     if (this.#warned.has(id)) return;
     this.#warned.set(id, true);
@@ -135,7 +142,7 @@ export class OutvotedRules {
         ? ' This validator judged it only later, so its windows may have counted later records.'
         : '';
     const end = ++minute.lines === MAX_OUTVOTED_LINES ? ' Any further ones of this minute follow in summaries.' : '';
-    const message = `At ${new Date(timeMs).toISOString()}, the network approved the record ${id} against this member's verdict ${verdict}. ${cause}${late} ${ADVICE[verdict]}${end}`;
+    const message = `At ${new Date(timeMs).toISOString()}, the network approved the record ${id} against this member's verdict ${verdict}. ${cause}${late} ${advice}${end}`;
     log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { id, verdict } });
   }
 

@@ -1,4 +1,4 @@
-/** Counts each rule in the metrics, and notes vetoed records in the audit log. No other place has a trace of such a record. */
+/** Counts each rule and check in the metrics, and notes vetoed records in the audit log. No other place has a trace of such a record. */
 import type { Policy } from '../../agent/policy.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
 import { toHex } from '../../bytes.ts';
@@ -27,7 +27,8 @@ export class RuleReports {
   /** Each series begins at 0, or Prometheus would miss the first record of a rule. */
   notePolicy(): void {
     const { metrics, policy } = this.#parts;
-    for (const { name } of policy().rules ?? [])
+    const { rules = [], modules } = policy();
+    for (const { name } of [...rules, ...modules.filter(({ isCheck }) => isCheck)])
       for (const metric of ['rules_fired_total', 'rules_failed_total'] as const) metrics.count(metric, [name], 0);
   }
 
@@ -35,9 +36,11 @@ export class RuleReports {
     const fired = new Map<string, number>();
     const failed = new Map<string, number>();
     for (const { by } of records) {
-      const outcome = typeof by === 'string' ? undefined : basis.rulesAt(by.place);
+      if (typeof by === 'string') continue;
+      for (const name of basis.failedChecksAt(by.place)) failed.set(name, (failed.get(name) ?? 0) + 1);
+      const outcome = basis.rulesAt(by.place);
       if (outcome === undefined) continue;
-      for (const name of outcome.fired) fired.set(name, (fired.get(name) ?? 0) + 1);
+      for (const name of outcome.fired.concat(outcome.checks ?? [])) fired.set(name, (fired.get(name) ?? 0) + 1);
       for (const { name } of outcome.failed ?? []) failed.set(name, (failed.get(name) ?? 0) + 1);
     }
     for (const [name, count] of fired) this.#parts.metrics.count('rules_fired_total', [name], count);

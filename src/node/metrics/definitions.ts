@@ -165,13 +165,15 @@ export const METRICS = {
     ['client', 'code'],
   ),
   rules_fired_total: counter(
-    'Records on which a rule has fired: at a vote, or as a veto that refused a record of a client.',
+    'Records on which a rule or check has fired: at a vote, or as a veto that refused a record of a client.',
     undefined,
     ['rule'],
   ),
-  rules_failed_total: counter('Records for which a rule could not be computed, at the same places.', undefined, [
-    'rule',
-  ]),
+  rules_failed_total: counter(
+    'Records for which a rule or check could not be computed, at the same places.',
+    undefined,
+    ['rule'],
+  ),
   proposals_waiting: gauge(
     'Proposals that wait for a place in a block. It does not count undecided ones in blocks.',
     ({ stats }) => stats.mempool,

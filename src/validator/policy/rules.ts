@@ -5,7 +5,7 @@ import { isAsked } from '../../agent/modules.ts';
 import type { Policy } from '../../agent/policy.ts';
 import { PqError } from '../../errors.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
-import { judgesOf } from '../../records/proposals.ts';
+import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
 import type { EntryList } from '../../records/rules/entry-list.ts';
 import { OTHERWISE, type PolicyRule, Rulebook } from '../../records/rules/rulebook.ts';
 import type { Schemas } from '../../records/schema.ts';
@@ -78,7 +78,9 @@ export function ruleWarnings(
   review: Settings['review'] = {},
   forests: Settings['forests'] = {},
 ): string[] {
-  return [...Map.groupBy(rules, ({ kind }) => kind)].flatMap(([kind, own]) => {
+  const checked = modules.flatMap(({ kinds, isCheck }) => (isCheck ? kinds!.filter((kind) => kind !== ANY_KIND) : []));
+  return [...new Set([...rules.map(({ kind }) => kind), ...checked])].flatMap((kind) => {
+    const own = rules.filter((rule) => rule.kind === kind);
     const first = (verdict: PolicyRule['verdict']): string | undefined =>
       own.find((rule) => rule.verdict === verdict)?.name;
     const [approving, reviewing] = [first('approve'), first('review')];
@@ -97,7 +99,7 @@ export function ruleWarnings(
         `The rule ${approving} approves nothing, because a model judges records of kind ${kind}. Only reject and review go before a model.`,
       approving === undefined &&
         !hasModel &&
-        !modules.some((module) => isAsked(module, kind)) &&
+        !modules.some((module) => !module.isCheck && isAsked(module, kind)) &&
         `No model or rule of this validator approves records of kind ${kind}: check its spelling, or add {otherwise: approve}.`,
     ].filter((warning) => warning !== false);
   });

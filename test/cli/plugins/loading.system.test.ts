@@ -36,6 +36,7 @@ test.for([
   ],
   ['lacks a package', { 'a.ts': 'import "absent";' }, "(a.ts:1): Cannot find package 'absent'"],
   ['exports its module', { 'a.ts': 'export default () => ({ verdict: "reject", weight: 1 });' }, 'exports a module'],
+  ['exports a function that makes it', { 'a.ts': 'export default () => () => {};' }, 'added nothing'],
   ['exports no function', { 'a.ts': 'export const a = 1;' }, 'default export'],
   ['forgets to return its replica', { 'a.ts': REPLICA }, 'return the replica'],
 ])('a plugin that %s does not load, and its error says where', async ([, files, text]) => {
@@ -53,6 +54,21 @@ test.for([
   const files = Object.entries(withLimit(10)).map(([name, text]) => [prefix + name, text]);
   const { agent } = await load({ ...Object.fromEntries(files), ...others }, prefix);
   expect(await agent.validateProposal({ kind: 'order', data: { amount: 11 } })).toMatchObject({ verdict: 'reject' });
+});
+
+const NEVER = '({agent})=>agent.addCheck("never",()=>false,["order"])';
+
+test.for([
+  ['as tsc writes it', 'index.js', `Object.defineProperty(exports,"__esModule",{value:true});exports.default=${NEVER}`],
+  ['as CommonJS with the word export in a text', 'index.js', `const a=\`\nexport \`;module.exports={default:${NEVER}}`],
+  ['as index.cjs', 'index.cjs', `module.exports=${NEVER}`],
+  ['minified', 'index.js', `var a=${NEVER};export{a as default};`],
+  ['with a comment before its export', 'index.js', `/*! MIT */export default${NEVER}`],
+  ['with a byte order mark', 'index.js', `\uFEFFexport default ${NEVER}`],
+  ['as TypeScript with a byte order mark', 'index.ts', `\uFEFFexport default ${NEVER}`],
+])('a plugin loads %s', async ([, name, text]) => {
+  const { agent } = await load({ [name]: text, 'package.json': '{"type": "commonjs"}' }, '.');
+  expect(await agent.validateProposal({ kind: 'order', data: {} })).toMatchObject({ verdict: 'reject' });
 });
 
 test('the policy id covers a constant in an imported file, and does not depend on the folder', async () => {
