@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { Compiler } from '../../../src/records/rules/conditions.ts';
+import { MAX_RULE_STEPS } from '../../../src/records/rules/limits.ts';
+
+const UNSURE = 2;
+
+test.each([
+  ['a == "0xAb"', { a: '0xaB' }, true],
+  ['a != "0xAb"', { a: '0XAB' }, false],
+  ['a == "Ab"', { a: 'ab' }, false],
+  ['a == "0xAg"', { a: '0xag' }, false],
+  ['a in ["0xAc", "0xAb", "0xab"]', { a: '0xab' }, true],
+  ['{"0xAb": 5}[a] == 5', { a: '0xab' }, true],
+  ['a == b', { a: '0xAb', b: '0xab' }, true],
+  ['a == b', { a: `0x${'Ab'.repeat(500)}`, b: `0x${'ab'.repeat(500)}` }, true],
+  ['a.exists(t, t.type == 3)', { a: [{ type: '0x2' }, { type: '0x3' }] }, true],
+  ['a == 3', { a: '0x03' }, true],
+  ['a == "0x10"', { a: 16 }, true],
+  ['a == 10', { a: '0x10' }, false],
+  ['a == 0 || a == "0x0"', { a: '0x' }, false],
+  ['a == "0x3"', { a: '0x0003' }, true],
+  ['a == "0xd0e30db0"', { a: '0x00d0e30db0' }, false],
+  ['a == 9007199254740991', { a: '0x1fffffffffffff' }, true],
+  ['a == 9007199254740992', { a: '0x20000000000001' }, /2\^53/],
+  ['a == "0x20000000000000"', { a: '0x20000000000001' }, false],
+  ['a > "0x20000000000000"', { a: '0x20000000000001' }, true],
+  ['a > "0x3635c9adc5dea00000"', { a: '0x10f0cf064dd59200000' }, true],
+  ['a < "0x00B0" && a >= "0x0A0" && a <= "0xA0"', { a: '0xa0' }, true],
+  ['a > "0xff"', { a: `0x1${'0'.repeat(999)}` }, true],
+  ['a > 2', { a: '0x3' }, /text and number/],
+])('no evaluator misreads the hex texts in %s (case %#)', (when, data, expected) => {
+  const compiler = new Compiler(new Map(), []);
+  const condition = compiler.compile('block.1', when);
+  const record = compiler.read({ data });
+  for (const strict of [true, false]) {
+    const result = condition.program.test(compiler.inputsOf(record), MAX_RULE_STEPS, strict);
+    expect(result).toEqual(expected instanceof RegExp ? expect.stringMatching(expected) : expected);
+  }
+  expect([undefined, expected]).toContain(condition.program.quick?.(record));
+  expect([UNSURE, Number(expected)]).toContain(compiler.testAll([{ condition }], [record])[0]);
+});
