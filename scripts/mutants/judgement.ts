@@ -2,6 +2,13 @@
 import type { Mutant } from '../mutants.ts';
 
 export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'one record chooses the branch of its batch',
+    file: 'agent/onnx/graph.ts',
+    from: ' || branchesFollowValues(nodes, names)',
+    to: '',
+    tests: ['agent/onnx-shapes'],
+  },
   // Pooled scores
   {
     name: 'a pooled score approves against objections',

@@ -6,6 +6,20 @@ const REHEARSAL = ['cli/rehearse-windows'];
 
 export const RULE_MUTANTS: readonly Mutant[] = [
   {
+    name: 'a zero byte in front makes no other bytes',
+    file: 'records/rules/comparisons.ts',
+    from: '!mayBeBytes || left.length === right.length',
+    to: 'true',
+    tests: ['records/rules/hex'],
+  },
+  {
+    name: 'a bare word in a list lets short addresses pass',
+    file: 'records/rules/list-packer.ts',
+    from: ' && /\\d/.test(id) && !SITE',
+    to: ' && !SITE',
+    tests: ['records/rules/list-matches'],
+  },
+  {
     name: 'separators of thousands hide an entry',
     file: 'records/rules/entry-list.ts',
     from: 'this.#index.respelt.has(loose)',

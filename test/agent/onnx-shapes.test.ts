@@ -60,7 +60,48 @@ function branching(branch, last = node('Identity', ['y'], ['z'])) {
 test('a branch and a fused operator need no permission', async () => {
   const model = await open(branching(node('FastGelu', ['x'], ['b'], {}, 'com.microsoft')), ['x']);
   expect(await scoresOf(model, { x: 1 }, { x: -2 })).toEqual(near(0.841192, -2));
-  expect(model.file.facts).toMatchObject({ canHang: false, mixesRows: false });
+  expect(model.file.facts).toMatchObject({ canHang: false });
+});
+
+/** The logit is x / 1000, or its negative if `nodes` make a tensor `v` that is over `limit`. */
+function branchingBatch(nodes, limit, otherwise = node('Identity', ['y'], ['b'])) {
+  const attribute = Object.entries({ then_branch: node('Neg', ['y'], ['b']), else_branch: otherwise }).map(
+    ([name, only]) => {
+      const g = { name, node: [only], output: [valueInfo('b', 'float32', ['n', 1])] };
+      return create(AttributeProtoSchema, { name, type: AttributeProto_AttributeType.GRAPH, g });
+    },
+  );
+  const choice = [
+    node('Div', ['x', 'thousand'], ['y']),
+    node('Cast', ['v'], ['float'], { to: 1n }),
+    node('Greater', ['float', 'limit'], ['c']),
+    nodeWith(node('If', ['c'], ['z']), { attribute }),
+  ];
+  const constants = [tensor('thousand', Float32Array.of(1000), [1]), tensor('limit', Float32Array.of(limit), [1])];
+  return graph({ x: ['n', 1] }, ['n', 1], [...nodes, ...choice], constants);
+}
+
+test.each([
+  ['its value', [node('ReduceMax', ['x'], ['v'])], 1000],
+  [
+    'a count of values',
+    [
+      node('Greater', ['x', 'thousand'], ['large']),
+      node('NonZero', ['large'], ['places']),
+      node('Size', ['places'], ['v']),
+    ],
+    0,
+  ],
+])('a row does not choose the branch of other rows by %s', async (_, nodes, limit) => {
+  const model = await open(branchingBatch(nodes, limit), ['x']);
+  expect(await scoresOf(model, { x: 900 }, { x: 2000 }, { x: 500 })).toEqual(near(0.9, -2, 0.5));
+});
+
+test('a condition on a shape keeps batches, unless a branch mixes rows', async () => {
+  const factsOf = async (branch) =>
+    (await loadOnnx(write(branchingBatch([node('Size', ['x'], ['v'])], 0, branch)))).facts;
+  expect((await factsOf()).mixesRows).toBe(false);
+  expect((await factsOf(node('DynamicQuantizeLinear', ['x'], ['b']))).mixesRows).toBe(true);
 });
 
 test.each([
@@ -71,11 +112,10 @@ test.each([
   await expect(loadOnnx(file)).rejects.toMatchObject({ code: 'MODEL_OPERATOR' });
 });
 
-test('sizes that follow values, and mixed rows, are found in and behind a branch', async () => {
+test('sizes that follow values are found in and behind a branch', async () => {
   const factsOf = async (...nodes) => (await loadOnnx(write(branching(...nodes)))).facts;
   expect((await factsOf(node('ConstantOfShape', ['x'], ['b']))).canHang).toBe(true);
   expect((await factsOf(node('Neg', ['x'], ['b']), node('HannWindow', ['y'], ['z']))).canHang).toBe(true);
-  expect((await factsOf(node('DynamicQuantizeLinear', ['x'], ['b']))).mixesRows).toBe(true);
 });
 
 test.each([2, 3, 32])('a fixed batch of %i scores any number of rows', async (batch) => {

@@ -348,7 +348,7 @@ test('beside ids, a value without a scheme needs four parts to be an IP address'
     expect(mixed.has(value), value).toEqual(STOPS);
 });
 
-test.for(['localhost', '198.51.100.4 # scanner'])(
+test.for(['localhost', 'intranet', 'admin@corp.example', 'admin2@corp.example', '198.51.100.4 # scanner'])(
   'the entry %s is no id, so a disguised address is still stopped',
   async (entry) => {
     const list = await listOf(['203.0.113.0/24', entry]);
