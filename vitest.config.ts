@@ -55,17 +55,27 @@ function sourceOf(file: string): string {
   return readFileSync(join(import.meta.dirname, file), 'utf8');
 }
 
+const PROJECTS = [
+  ...tier('quick', SHARING, { ...FIRST_QUEUE, isolate: false }),
+  ...tier('quick-isolated', ISOLATED, FIRST_QUEUE),
+  ...tier('slow', TIERS.slow, FIRST_QUEUE),
+  ...tier('core', TIERS.core, SLOW_QUEUE),
+  ...tier('system', TIERS.system, SLOW_QUEUE),
+  ...tier('outside', TIERS.outside, SLOW_QUEUE),
+  ...tier('deploy', TIERS.deploy, SLOW_QUEUE),
+];
+const BUNDLE_SETUP = 'test/cli/bundle-setup.ts';
+
+/** scripts/mutants.ts starts Vitest hundreds of times. It has built the kernels, and only tests with processes need the bundle. */
+function onlyFile(file: string): TestUserConfig {
+  const project = PROJECTS.find(({ test }) => test.include.includes(file));
+  return { ...project?.test, include: [file], globalSetup: file.includes('.system.') ? [BUNDLE_SETUP] : [] };
+}
+
+const { MUTANT_TEST_FILE } = process.env;
+
 export default defineConfig({
-  test: {
-    globalSetup: ['test/kernels/global-setup.ts', 'test/cli/bundle-setup.ts'],
-    projects: [
-      ...tier('quick', SHARING, { ...FIRST_QUEUE, isolate: false }),
-      ...tier('quick-isolated', ISOLATED, FIRST_QUEUE),
-      ...tier('slow', TIERS.slow, FIRST_QUEUE),
-      ...tier('core', TIERS.core, SLOW_QUEUE),
-      ...tier('system', TIERS.system, SLOW_QUEUE),
-      ...tier('outside', TIERS.outside, SLOW_QUEUE),
-      ...tier('deploy', TIERS.deploy, SLOW_QUEUE),
-    ],
-  },
+  test: MUTANT_TEST_FILE
+    ? onlyFile(MUTANT_TEST_FILE)
+    : { globalSetup: ['test/kernels/global-setup.ts', BUNDLE_SETUP], projects: PROJECTS },
 });

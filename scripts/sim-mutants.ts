@@ -36,21 +36,21 @@ function search(copy: string, { scenario, twin }: SimulatedMutant, seeds = `1..$
   return { seeds: 1, violation: isViolation(printed) ? printed : undefined };
 }
 
-function tryMutant(copy: string, mutant: SimulatedMutant): Found | undefined {
-  const result = withBreakage(copy, mutant, () => search(copy, mutant));
+async function tryMutant(copy: string, mutant: SimulatedMutant): Promise<Found | undefined> {
+  const result = await withBreakage(copy, mutant, () => search(copy, mutant));
   if (result?.violation === undefined) return result;
   const { scenario, seed } = result.violation;
   const unbroken = search(copy, { ...mutant, scenario }, `${seed}..${seed}`);
   return { ...result, failsAnyway: unbroken.violation !== undefined };
 }
 
-function main(): void {
+async function main(): Promise<void> {
   const wanted = process.argv[2] ?? '';
   const mutants = SIMULATED_MUTANTS.filter(({ file, name }) => `${file} ${name}`.includes(wanted));
   let found = 0;
-  withCopy((copy) => {
+  await withCopy(async (copy) => {
     for (const mutant of mutants) {
-      const result = tryMutant(copy, mutant);
+      const result = await tryMutant(copy, mutant);
       if (result?.violation !== undefined && !result.failsAnyway) found += 1;
       console.log(`${verdictOf(result).padEnd(50)} ${mutant.file}: ${mutant.name}`);
     }
@@ -67,4 +67,4 @@ function verdictOf(result: Found | undefined): string {
   return `seed ${String(seeds).padStart(3)}  ${violation.scenario}: ${violation.code}`;
 }
 
-main();
+await main();

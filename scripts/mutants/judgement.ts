@@ -9,6 +9,20 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
     to: '',
     tests: ['agent/onnx-shapes'],
   },
+  {
+    name: 'a list gets the lowest score of its items',
+    file: 'agent/each-model.ts',
+    from: 'scores.at(-1)',
+    to: 'scores.at(0)',
+    tests: ['agent/each-model'],
+  },
+  {
+    name: "a policy's id does not cover its plugins",
+    file: 'agent/policy.ts',
+    from: '[{ plugins }]',
+    to: '[]',
+    tests: ['cli/plugins/loading.system'],
+  },
   // Pooled scores
   {
     name: 'a pooled score approves against objections',

@@ -3,6 +3,13 @@ import type { Mutant } from '../mutants.ts';
 
 export const LEARNING_MUTANTS: readonly Mutant[] = [
   {
+    name: 'honest members send zeros as gradients',
+    file: 'member/learning/learner.ts',
+    from: 'LIE : 1',
+    to: 'LIE : 0',
+    tests: ['member/learning/learner', 'validator/lone-learner.system'],
+  },
+  {
     name: 'hidden layers may grow until their gradients stop the chain',
     file: 'app/learning/model-spec.ts',
     from: 'MAX_LAYERED_WEIGHT = 2 ** 10',

@@ -1,8 +1,9 @@
 /** A copy of the sources in which one place at a time is broken. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseSync } from 'oxc-parser';
 
 /** In `file` of src/, the one place that reads `from` reads `to`. */
 export interface Breakage {
@@ -17,6 +18,7 @@ const COPIED = [
   'src',
   'test',
   'build',
+  'bench',
   'assembly',
   'scripts',
   'asconfig.json',
@@ -24,31 +26,36 @@ const COPIED = [
   'tsconfig.json',
   'vitest.config.ts',
 ];
+const LINKED = readdirSync(ROOT).filter((name) => !name.startsWith('.') && !COPIED.includes(name));
 
 /** Works on a copy of the tree, which goes away afterwards. */
-export function withCopy(work: (copy: string) => void): void {
+export async function withCopy(work: (copy: string) => Promise<void>): Promise<void> {
   const copy = mkdtempSync(join(tmpdir(), 'pq-mutants-'));
   try {
     for (const name of COPIED) {
       // The times too: a core that looks older than its sources would be built again for every mutant.
       cpSync(join(ROOT, name), join(copy, name), { recursive: true, preserveTimestamps: true });
     }
-    symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
-    work(copy);
+    for (const name of LINKED) symlinkSync(join(ROOT, name), join(copy, name));
+    await work(copy);
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
 }
 
-/** What `work` finds while the copy is broken; undefined when the breakage does not fit exactly one place. */
-export function withBreakage<Result>(copy: string, breakage: Breakage, work: () => Result): Result | undefined {
+/** What `work` finds while the copy is broken; undefined when the breakage does not fit exactly one place, or breaks the syntax. */
+export async function withBreakage<Result>(
+  copy: string,
+  breakage: Breakage,
+  work: () => Result | Promise<Result>,
+): Promise<Result | undefined> {
   const path = join(copy, 'src', breakage.file);
   const source = readFileSync(path, 'utf8');
   const broken = mutated(source, breakage);
-  if (broken === undefined) return undefined;
+  if (broken === undefined || parseSync(path, broken).errors.length > 0) return undefined;
   writeFileSync(path, broken);
   try {
-    return work();
+    return await work();
   } finally {
     writeFileSync(path, source);
   }
