@@ -11,7 +11,7 @@ import { writeHome } from './release/home.ts';
 import { beginVersion, isLater, versionIn } from './release/version.ts';
 
 const ROOT = join(import.meta.dirname, '..');
-const program = new Command('node scripts/release.ts');
+const program = new Command('npm run release --');
 
 function refuse(reason: string): never {
   return program.error(reason, { exitCode: 2 });
@@ -73,7 +73,7 @@ async function hold(revision: string, { port }: { port?: number }): Promise<void
 function begin(version: string): void {
   const present = versionIn(ROOT);
   if (!isLater(version, present)) refuse(`Name a version of three numbers that is later than ${present}.`);
-  if (RELEASES[0]!.version !== present) refuse(`Hold release ${present} first: node scripts/release.ts hold COMMIT`);
+  if (RELEASES[0]!.version !== present) refuse(`Hold release ${present} first: npm run release -- hold COMMIT`);
   for (const file of beginVersion(ROOT, version)) console.log(`Changed ${file}`);
 }
 

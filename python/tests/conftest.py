@@ -9,7 +9,16 @@ import pandas as pd
 import pytest
 
 ROOT = Path(__file__).parents[2]
-BANK = ROOT.parent / "shared/data/bank-marketing.csv.gz"
+
+
+def outside_file(name):
+    """Searches the folders of test/support/outside-files.ts. The returned path may not exist."""
+    named = os.environ.get("OUTSIDE_FILES")
+    paths = [ROOT / folder / name for folder in ([named] if named else [".pq/outside", "../shared"])]
+    return next((path for path in paths if path.exists()), paths[0])
+
+
+BANK = outside_file("data/bank-marketing.csv.gz")
 
 
 def pytest_addoption(parser):
@@ -19,7 +28,7 @@ def pytest_addoption(parser):
 @pytest.fixture(scope="session")
 def bank():
     if not BANK.exists():
-        pytest.skip(f"{BANK.name} is not in ../shared/data")
+        pytest.skip(f"{BANK.name} is not among the outside files")
     table = pd.read_csv(BANK, na_values="unknown").sample(frac=1, random_state=0)
     return table.drop(columns="label"), table.label
 

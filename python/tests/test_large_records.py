@@ -4,14 +4,14 @@ import subprocess
 import sys
 
 import pytest
-from conftest import ROOT
+from conftest import outside_file
 from test_client import order, wait_for
 from validator import Validator
 
 from photon_quasar import connect
 from photon_quasar._records import canonical
 
-BLOCK = ROOT.parent / "shared/data/ethereum-block-16899757.json.gz"
+BLOCK = outside_file("data/ethereum-block-16899757.json.gz")
 LIMIT = 400_000
 
 
@@ -47,7 +47,7 @@ def test_batches_end_by_bytes_and_have_no_record_past_the_limit(node):
     assert calls[-1] == ["e"]
 
 
-@pytest.mark.skipif(not BLOCK.exists(), reason=f"{BLOCK.name} is not in ../shared/data")
+@pytest.mark.skipif(not BLOCK.exists(), reason=f"{BLOCK.name} is not among the outside files")
 def test_a_real_block_is_verified(node):
     with connect(node.url, token=node.token, genesis=node.genesis, timeout=90) as network:
         answer = network.propose(order("block", **json.loads(gzip.decompress(BLOCK.read_bytes()))))

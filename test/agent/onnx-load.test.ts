@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { create, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
@@ -14,6 +14,7 @@ import { loadOnnx } from '../../src/agent/onnx/load.ts';
 import { parseModel } from '../../src/agent/onnx/parse.ts';
 import { node, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { isPqError } from '../../src/errors.ts';
+import { outsideFile } from '../support/outside-files.ts';
 import { boostedStump, CARD, kerasSoftmax, sklearnLogistic, torchMlp, write } from './fixtures.ts';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
@@ -240,18 +241,15 @@ describe('a file that is refused', () => {
   });
 });
 
-const SHARED = join(import.meta.dirname, '../../../shared/models');
+const SHARED = outsideFile('models');
 
-test.skipIf(!existsSync(SHARED))(
-  'files that others made are loaded (../shared/models; skipped without it)',
-  async () => {
-    const reference = JSON.parse(readFileSync(join(SHARED, 'reference-outputs.json'), 'utf8')) as Record<
-      string,
-      { file: string; sha256: string }
-    >;
-    for (const { file, sha256 } of Object.values(reference))
-      expect((await loadOnnx(join(SHARED, file))).sha256).toBe(sha256);
-    const magika = await loadOnnx(join(SHARED, 'magika_standard_v3_3.onnx'));
-    expect(magika.facts.inputs).toEqual([{ name: 'bytes', type: 'int32', dims: [null, 2048] }]);
-  },
-);
+test.skipIf(SHARED === undefined)('files that others made are loaded (needs outside files)', async () => {
+  const reference = JSON.parse(readFileSync(join(SHARED, 'reference-outputs.json'), 'utf8')) as Record<
+    string,
+    { file: string; sha256: string }
+  >;
+  for (const { file, sha256 } of Object.values(reference))
+    expect((await loadOnnx(join(SHARED, file))).sha256).toBe(sha256);
+  const magika = await loadOnnx(join(SHARED, 'magika_standard_v3_3.onnx'));
+  expect(magika.facts.inputs).toEqual([{ name: 'bytes', type: 'int32', dims: [null, 2048] }]);
+});

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseCard } from '../../src/agent/onnx/card.ts';
@@ -8,6 +8,7 @@ import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelChild } from '../../src/agent/processes/child.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { outsideFile } from '../support/outside-files.ts';
 import {
   autoencoder,
   boostedStump,
@@ -241,7 +242,7 @@ test('rows that it gives no number for, or lacks features for, are NaN; the othe
   expect(behaved?.[1]).toBeCloseTo(sigmoid(1), 5);
 });
 
-const SHARED = join(import.meta.dirname, '../../../shared/models');
+const SHARED = outsideFile('models');
 interface Reference {
   readonly file: string;
   readonly inputs: Readonly<Record<string, readonly (readonly number[])[]>>;
@@ -251,28 +252,25 @@ interface Reference {
   };
 }
 
-test.skipIf(!existsSync(SHARED))(
-  "another runtime's outputs are reproduced (../shared/models; skipped without it)",
-  async () => {
-    const all = JSON.parse(readFileSync(join(SHARED, 'reference-outputs.json'), 'utf8')) as Record<string, Reference>;
-    for (const { file, inputs, outputs } of Object.values(all)) {
-      const { bytes, sha256 } = await loadOnnx(join(SHARED, file));
-      await pool.load(sha256, bytes);
-      const rows = inputs.input!;
-      const feeds = {
-        input: { type: 'float32', dims: [rows.length, rows[0]!.length], data: Float32Array.from(rows.flat()) },
-      };
-      const results = await pool.run(sha256, [feeds], ['output_label', 'output_probability'], DEADLINE_MS);
-      expect(Array.from(results![0]!.output_label!.data, Number)).toEqual(outputs.output_label);
-      const wanted = outputs.output_probability.flat();
-      for (const [i, value] of Array.from(results![0]!.output_probability!.data, Number).entries())
-        expect(value).toBeCloseTo(wanted[i]!, 6);
-    }
-  },
-);
+test.skipIf(SHARED === undefined)("another runtime's outputs are reproduced (needs outside files)", async () => {
+  const all = JSON.parse(readFileSync(join(SHARED, 'reference-outputs.json'), 'utf8')) as Record<string, Reference>;
+  for (const { file, inputs, outputs } of Object.values(all)) {
+    const { bytes, sha256 } = await loadOnnx(join(SHARED, file));
+    await pool.load(sha256, bytes);
+    const rows = inputs.input!;
+    const feeds = {
+      input: { type: 'float32', dims: [rows.length, rows[0]!.length], data: Float32Array.from(rows.flat()) },
+    };
+    const results = await pool.run(sha256, [feeds], ['output_label', 'output_probability'], DEADLINE_MS);
+    expect(Array.from(results![0]!.output_label!.data, Number)).toEqual(outputs.output_label);
+    const wanted = outputs.output_probability.flat();
+    for (const [i, value] of Array.from(results![0]!.output_probability!.data, Number).entries())
+      expect(value).toBeCloseTo(wanted[i]!, 6);
+  }
+});
 
-test.skipIf(!existsSync(SHARED))(
-  "a bank's fraud classifier judges records whose fields its card names (../shared/models; skipped without it)",
+test.skipIf(SHARED === undefined)(
+  "a bank's fraud classifier judges records whose fields its card names (needs outside files)",
   async () => {
     const all = JSON.parse(readFileSync(join(SHARED, 'reference-outputs.json'), 'utf8')) as Record<string, Reference>;
     const { file, inputs, outputs } = all.hazelcast_lightgbm_fraud!;
@@ -289,21 +287,18 @@ test.skipIf(!existsSync(SHARED))(
   },
 );
 
-test.skipIf(!existsSync(SHARED))(
-  'a model of bytes judges the text of a field (../shared/models; skipped without it)',
-  async () => {
-    const rejectClasses = [0, 1, 2];
-    const output = { tensor: 'target_label', scale: 'probability', rejectClasses };
-    const card = parseCard({ kind: 'upload', input: 'bytes/1', parameters: { field: 'content' }, output });
-    const model = await OnnxModel.open(join(SHARED, 'magika_standard_v3_3.onnx'), { pool, card });
-    const content = '#!/bin/sh\nset -e\nfor f in *.txt; do echo "$f"; done\n'.repeat(20);
-    const items = [recordData({ kind: 'upload', data: { content } }), recordData({ kind: 'upload', data: {} })];
-    const [p, absent] = (await model.score(items, DEADLINE_MS))!;
-    expect(p).toBeGreaterThanOrEqual(0);
-    expect(p).toBeLessThanOrEqual(1);
-    expect(absent).toBeNaN();
-  },
-);
+test.skipIf(SHARED === undefined)('a model of bytes judges the text of a field (needs outside files)', async () => {
+  const rejectClasses = [0, 1, 2];
+  const output = { tensor: 'target_label', scale: 'probability', rejectClasses };
+  const card = parseCard({ kind: 'upload', input: 'bytes/1', parameters: { field: 'content' }, output });
+  const model = await OnnxModel.open(join(SHARED, 'magika_standard_v3_3.onnx'), { pool, card });
+  const content = '#!/bin/sh\nset -e\nfor f in *.txt; do echo "$f"; done\n'.repeat(20);
+  const items = [recordData({ kind: 'upload', data: { content } }), recordData({ kind: 'upload', data: {} })];
+  const [p, absent] = (await model.score(items, DEADLINE_MS))!;
+  expect(p).toBeGreaterThanOrEqual(0);
+  expect(p).toBeLessThanOrEqual(1);
+  expect(absent).toBeNaN();
+});
 
 test('the owner of many runs does not keep another one waiting for all of them', async () => {
   const model = await OnnxModel.open(write(sklearnLogistic({ zipMap: false }), CARD), { pool });

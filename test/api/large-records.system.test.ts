@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -10,12 +10,13 @@ import { addReviewCommand } from '../../src/cli/commands/review.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { type Connection, connect } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { outsideFile } from '../support/outside-files.ts';
 import { printed } from '../support/printed.ts';
 import { findChromium } from '../verify/chromium.ts';
 
 const LIMIT = 900_000;
 const WAIT = { timeout: 120_000 };
-const REAL_BLOCK = new URL('../../../shared/data/ethereum-block-16899757.json.gz', import.meta.url);
+const REAL_BLOCK = outsideFile('data/ethereum-block-16899757.json.gz');
 const SCHEMA = { type: 'object', properties: { z: { type: 'number' }, note: { type: 'string' } } };
 const RULES = [
   { when: 'has(z) && z == 1', verdict: 'reject' },
@@ -136,7 +137,7 @@ test('a stream carries a record whose every character is escaped', async () => {
 
 test.for(['generated', 'real'])('the page verifies a %s block, and folds its transactions', async (which, { skip }) => {
   skip(findChromium() === undefined, 'no Chromium is installed');
-  skip(which === 'real' && !existsSync(REAL_BLOCK), 'the block is not in ../shared/data');
+  skip(which === 'real' && REAL_BLOCK === undefined, 'the block is not among the outside files');
   const data = which === 'real' ? JSON.parse(gunzipSync(readFileSync(REAL_BLOCK))) : blockAt(1);
   const { id } = await client.propose({ kind: 'block', key: data.number, data }, WAIT);
   const browser = await chromium.launch({ executablePath: findChromium() });

@@ -1,11 +1,11 @@
 /** The main job on real input: models decide a table, and people answer the rest while the members change. */
-import { existsSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
+import { outsideFile } from '../support/outside-files.ts';
 import { rowsOf, SOON, startMembers } from './members.ts';
 
-const TABLE = fileURLToPath(new URL('../../../shared/data/german-credit.csv.gz', import.meta.url));
+const TABLE = outsideFile('data/german-credit.csv.gz');
 /** Each member weighs the duration of a loan and other columns in its own way. */
 const MODELS = {
   alice: { input: ['months_loan_duration', 'amount'], weights: [0.2, 0.0002], bias: -7 },
@@ -14,8 +14,8 @@ const MODELS = {
   dave: { input: ['months_loan_duration', 'amount', 'age'], weights: [0.1, 0.0005, -0.03], bias: -4 },
 };
 
-test.skipIf(!existsSync(TABLE))(
-  'each of 1000 credits gets one verified yes or no, through a restart and new keys (../shared/data; skipped without it)',
+test.skipIf(TABLE === undefined)(
+  'each of 1000 credits gets one verified yes or no, through a restart and new keys (needs outside files)',
   // Four validators and their commands are slow on a machine that does other things too.
   { timeout: 480_000 },
   async () => {

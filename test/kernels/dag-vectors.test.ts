@@ -1,5 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { outsideFile } from '../support/outside-files.ts';
 import { type NamedBlock, NamedDag, type NamedDecision } from './named-dag.ts';
 import { variants } from './variants.ts';
 
@@ -12,9 +13,9 @@ interface Case {
   readonly decided_prefix: readonly NamedDecision[];
 }
 
-const FILE = new URL('../../../shared/vectors/dag-commit.json', import.meta.url);
-const isHere = existsSync(FILE);
-if (!isHere) console.warn('skipped: ../shared/vectors/dag-commit.json is not here; dag.test.ts covers the same ground');
+const FILE = outsideFile('vectors/dag-commit.json');
+const isHere = FILE !== undefined;
+if (!isHere) console.warn('skipped: vectors/dag-commit.json is not here; dag.test.ts covers the same ground');
 const cases: readonly Case[] = isHere ? JSON.parse(readFileSync(FILE, 'utf8')) : [];
 
 describe.skipIf(!isHere)('commit-rule cases from public suites', () => {

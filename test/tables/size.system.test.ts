@@ -1,13 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { readTask } from '../../src/cli/learning/labelled-file.ts';
 import { mainFile } from '../cli/program.ts';
+import { outsideFile } from '../support/outside-files.ts';
 import { fileOf } from './files.ts';
 
 const MAIN = mainFile();
-const DATA = fileURLToPath(new URL('../../../shared/data/', import.meta.url));
 
 test('pq model score takes a million rows from standard input in a heap of 200 MB', () => {
   const model = fileOf(JSON.stringify({ kind: 'loan', input: ['amount'], weights: [0.001], bias: -3 }), 'loan.json');
@@ -25,7 +23,8 @@ test.for([
   ['rare-intrusions.csv.gz', 13_669],
   ['bank-marketing.csv.gz', 45_211],
 ])('pq learn takes every row of the public table %s', async ([name, rows], { skip }) => {
-  skip(!existsSync(DATA + name), `../shared/data/${name} is not there`);
-  const { task } = await readTask(DATA + name, { without: [], members: 4, liars: 0, rounds: 1 });
+  const table = outsideFile(`data/${name}`);
+  skip(table === undefined, `${name} is not among the outside files`);
+  const { task } = await readTask(table, { without: [], members: 4, liars: 0, rounds: 1 });
   expect(task.members.flat().length + task.heldOut.length).toBe(rows);
 });

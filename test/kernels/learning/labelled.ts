@@ -1,5 +1,6 @@
 /** Labelled rows to learn from and to be judged by: made up, or real ones where they are present. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { outsideFile } from '../../support/outside-files.ts';
 import { seeded } from '../../support/random.ts';
 
 export interface Rows {
@@ -13,7 +14,7 @@ export interface Labelled {
   readonly test: Rows;
 }
 
-const ACCOUNTS = new URL('../../../../shared/data/ethereum-accounts.csv', import.meta.url);
+const ACCOUNTS = outsideFile('data/ethereum-accounts.csv');
 
 /** Every fourth of the shuffled examples is for the test; numbers are scaled by the mean and deviation of the others. */
 function split(examples: readonly { readonly x: readonly number[]; readonly label: number }[]): Labelled {
@@ -53,7 +54,7 @@ export function madeUp(): Labelled {
  * are 0 there: that they are empty would give the label away.
  */
 export function accounts(): Labelled | undefined {
-  if (!existsSync(ACCOUNTS)) return undefined;
+  if (ACCOUNTS === undefined) return undefined;
   const lines = readFileSync(ACCOUNTS, 'utf8').trim().split(/\r?\n/).slice(1);
   const byAddress = new Map(lines.map((line) => [line.split(',')[1], line]));
   const examples = [...byAddress.values()].map((line) => {

@@ -54,11 +54,8 @@ describe('learning under attack, from rows that are made up', () => {
 });
 
 const real = accounts();
-describe.skipIf(real === undefined)(
-  'learning under attack, from Ethereum accounts (../shared/data, where present)',
-  () => {
-    test.each([4, 10])('n = %i, f = ⌊(n − 1)/3⌋', (nodes) => {
-      expectDefence({ data: real!, hidden: [32], nodes, rounds: 60, batch: 256, rate: 0.5 });
-    });
-  },
-);
+describe.skipIf(real === undefined)('learning under attack, from Ethereum accounts (needs outside files)', () => {
+  test.each([4, 10])('n = %i, f = ⌊(n − 1)/3⌋', (nodes) => {
+    expectDefence({ data: real!, hidden: [32], nodes, rounds: 60, batch: 256, rate: 0.5 });
+  });
+});
