@@ -156,6 +156,20 @@ def test_a_quantised_export_needs_the_scores_of_single_rows(tmp_path, validator_
     np.testing.assert_allclose(validator_scores(path, ROWS), p, atol=1e-5)
 
 
+def test_an_export_with_a_branch_is_checked_row_by_row(tmp_path, validator_scores):
+    nodes = """y = MatMul(x, w)
+        top = ReduceMax<keepdims = 0>(y)
+        zero = Constant<value = float {0}>()
+        c = Greater(top, zero)
+        z = If(c) <then_branch = a () => (float[n, 1] t) { t = Identity(y) },
+                   else_branch = b () => (float[n, 1] e) { e = Add(y, y) }>"""
+    path = written(tmp_path, LINEAR[0], nodes)
+    logits = ROWS @ W
+    p = sigmoid(logits.where(logits > 0, 2 * logits))
+    save_card(path, kind="loan", records=ROWS, features=ROWS, scores=p)
+    np.testing.assert_allclose(validator_scores(path, ROWS), p, atol=1e-5)
+
+
 def histories(length):
     random = np.random.default_rng(4)
     lists = [random.normal(size=(length or 1 + row % 7, 2)).round(2).tolist() for row in ROWS.index]

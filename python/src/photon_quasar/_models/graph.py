@@ -145,9 +145,10 @@ def _probabilities(values: Array, scale: str) -> Array:
 
 
 def _mixes_rows(path: Path) -> bool:
-    """Dynamic quantisation scales a batch by its largest value. The file has the names of its operators as text."""
+    """Dynamic quantisation scales a batch by its largest value, and an `If` takes one branch for a whole batch."""
+    # The file has the names of its operators as text. A short name needs the tag and the length of its field.
     with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
-        return content.find(b"DynamicQuantize") >= 0
+        return any(content.find(name) >= 0 for name in (b"DynamicQuantize", b"\x22\x02If"))
 
 
 def _first_size(shape: list[Any]) -> int | None:
