@@ -21,6 +21,7 @@ import type { Owners } from './owners/owners.ts';
 import { createPolicies, policiesFeature } from './policies/feature.ts';
 import { POLICIES_PART } from './policies/home-part.ts';
 import type { Policies } from './policies/policies.ts';
+import { type IsWithheld, withholdingBy } from './policies/withheld-records.ts';
 import { createReviews, createReviewVoter, reviewsFeature } from './review/feature.ts';
 import { REVIEW_PART } from './review/home-part.ts';
 import type { Reviews } from './review/reviews.ts';
@@ -38,6 +39,7 @@ interface Shared {
   readonly forests: Forests | undefined;
   readonly reviews: Reviews;
   readonly asJudged: AsJudged;
+  readonly isWithheld: IsWithheld;
   readonly masks: MaskGuard;
   readonly screening: Screening;
 }
@@ -74,10 +76,11 @@ export function createFeatures(core: FeatureHost): Features {
   const masks: MaskGuard = new MaskGuard(core, () => reviews.rulings);
   const windows = createWindows(core, masks);
   const asJudged = asJudgedBy(core, windows, policies);
+  const isWithheld = withholdingBy(core, policies);
   const owners = createOwners(core);
   const publisher = createPublisher(core);
   const forests = createForests(core, () => learning.learner.withholds());
-  const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged });
+  const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged, isWithheld });
   const screening = new Screening({
     maskRefusalOf: (mask) => masks.refusalOf(mask),
     onVetoed: (vetoed) => policies?.rules?.vetoed(vetoed),
@@ -90,9 +93,9 @@ export function createFeatures(core: FeatureHost): Features {
     isPending: (id) => core.isPending(id),
     windowMs: () => core.consensus.committee.parameters.openMs,
   });
-  const reviews = createReviews(core, { owners, policies, screening, asJudged });
+  const reviews = createReviews(core, { owners, policies, screening, asJudged, isWithheld });
   const voter = createReviewVoter(core, reviews, publisher);
-  const shared = { owners, policies, windows, learning, forests, reviews, asJudged, masks, screening };
+  const shared = { owners, policies, windows, learning, forests, reviews, asJudged, isWithheld, masks, screening };
   return {
     ...shared,
     all: FEATURES.flatMap(({ connect }) => connect(core, shared) ?? []),

@@ -9,6 +9,7 @@ import { type Visibility, visibleById } from '../member/owners/visibility.ts';
 import { withoutWindows } from '../member/owners/visible-reasons.ts';
 import type { Policies } from '../member/policies/policies.ts';
 import { reasonsOfVote, type VoteReasons } from '../member/policies/vote-reasons.ts';
+import type { IsWithheld } from '../member/policies/withheld-records.ts';
 import type { Standings } from '../member/review/standing.ts';
 import type { AsJudged } from '../member/windows/windows.ts';
 import type { ArchivedDecision } from '../node/archive/archived-decision.ts';
@@ -38,6 +39,7 @@ export interface ReasonParts {
   readonly policies: Policies | undefined;
   readonly archive: ArchiveReader;
   readonly asJudged: AsJudged;
+  readonly isWithheld: IsWithheld;
   readonly freshness: Pick<Freshness, 'catchUp' | 'require' | 'isCurrent'>;
   readonly standings: Pick<Standings, 'of'>;
   /** This validator's name in the committee; undefined if it is no member. */
@@ -74,12 +76,14 @@ export class ReasonFinder {
     const own = name();
     const { isClaim, first, review: whole } = standings.of(found);
     const review = whole && (visibility?.shownReview(whole, text.toLowerCase()) ?? whole);
-    const { votes, decided, entry } = isClaim ? first! : found;
+    const judged = isClaim ? first! : found;
+    const { votes, decided, entry } = judged;
     const counted = votes.find(({ validator }) => validator === own);
     const cast = counted && { model: counted.model, verdict: counted.verdict.toLowerCase() as Explanation['verdict'] };
     this.#running += 1;
     try {
-      const vote = { id: decided.id, commit: entry.commit, timeMs: entry.timeMs, cast };
+      const isWithheld = this.#parts.isWithheld(judged);
+      const vote = { id: decided.id, commit: entry.commit, timeMs: entry.timeMs, cast, isWithheld };
       const all = await reasonsOfVote(policies, vote, explainedOf(record, this.references(visibility)));
       const reasons = visibility?.hasIndex ? await withoutWindows(policies, record.kind, all) : all;
       const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. This validator's verdict and reasons are those of its case ${review?.case}.`;
@@ -109,21 +113,24 @@ export class ReasonFinder {
 
   /** The newest decided records, at most `count` of each kind. */
   recentRecords(count: number): JsonRecord[] {
-    return this.#recent(count).map(({ record }) => record);
+    return this.#recent(count, 'models').map(({ record }) => record);
   }
 
   /** As {@link recentRecords}, without the network's own kinds. Each call of the result gives them the windows of their votes, under the policy of that moment. */
   recentAsJudged(count: number): () => ProposalData[] {
-    const recent = this.#recent(count).filter(({ record }) => !record.kind.startsWith('pq.'));
+    const recent = this.#recent(count, 'all').filter(({ record }) => !record.kind.startsWith('pq.'));
     return () => recent.map(({ found, record }) => this.#parts.asJudged(found, recordData(record)));
   }
 
-  #recent(count: number): { readonly found: ArchivedDecision; readonly record: JsonRecord }[] {
+  #recent(
+    count: number,
+    asked: Parameters<IsWithheld>[1],
+  ): { readonly found: ArchivedDecision; readonly record: JsonRecord }[] {
     const seen = new Map<string, number>();
     return this.#newest(MAX_SEARCHED_DECISIONS, ({ kind }) => {
       seen.set(kind, (seen.get(kind) ?? 0) + 1);
       return kind !== SAMPLE_LABELS_KIND && seen.get(kind)! <= count;
-    });
+    }).filter(({ found }) => !this.#parts.isWithheld(found, asked));
   }
 
   /** Resolves when the files of the models in use are copied, and may be replaced. */

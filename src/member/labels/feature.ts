@@ -33,7 +33,7 @@ export function uncountedVote(
   if (validator === undefined || votes.some((vote) => vote.validator === validator)) return undefined;
   const decision = archivist.reader.byId(proposal.id);
   const logged = decision && log.near(proposal.id, decision.entry.commit);
-  if (logged === undefined) return undefined;
+  if (logged === undefined || logged.details?.check === 'expired') return undefined;
   return {
     validator,
     model: logged.policy,

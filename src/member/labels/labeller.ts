@@ -26,6 +26,8 @@ export interface LabellerParts extends LabelBookParts {
   readonly withWindows?: (id: Uint8Array, item: Content['item']) => Content['item'];
   /** This member's logged vote on a record, if the decision came without it. */
   readonly uncountedVote?: (decided: DecidedVotes) => ValidatorVote | undefined;
+  /** True if the models must not get this record. */
+  readonly isWithheld?: (proposal: GivenLabel['proposal']) => boolean;
   readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore' | 'readers'>>;
   readonly forests?: Pick<Forests, 'report'> | undefined;
   readonly clock: Pick<Clock, 'systemMs'>;
@@ -220,7 +222,7 @@ export class Labeller {
     const fingerprint = content && this.#learner.fingerprintOf(() => ownData(content.described));
     const taught = isShared ? this.#learner.report(id, sources, reject, fingerprint) : undefined;
     if (isShared) this.#reports.add({ id, reject, sources, fingerprint, atMs: label.atMs });
-    if (content === undefined) return;
+    if (content === undefined || this.#parts.isWithheld?.(given.proposal)) return;
     const isHeldOut = taught === undefined || (taught.models > 0 && taught.isHeldOut);
     const bytes = given.proposal.proposal.body.length;
     this.#parts.agent.noteLabel(content.item, reject, isHeldOut, isFinding, { id, isCorrection, isSelected, bytes });

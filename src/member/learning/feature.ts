@@ -5,6 +5,7 @@ import { LEARNING_CLIENT } from '../../qzmq/shares.ts';
 import type { FeatureHost } from '../host.ts';
 import { uncountedVote } from '../labels/feature.ts';
 import type { Policies } from '../policies/policies.ts';
+import type { IsWithheld } from '../policies/withheld-records.ts';
 import type { AsJudged, Windows } from '../windows/windows.ts';
 import { NodeLearning, type NodeLearningParts } from './node-learning.ts';
 import { SharedVoter } from './shared-voter.ts';
@@ -13,12 +14,13 @@ interface OtherFeatures extends Pick<NodeLearningParts, 'forests' | 'publisher'>
   readonly policies: Policies | undefined;
   readonly windows: Windows;
   readonly asJudged: AsJudged;
+  readonly isWithheld: IsWithheld;
 }
 
 /** Also lets the shared models vote. */
 export function createLearning(
   core: FeatureHost,
-  { forests, publisher, policies, windows, asJudged }: OtherFeatures,
+  { forests, publisher, policies, windows, asJudged, isWithheld }: OtherFeatures,
 ): NodeLearning {
   const { parts, consensus, application } = core;
   const { kernels, committee, agent } = parts;
@@ -42,6 +44,8 @@ export function createLearning(
     sign: (message, context) => parts.identity.signing.sign(message, context),
     submit: (proposals) => core.submit(proposals, LEARNING_CLIENT),
     withWindows: (id, item) => asJudged(windows.setOf(item.kind) && core.archivist.reader.byId(id), item),
+    isWithheld: ({ id, proposal }) =>
+      core.expired.has(proposal.expiryMs) && isWithheld(core.archivist.reader.byId(id), 'models'),
     uncountedVote: (decided) => policies && uncountedVote(core, policies.votes, decided),
     onFailed: (error) => core.warn('LEARNING_FAILED', 'This validator could not propose what it learned', error),
   });

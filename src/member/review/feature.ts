@@ -7,6 +7,7 @@ import type { Owners } from '../owners/owners.ts';
 import type { Stop } from '../policies/outvoted-rules.ts';
 import type { Policies } from '../policies/policies.ts';
 import { isKeptForPerson } from '../policies/vote-reasons.ts';
+import type { IsWithheld } from '../policies/withheld-records.ts';
 import type { AsJudged } from '../windows/windows.ts';
 import type { Case } from './case-book.ts';
 import { CaseVetoes } from './case-vetoes.ts';
@@ -18,9 +19,13 @@ interface OtherFeatures {
   readonly policies: Policies | undefined;
   readonly screening: Screening;
   readonly asJudged: AsJudged;
+  readonly isWithheld: IsWithheld;
 }
 
-export function createReviews(core: FeatureHost, { owners, policies, screening, asJudged }: OtherFeatures): Reviews {
+export function createReviews(
+  core: FeatureHost,
+  { owners, policies, screening, asJudged, isWithheld }: OtherFeatures,
+): Reviews {
   const { kernels, store, agent, clock, log, handOver, identity, lastSigned, review = {} } = core.parts;
   const { reader: archive, keys } = core.archivist;
   const vetoes = new CaseVetoes(archive, screening, () => agent.readers.policy.rulebook);
@@ -41,7 +46,8 @@ export function createReviews(core: FeatureHost, { owners, policies, screening, 
     vetoes,
     isForPerson:
       policies &&
-      (({ id, kind, cursor: { commit }, openedMs }, isSlow) =>
+      (async ({ id, kind, cursor: { commit }, openedMs }, isSlow) =>
+        isWithheld(archive.byId(fromHex(id))) ||
         isKeptForPerson(policies, { id: fromHex(id), kind, commit, timeMs: openedMs }, isSlow)),
     rules: core.application.rules ?? {},
     channel: core.sessions.channel,

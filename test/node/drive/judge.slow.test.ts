@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
 import { CREATE_KIND, SET_KIND } from '../../../src/app/kv.ts';
 import { ADOPTION_KIND } from '../../../src/app/learning/learning-format.ts';
+import { recordProposal } from '../../../src/app/record-format.ts';
 import { toHex } from '../../../src/bytes.ts';
 import { PqError } from '../../../src/errors.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
@@ -12,6 +13,7 @@ import { CatchUp } from '../../../src/member/windows/catch-up.ts';
 import { wallClock } from '../../../src/node/clock.ts';
 import { createApplication } from '../../../src/node/drive/applications.ts';
 import { protocolData } from '../../../src/node/drive/described.ts';
+import { ExpiredProposals, MAX_NAMED_RECORDS } from '../../../src/node/drive/expired-proposals.ts';
 import { Judge, type Judgement, type JudgeParts } from '../../../src/node/drive/judge.ts';
 import { Payload } from '../../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposals } from '../../../src/protocol/blocks/proposal.ts';
@@ -383,4 +385,64 @@ test('each proposal gets its own opinion, whatever payloads carry it and in what
     }),
     { numRuns: 50 },
   );
+});
+
+/** A node that starts one second after the expiry of `proposals`. */
+function afterRestart(proposals, options: Options = {}) {
+  const clock = Object.assign(new ManualClock(), { commitMs: 0 });
+  const expiryMs = Math.max(...proposals.map(({ proposal }) => proposal.expiryMs));
+  clock.advance(expiryMs + 1000 - clock.now());
+  const network = { aheadMs: 0, isJudged: false };
+  const lines = [];
+  const expired = new ExpiredProposals({
+    clock,
+    log: (line) => lines.push(line),
+    isAheadBy: (ms) => network.aheadMs >= ms,
+    wasJudged: () => network.isJudged,
+    isStopped: () => false,
+  });
+  const { judge, asked } = setUp({ clock, expired, ...options });
+  const judging = judge.judge(payloadOf(...proposals), AUTHOR, { isWanted: () => true, onMissing() {} });
+  const opinion = () => {
+    clock.advance(1000);
+    return judging;
+  };
+  return { clock, network, lines, asked, opinion };
+}
+
+const expiredRecords = (length: number) =>
+  Array.from({ length }, (_, i) => {
+    const record = recordProposal(kernels, { kind: 'loan', data: { i } }, new Uint8Array(16), 1_800_000_000_000, {});
+    return identifyProposals(kernels, [encodeProposal(record)])[0];
+  });
+
+test('windows see a record that had expired before the start, but the models do not', async () => {
+  const seen = [];
+  const see = (proposals) => new Array(seen.push(...proposals));
+  const parts = { windows: { see, untilKnown: () => undefined }, pooledKinds: new Set([RECORD_KIND]) };
+  const { clock, asked, opinion } = afterRestart(expiredRecords(1), parts);
+  clock.commitMs = clock.now();
+  expect(await opinion()).toMatchObject({ verdicts: Uint8Array.of(OPINION.ABSTAIN), logits: new Uint8Array(0) });
+  expect(asked).toEqual([]);
+  expect(seen).toHaveLength(1);
+});
+
+test('a record is judged once the other members show that only a wrong clock made it look expired', async () => {
+  const { network, lines, opinion } = afterRestart(expiredRecords(1));
+  network.aheadMs = 30_000;
+  expect((await opinion()).verdicts).toEqual(Uint8Array.of(OPINION.APPROVE));
+  expect(lines).toEqual([]);
+});
+
+test.each([
+  [false, 'warn'],
+  [true, 'info'],
+])('one bounded line names the expired records (judged by others: %s)', async (isJudged, level) => {
+  const records = expiredRecords(2 * MAX_NAMED_RECORDS);
+  const { clock, network, lines, opinion } = afterRestart(records);
+  clock.commitMs = clock.now();
+  network.isJudged = isJudged;
+  await opinion();
+  expect(lines).toMatchObject([{ level, message: expect.stringContaining(`${toHex(records[0].id)} (loan)`) }]);
+  expect(lines[0].message.match(/\(loan\)/g)).toHaveLength(MAX_NAMED_RECORDS);
 });

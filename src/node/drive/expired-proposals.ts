@@ -1,0 +1,82 @@
+/**
+ * Tells the proposals that had expired before this node started. One of them may have frozen or ended the previous process, and all honest
+ * members read the same record. Commit time stands still during such a stop, so the consensus asks for the same opinions again.
+ *
+ * To a clock that is ahead, new proposals look expired too. So an opinion waits until the network shows which is true: commit time passes
+ * the expiry, or the clocks of other members contradict this one.
+ */
+import { fromHex, toHex } from '../../bytes.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
+import type { Clock } from '../clock.ts';
+import type { Log } from '../log.ts';
+
+/** Milliseconds between two looks at the network's time, while an opinion waits. */
+const LOOK_MS = 20;
+/** The log names so many records after a start. It takes the first ones, because later ones cannot have caused the stop. */
+export const MAX_NAMED_RECORDS = 50;
+/** Milliseconds for which records are collected for their line. */
+const COLLECT_MS = 500;
+
+interface ExpiredParts {
+  readonly clock: Clock & { readonly commitMs: number };
+  readonly log: Log;
+  /** True if the clocks of more than f of the stake are behind this node's by at least so many milliseconds. */
+  readonly isAheadBy: (ms: number) => boolean;
+  /** True if the votes of the other members have decided this proposal. */
+  readonly wasJudged: (id: Uint8Array) => boolean;
+  readonly isStopped: () => boolean;
+}
+
+export class ExpiredProposals {
+  readonly #parts: ExpiredParts;
+  /** By the monotonic clock, so that a correction of the system clock corrects the time of the start too. */
+  readonly #startedMs: number;
+  /** The other members' clocks have shown that this expiry lies after the start. */
+  #aliveFromMs = Number.POSITIVE_INFINITY;
+  readonly #named = new Set<string>();
+  readonly #unlogged: { readonly id: string; readonly kind: string; readonly expiryMs: number }[] = [];
+
+  constructor(parts: ExpiredParts) {
+    this.#parts = parts;
+    this.#startedMs = parts.clock.now();
+  }
+
+  /** True if this expiry lies before the start, as far as this node knows. */
+  has(expiryMs: number): boolean {
+    if (expiryMs >= this.#aliveFromMs) return false;
+    const { clock, isAheadBy } = this.#parts;
+    const earlierMs = clock.systemMs() - (clock.now() - this.#startedMs) - expiryMs;
+    if (earlierMs <= 0) return false;
+    if (isAheadBy(earlierMs)) this.#aliveFromMs = expiryMs;
+    return expiryMs < this.#aliveFromMs;
+  }
+
+  /** Waits until each expiry is confirmed or refuted, or no vote is wanted. Returns false if the node has stopped. */
+  async settle(expiriesMs: readonly number[], isWanted: () => boolean): Promise<boolean> {
+    const { clock, isStopped } = this.#parts;
+    while (isWanted() && expiriesMs.some((expiryMs) => expiryMs >= clock.commitMs && this.has(expiryMs)))
+      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+    return !isStopped();
+  }
+
+  /** Names an expired record in the log. */
+  note({ id: bytes, proposal: { body, expiryMs } }: IdentifiedProposal): void {
+    const id = toHex(bytes);
+    if (this.#named.size === MAX_NAMED_RECORDS || this.#named.has(id)) return;
+    this.#named.add(id);
+    this.#unlogged.push({ id, kind: statedKind(body) ?? 'unknown', expiryMs });
+    if (this.#unlogged.length === 1) this.#parts.clock.after(COLLECT_MS, () => this.#log());
+  }
+
+  #log(): void {
+    const records = this.#unlogged.splice(0).filter(({ expiryMs }) => this.has(expiryMs));
+    if (records.length === 0 || this.#parts.isStopped()) return;
+    const names = records.map(({ id, kind }) => `${id} (${kind})`).join(', ');
+    const rest = this.#named.size === MAX_NAMED_RECORDS ? ' Further ones are not named.' : '';
+    const message = `These records had expired before this validator started, and were still undecided here. It does not judge them. If it hung or crashed, one of them may be the cause: ${names}.${rest}`;
+    // Every validator that catches up meets such records.
+    const level = records.every(({ id }) => this.#parts.wasJudged(fromHex(id))) ? 'info' : 'warn';
+    this.#parts.log({ level, code: 'RECORDS_SKIPPED', message });
+  }
+}
