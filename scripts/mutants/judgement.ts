@@ -63,8 +63,8 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'modules approve in place of a model that failed',
     file: 'agent/vote.ts',
-    from: 'verdict !== VERDICT.REJECT',
-    to: 'verdict === VERDICT.ABSTAIN',
+    from: 'ballot.verdict === VERDICT.REJECT ?',
+    to: 'ballot.verdict !== VERDICT.ABSTAIN ?',
     tests: ['agent/failures'],
   },
   {

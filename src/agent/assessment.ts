@@ -35,9 +35,39 @@ export function voicesOf(model: Model, { p, voices }: Assessment, share: number)
   return voices?.map((voice) => ({ ...voice, weight: share * voice.weight })) ?? [{ model, p, weight: share }];
 }
 
+/** The answer of one member of an ensemble, or of a shared model. */
+export interface Part {
+  readonly model: Model;
+  /** Undefined if it was not asked, because it has drifted. */
+  readonly answer: Assessment | undefined;
+  /** The loss on labelled records, which sets its weight. */
+  readonly loss: number;
+  readonly isShared?: true;
+}
+
+/** A score for one proposal, and the thresholds that the models' files state for it. */
+export interface Scored {
+  readonly score: number;
+  readonly thresholds: Thresholds | undefined;
+}
+
+export interface Mean extends Scored {
+  /** The models in this mean; at least one. */
+  readonly singles: readonly (Scored & { readonly model: Model })[];
+}
+
+/** The scores of one proposal, of which the worst counts. See `pooling/guards.ts`. */
+export interface Guards {
+  readonly scores: readonly Mean[];
+  /** True with `combine: worst`. */
+  readonly isWorst: boolean;
+  /** Names of the models that must approve, and have not judged the whole record. */
+  readonly lacking: readonly string[];
+}
+
 /** The opinion of models on a list of proposals. */
 export interface Assessment {
-  /** P(should be rejected) by the models that answered; NaN if none did. */
+  /** P(should be rejected) by the models that answered; NaN if none did. With guards, the highest of their scores. */
   readonly p: Float64Array;
   /** {@link GAP} for each proposal. Absent if all are `NONE`. */
   readonly gaps?: Uint8Array | undefined;
@@ -45,6 +75,20 @@ export interface Assessment {
   readonly thresholds?: readonly (Thresholds | undefined)[] | undefined;
   /** The single models that were asked, if the answer is that of several or may be. */
   readonly voices?: readonly Voice[] | undefined;
+  /** The answers that were pooled to this one. */
+  readonly parts?: readonly Part[] | undefined;
+  /** Absent where `p` and `thresholds` say all. */
+  readonly guards?: readonly (Guards | undefined)[] | undefined;
+}
+
+/** Cuts and joins assessments: makes one from places in others. It has all that a vote needs, but no voices. */
+export function assessmentAt(places: readonly { readonly from: Assessment; readonly at: number }[]): Assessment {
+  return {
+    p: Float64Array.from(places, ({ from, at }) => from.p[at]!),
+    gaps: Uint8Array.from(places, ({ from, at }) => from.gaps?.[at] ?? GAP.NONE),
+    thresholds: places.map(({ from, at }) => from.thresholds?.[at]),
+    guards: places.map(({ from, at }) => from.guards?.[at]),
+  };
 }
 
 /** The calls to models that do not keep a budget themselves. Agents that share a model share its load. */

@@ -5,6 +5,7 @@ import { ANY_KIND, KIND_NAME } from '../records/proposals.ts';
 import type { PolicyList, PolicyRule, Rulebook } from '../records/rules/rulebook.ts';
 import type { Schemas } from '../records/schema.ts';
 import type { WindowSet } from '../records/windows/window-set.ts';
+import type { CombineByKind } from './combine.ts';
 import type { AgentConfig } from './config.ts';
 import type { PolicyForests } from './forest-panel.ts';
 import type { Model } from './model.ts';
@@ -47,6 +48,10 @@ export interface Policy {
   readonly schemas?: Readonly<Record<string, string>>;
   /** The SHA-256 of each plugin's files. Absent if there are none. */
   readonly plugins?: readonly string[];
+  /** Absent unless a kind has `worst`. */
+  readonly combine?: CombineByKind;
+  /** With `combine`: the keys of each ensemble's models, because an ensemble is one guard. Absent if there is none. */
+  readonly ensembles?: readonly (readonly string[])[];
 }
 
 export function policyOf(
@@ -82,9 +87,16 @@ export function policyOf(
     ...(forests.length > 0 && { forests }),
     ...(declared.size > 0 && { schemas }),
     ...(plugins.length > 0 && { plugins }),
+    ...combinationOf(own, config),
   };
   const isEmpty = models.length + modules.length + rules.length + windows.length + forests.length + declared.size === 0;
   return { id: isEmpty ? NO_ID : hashOfJson('sha3-256', manifestOf(parts)), filesId: filesIdOf(own), ...parts };
+}
+
+function combinationOf(own: readonly Model[], { combine = {} }: AgentConfig): Pick<Policy, 'combine' | 'ensembles'> {
+  if (!Object.values(combine).includes('worst')) return {};
+  const ensembles = own.map((outer) => singleModelsOf(outer).map(modelKeyOf).sort()).filter((keys) => keys.length > 1);
+  return { combine, ...(ensembles.length > 0 && { ensembles: ensembles.sort() }) };
 }
 
 /** The value whose sorted JSON has the policy's id as its SHA3-256. */
@@ -100,6 +112,8 @@ export function manifestOf(policy: Omit<Policy, 'id' | 'filesId'>): unknown[] {
     forests = [],
     schemas,
     plugins,
+    combine,
+    ensembles = [],
   } = policy;
   return [
     'pq/policy/1',
@@ -112,6 +126,7 @@ export function manifestOf(policy: Omit<Policy, 'id' | 'filesId'>): unknown[] {
     ...forests.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
     ...(schemas === undefined ? [] : [{ schemas }]),
     ...(plugins === undefined ? [] : [{ plugins }]),
+    ...(combine === undefined ? [] : [{ combine, ensembles }]),
   ];
 }
 
@@ -135,10 +150,4 @@ function filesIdOf(models: readonly Model[]): string {
 export function modelsFor({ models }: Policy, kind: string): readonly PolicyModel[] {
   const own = models.filter((model) => model.kind === kind);
   return own.length > 0 || !KIND_NAME.test(kind) ? own : models.filter((model) => model.kind === ANY_KIND);
-}
-
-/** The thresholds that the settings give a kind. */
-export function thresholdsIn(byKind: ThresholdsByKind, kind: string): Thresholds | undefined {
-  if (Object.hasOwn(byKind, kind)) return byKind[kind];
-  return KIND_NAME.test(kind) ? byKind[ANY_KIND] : undefined;
 }

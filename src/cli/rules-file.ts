@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { VOTE_SETTINGS, type VoteSettings } from '../agent/config.ts';
 import type { RuleSettings } from '../validator/policy/rules.ts';
 import { filesNamedIn } from '../validator/setting-files.ts';
 import { parseSettings, picked, type Settings } from '../validator/settings.ts';
@@ -51,14 +52,14 @@ export function readLists(file: string): NonNullable<RuleSettings['lists']> {
 }
 
 /** As {@link readRulesFile}. The nodes of a test network also vote by the file's thresholds. */
-export function readTestnetRules(given: string): RuleSettings & Pick<Settings, 'thresholds' | 'confidenceThreshold'> {
+export function readTestnetRules(given: string): RuleSettings & VoteSettings {
   return { ...readRulesFile(given), ...readThresholds(given) };
 }
 
-/** The thresholds in the file of `--rules`, if it has any. Throws `CONFIG_…`, `THRESHOLDS_INVALID`. */
-export function readThresholds(given: string): Pick<Settings, 'thresholds' | 'confidenceThreshold'> {
+/** The thresholds and `combine` in the file of `--rules`, if it has any. Throws `CONFIG_…`, `THRESHOLDS_INVALID`. */
+export function readThresholds(given: string): VoteSettings {
   const file = existsSync(given) ? fromFile(given) : {};
-  const names = (['thresholds', 'confidenceThreshold'] as const).filter((name) => file[name] !== undefined);
+  const names = VOTE_SETTINGS.filter((name) => file[name] !== undefined);
   const textOf = (value: unknown): unknown => (typeof value === 'number' ? String(value) : value);
   const settings = parseSettings(names.map((name) => ({ name, values: [textOf(file[name])], source: given })));
   return picked(settings, ...names);
@@ -73,8 +74,8 @@ export function withTestnetRules<Flags extends object>(flags: Flags, file: strin
     });
   const read = readTestnetRules(file);
   noteRules(file, read);
-  const { rules, lists, thresholds, confidenceThreshold } = read;
-  const texts = Object.entries({ rules, lists, thresholds, confidenceThreshold }).map(([name, value]) => [
+  const { rules, lists, thresholds, confidenceThreshold, combine } = read;
+  const texts = Object.entries({ rules, lists, thresholds, confidenceThreshold, combine }).map(([name, value]) => [
     name,
     value === undefined ? undefined : [JSON.stringify(value)],
   ]);

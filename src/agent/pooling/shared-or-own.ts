@@ -78,7 +78,14 @@ export class SharedOrOwn {
     const failures = { ...shared, gaps: shared.gaps?.map((gap) => (gap === GAP.SILENT ? GAP.NONE : gap)) };
     const p = own.p.map((each, i) => pooled({ own: each, shared: shared.p[i]! }));
     const halved = (own.voices ?? []).map((voice) => ({ ...voice, weight: voice.weight / 2 }));
-    return { ...own, p, gaps: mergeGaps([own, failures]), voices: [...halved, { model, p: shared.p, weight: 0.5 }] };
+    const parts = [...(own.parts ?? []), { model, answer: shared, loss: 0, isShared: true } as const];
+    return {
+      ...own,
+      p,
+      parts,
+      gaps: mergeGaps([own, failures]),
+      voices: [...halved, { model, p: shared.p, weight: 0.5 }],
+    };
   }
 
   async #assessOwn(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {

@@ -3,15 +3,16 @@
  * reference that they are measured against. Nothing here runs while a vote waits, except {@link Basis.detailsAt}.
  */
 
+import { entryFor } from '../../records/proposals.ts';
 import type { RuleOutcome } from '../../records/rules/rulebook.ts';
 import type { WindowValue } from '../../records/windows/window-values.ts';
 import { NOT_ASKED, type Voice } from '../assessment.ts';
 import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
-import { modelsFor, type Policy, thresholdsIn } from '../policy.ts';
+import { modelsFor, type Policy } from '../policy.ts';
 import type { Thresholds } from '../thresholds.ts';
-import type { Answers } from '../vote.ts';
+import type { Answers, Vote } from '../vote.ts';
 
 /** One model's part in a vote. */
 export interface Score {
@@ -31,6 +32,10 @@ export interface Details {
   readonly scores?: readonly (Pick<Score, 'key' | 'p' | 'weight'> & Partial<Score>)[];
   /** Those in the files of several models. */
   readonly thresholds?: Thresholds | undefined;
+  /** The keys of the models whose score has counted, if other models have a score too. */
+  readonly deciding?: readonly string[];
+  /** With `combine: worst`: the names of the models that have not judged the whole record. */
+  readonly lacking?: readonly string[];
   /** The answers of modules that are functions, unless they abstained. */
   readonly modules?: readonly NamedVerdict[];
   /** Absent unless a rule fired or failed. */
@@ -44,15 +49,15 @@ export interface Details {
   readonly forests?: ForestFacts;
 }
 
-/** True if slow models must not settle the record: it breaks its schema, a rule asks for a person, or a part that might have stopped it has failed. */
-export function needsPerson({ rules, problem }: Details = {}): boolean {
-  return rules?.verdict === 'review' || (rules?.failed ?? rules?.breach ?? problem) !== undefined;
+/** True if slow models must not settle the record: it breaks its schema, a rule asks for a person, or a part that might have stopped it has not judged it. */
+export function needsPerson({ rules, problem, lacking }: Details = {}): boolean {
+  return rules?.verdict === 'review' || (rules?.failed ?? rules?.breach ?? problem ?? lacking) !== undefined;
 }
 
 /** The facts of one vote on one record. */
-export interface Grounds {
+export interface Grounds extends Pick<Details, 'deciding' | 'lacking'> {
   readonly verdict: 'approve' | 'reject' | 'abstain';
-  /** P(should be rejected) of all models together; null if none gave a number. */
+  /** P(should be rejected) of the models that have decided; null if none gave a number. */
   readonly p: number | null;
   readonly thresholds: Thresholds;
   readonly scores: readonly Score[];
@@ -67,13 +72,13 @@ export interface Grounds {
 export class Basis {
   readonly policy: Policy;
   readonly #answers: Answers;
-  readonly #failed: Uint8Array | undefined;
+  readonly #vote: Pick<Vote, 'failed' | 'deciding'>;
   readonly #kinds = new Map<string, string | undefined>();
 
-  constructor(policy: Policy, answers: Answers, failed: Uint8Array | undefined) {
+  constructor(policy: Policy, answers: Answers, vote: Pick<Vote, 'failed' | 'deciding'>) {
     this.policy = policy;
     this.#answers = answers;
-    this.#failed = failed;
+    this.#vote = vote;
   }
 
   /** The models that were asked about any of the proposals. */
@@ -83,7 +88,7 @@ export class Basis {
 
   /** The score of the models alone; NaN if there is none. */
   pAt(place: number): number {
-    return this.#answers.assessment.p[place]!;
+    return this.#vote.deciding?.[place]?.score ?? this.#answers.assessment.p[place]!;
   }
 
   /** Undefined unless a rule fired or failed. */
@@ -102,20 +107,33 @@ export class Basis {
     const { fired = [], rules, failed } = sums[place]!;
     const voices = this.voices.filter(({ p }) => p[place] !== NOT_ASKED);
     const isPlain = voices.length < 2 && (voices[0] ? modelKeyOf(voices[0].model) : '') === this.#onlyModelFor(kind);
-    const hasFailed = this.#failed?.[place] === 1;
+    const hasFailed = this.#vote.failed?.[place] === 1;
     const forests = this.#answers.forests?.[place]?.facts;
-    if (isPlain && fired.length === 0 && rules === undefined && !hasFailed) return forests && { forests };
+    const lacking = assessment.guards?.[place]?.lacking ?? [];
+    if (isPlain && fired.length + lacking.length === 0 && rules === undefined && !hasFailed)
+      return forests && { forests };
     const scoreOf = ({ model, p, weight }: Voice): NonNullable<Details['scores']>[number] => {
       const key = modelKeyOf(model);
       const isOwn = this.policy.models.some((each) => each.key === key);
       return { key, p: numberOr(p[place]!), weight, ...(!isOwn && { name: model.name, sha256: model.sha256 }) };
     };
     return {
-      ...(!isPlain && { scores: voices.map(scoreOf), thresholds: assessment.thresholds?.[place] }),
+      ...(!isPlain && { scores: voices.map(scoreOf), ...this.#decidingAt(place) }),
+      ...(lacking.length > 0 && { lacking }),
       ...(fired.length > 0 && { modules: fired }),
       ...(rules && { rules }),
       ...(forests && { forests }),
       ...(hasFailed && { failed: true, ...(failed && { problem: failed[0]!.problem }) }),
+    };
+  }
+
+  #decidingAt(place: number): Pick<Details, 'thresholds' | 'deciding'> {
+    const mean = this.#vote.deciding?.[place];
+    if (mean === undefined) return { thresholds: this.#answers.assessment.thresholds?.[place] };
+    const isAll = mean.singles.length === this.voices.filter(({ p }) => p[place]! >= 0).length;
+    return {
+      thresholds: mean.thresholds,
+      ...(!isAll && { deciding: mean.singles.map(({ model }) => modelKeyOf(model)) }),
     };
   }
 
@@ -157,7 +175,7 @@ export function groundsOf(
   );
   const { confidenceThreshold } = policy;
   const stated = details.scores === undefined ? own[0]?.thresholds : details.thresholds;
-  const thresholds = thresholdsIn(policy.thresholds, kind) ??
+  const thresholds = entryFor(policy.thresholds, kind) ??
     stated ?? { approveBelow: Number((1 - confidenceThreshold).toPrecision(12)), rejectAbove: confidenceThreshold };
   const { rules } = details;
   const fired = (policy.rules ?? [])
@@ -190,6 +208,8 @@ export function groundsOf(
     modules,
     failed: details.failed === true,
     problem: details.problem,
+    ...(details.deciding && { deciding: details.deciding }),
+    ...(details.lacking && { lacking: details.lacking }),
     ...(panel && details.forests && { forests: { ...panel, ...details.forests } }),
     ...(rules && { rules }),
   };

@@ -106,12 +106,15 @@ export function withRulesFiles(given: readonly Given[], config?: string): Given[
     );
   const file = fromFile(path);
   // A validator must not lose the rules of its config.yaml to a file without any.
-  if (file.rules === undefined && ((file.masks ?? file.thresholds) === undefined || config !== undefined)) {
+  if (
+    file.rules === undefined &&
+    ((file.masks ?? file.thresholds ?? file.combine) === undefined || config !== undefined)
+  ) {
     const message = `${path} has no setting rules: write rules: {card: [{when: amount > 100, verdict: reject}]}.`;
     throw new UsageError('CONFIG_FILE', message, { path });
   }
   all.set('rules', { name: 'rules', values: [file.rules ?? {}], source: path });
-  for (const name of ['lists', 'schemas', 'masks'] as const) {
+  for (const name of ['lists', 'schemas', 'masks', 'combine'] as const) {
     if (file[name] === undefined) continue;
     const { values = [], source: own = config } = all.get(name) ?? {};
     all.set(name, { name, values: own === config ? [...values, file[name]] : [file[name], ...values], source: path });

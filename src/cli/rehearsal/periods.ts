@@ -1,5 +1,6 @@
 /** Divides the records by time, so that thresholds are measured on records that came after those they were chosen on. */
 import type { Agent } from '../../agent/agent.ts';
+import { assessmentAt } from '../../agent/assessment.ts';
 import type { Answers } from '../../agent/vote.ts';
 import { dateText } from '../../tables/grid.ts';
 import { UsageError } from '../exit.ts';
@@ -35,8 +36,7 @@ function partOf(judged: Judged, isIn: (index: number) => boolean): Judged {
   const { kind, isAnyKind, notes, lines, isBad, hasLabels, amounts } = judged;
   const keeps = (_: unknown, i: number): boolean => isIn(i);
   const answers = Array.from(judged.answers, ([agent, { assessment, sums }]): [Agent, Answers] => {
-    const { p, gaps, thresholds } = assessment;
-    const part = { p: p.filter(keeps), gaps: gaps?.filter(keeps), thresholds: thresholds?.filter(keeps) };
+    const part = assessmentAt(lines.map((_, at) => ({ from: assessment, at })).filter(keeps));
     return [agent, { assessment: part, sums: sums.filter(keeps) }];
   });
   return {

@@ -1,5 +1,6 @@
 /** The figures of a rehearsal: for each member, for both decision rules, with one member down, and for larger budgets. */
 import type { Agent } from '../../agent/agent.ts';
+import { takesWorst } from '../../agent/combine.ts';
 import { type Opinion, VERDICT } from '../../agent/opinion.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import {
@@ -95,7 +96,10 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
     rule,
     members: members.map((member, i) => ({
       name: member.name,
-      thresholds: thresholdsOf(member, budget) ?? null,
+      thresholds:
+        (takesWorst(member.agent.config.combine, kind)
+          ? member.agent.configuredThresholds(kind)
+          : thresholdsOf(member, budget)) ?? null,
       ...measure(opinions[i]!.verdicts, judged),
     })),
     independentMembers: independentMembers(opinions, isBad),

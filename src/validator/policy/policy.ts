@@ -3,6 +3,7 @@
  * doctor, a rehearsal and a test network.
  */
 
+import { misspeltCombine } from '../../agent/combine.ts';
 import type { Model } from '../../agent/model.ts';
 import { isAsked, type PolicyModule } from '../../agent/modules.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
@@ -35,7 +36,7 @@ export async function loadPolicy(
   checks = new Checks(),
   secrets: Secrets = 'files',
 ): Promise<LoadedPolicy> {
-  const { forests, review, thresholds = {} } = settings;
+  const { forests, review, thresholds = {}, combine = {} } = settings;
   const decide = genesis?.application.decide;
   if (forests)
     checks.warn('FOREST_NO_REVIEW', 'forests', await checks.run('forests', () => checkForests(settings, decide)));
@@ -64,6 +65,7 @@ export async function loadPolicy(
       'rules',
       ruleWarnings({ rules: parts.rulebook.rules, models, modules }, review, forests),
     );
+    checks.warn('POLICY_DOUBTFUL', 'models', misspeltCombine(combine, models));
     const misspelt = misspeltThresholds(thresholds, models);
     if (misspelt !== null) checks.warn('THRESHOLDS_UNUSED', 'thresholds', [misspelt]);
   };

@@ -1,0 +1,29 @@
+/** The setting `combine`: how several models of one kind become one vote. */
+import { PqError } from '../errors.ts';
+import { isJsonObject } from '../json.ts';
+import { ANY_KIND, entryFor, KIND_NAME } from '../records/proposals.ts';
+
+/** With `mean`, the models' scores are averaged. With `worst`, each model must approve. `*` stands for all kinds that are not named. */
+export type CombineByKind = Readonly<Record<string, 'mean' | 'worst'>>;
+
+/** Throws `CONFIG_VALUE`. */
+export function parseCombine(value: unknown): CombineByKind {
+  const isEntry = ([kind, way]: [string, unknown]): boolean =>
+    (kind === ANY_KIND || KIND_NAME.test(kind)) && (way === 'mean' || way === 'worst');
+  if (isJsonObject(value) && Object.entries(value).every(isEntry)) return { ...value } as CombineByKind;
+  const message = 'combine must give mean or worst for each kind of records, as in {order: worst}.';
+  throw new PqError('CONFIG_VALUE', message, { name: 'combine' });
+}
+
+export function takesWorst(combine: CombineByKind | undefined, kind: string): boolean {
+  return combine !== undefined && entryFor(combine, kind) === 'worst';
+}
+
+/** A warning if the setting names a kind without a model, and leaves several models of another kind to the mean. */
+export function misspeltCombine(combine: CombineByKind, models: readonly { readonly kind: string }[]): string[] {
+  const kinds = models.map(({ kind }) => kind);
+  const unused = Object.keys(combine).find((kind) => kind !== ANY_KIND && !kinds.includes(kind));
+  const averaged = kinds.find((kind, i) => kind !== ANY_KIND && kinds.indexOf(kind) < i && !entryFor(combine, kind));
+  if (unused === undefined || averaged === undefined) return [];
+  return [`The setting combine names the kind ${unused}, which has no model, and not ${averaged}: check the spelling.`];
+}

@@ -1,0 +1,125 @@
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { logit } from '../../src/agent/calibration.ts';
+import { misspeltCombine } from '../../src/agent/combine.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
+import { Agent, EnsembleModel, SimpleModel, startNode } from '../../src/index.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { jsonFile } from '../records/policy-node.ts';
+
+const LOW = { thresholds: { approveBelow: 0.005, rejectAbove: 0.01 } };
+const LOWER = { thresholds: { approveBelow: 0.001, rejectAbove: 0.002 } };
+const WORST = { combine: { order: 'worst' } };
+
+/** The field holds the model's log-odds. */
+const fileOf = (field, card) => ({ kind: 'order', input: [field], weights: [1], bias: 0, ...card });
+const reads = (fields, card) => Array.from(fields, (field) => SimpleModel.of(fileOf(field, card), field));
+const scores = (fields, p) => Object.fromEntries(Array.from(fields, (field) => [field, logit(p)]));
+const order = (data) => ({ kind: 'order', data });
+
+function agentOf(models, config = {}) {
+  const agent = new Agent();
+  agent.configure({ timeoutPhase: 5000, ...config });
+  for (const model of models) agent.addModel(model);
+  return agent;
+}
+
+const voteOf = async (models, data, config) => (await agentOf(models, config).validateProposal(order(data))).verdict;
+
+test('four models that each reject also reject together', async () => {
+  const data = { ...scores('wxy', 0.012), ...scores('z', 0.99) };
+  expect(await voteOf([...reads('wxy', LOW), ...reads('z')], data)).toBe('reject');
+});
+
+test('seven models that each approve also approve together', async () => {
+  const data = { ...scores('pqrst', 0.28), ...scores('uv', 0.0008) };
+  expect(await voteOf([...reads('pqrst'), ...reads('uv', LOWER)], data)).toBe('approve');
+});
+
+test("a model without a score has no part in its ensemble's thresholds", async () => {
+  expect(await voteOf([new EnsembleModel([...reads('x', LOW), ...reads('z')])], scores('x', 0.03))).toBe('reject');
+});
+
+test('a rejection and an abstention give no approval', async () => {
+  const data = { ...scores('x', 0.011), ...scores('z', 0.12) };
+  expect(await voteOf([...reads('x', LOW), ...reads('z')], data, { confidenceThreshold: 0.9 })).toBe('abstain');
+});
+
+test.for([-6.2, -5.6])('a harmless list with the log-odds %d hides no bad record', async (x) => {
+  const models = [...reads('z'), ...reads('x', { each: 'items' }), ...reads('xy', { each: 'refunds' })];
+  expect(await voteOf(models, { z: 8, items: [{ x: -6 }], refunds: [{ x, y: -6.2 }] })).toBe('reject');
+});
+
+test.for([
+  [{ order: 'worst' }, 'reject'],
+  [{ '*': 'worst' }, 'reject'],
+  [{ '*': 'worst', order: 'mean' }, 'approve'],
+  [{ loan: 'worst' }, 'approve'],
+])('with combine %j, a sure approval and a rejection give %s', async ([combine, verdict]) => {
+  expect(await voteOf(reads('xz'), { x: -8, z: 2 }, { combine })).toBe(verdict);
+});
+
+test('with worst, an empty list objects to nothing, and an ensemble is one guard', async () => {
+  const models = [new EnsembleModel(reads('xz')), ...reads('y', { each: 'items' })];
+  expect(await voteOf(models, { x: -8, z: 2, items: [] }, WORST)).toBe('approve');
+});
+
+test.for([['worst'], [null], [{ order: 'max' }], [{ Order: 'worst' }], [['worst']]])(
+  'combine %j is refused',
+  ([combine]) => {
+    expect(() => agentOf([], { combine })).toThrow(expect.objectContaining({ code: 'CONFIG_VALUE' }));
+  },
+);
+
+test('a misspelt kind in combine gets a warning only where models are averaged', () => {
+  expect(misspeltCombine({ orders: 'worst' }, reads('xz'))).toHaveLength(1);
+  expect(misspeltCombine({ orders: 'worst' }, reads('x'))).toEqual([]);
+  expect(misspeltCombine({ order: 'worst', loan: 'worst' }, reads('xz'))).toEqual([]);
+});
+
+test("a policy's id covers worst and its ensembles, and stays the same with mean", () => {
+  const idOf = (...given) => agentOf(...given).policy.id;
+  const ensemble = [new EnsembleModel(reads('xz'))];
+  expect(idOf(ensemble, { combine: { order: 'mean' } })).toBe(idOf(reads('xz')));
+  expect(new Set([idOf(reads('xz')), idOf(reads('xz'), WORST), idOf(ensemble, WORST)]).size).toBe(3);
+});
+
+async function start(options) {
+  const node = await startNode({ api: 0, log: () => undefined, ...options });
+  onTestFinished(() => node.stop());
+  return { node, explain: ({ id }) => new HttpNode(node.api).call('Explain', { id }, 30_000) };
+}
+
+test('the reasons name the deciding model after a restart with another policy, also without the log of votes', async () => {
+  const home = temporaryDirectory();
+  const first = await start({ home, agent: agentOf([new EnsembleModel(reads('yz')), ...reads('x', LOW)]), ...WORST });
+  await first.node.propose(order({ x: -8, y: -8, z: -8 }));
+  const rejected = await first.node.propose(order({ x: logit(0.02), y: 7, z: -8 }));
+  const reasons = {
+    verdict: 'REJECT',
+    p: expect.closeTo(0.02),
+    ...LOW.thresholds,
+    fields: [{ field: 'x' }],
+    notes: expect.arrayContaining(['Among the models, x has decided.']),
+  };
+  expect(await first.explain(rejected)).toMatchObject(reasons);
+  await first.node.stop();
+  const second = await start({ home, agent: agentOf(reads('w')) });
+  expect(await second.explain(rejected)).toMatchObject(reasons);
+  await second.node.stop();
+  const folder = join(home, 'data/policies');
+  for (const name of readdirSync(folder)) if (name.endsWith('.votes')) rmSync(join(folder, name));
+  expect(await (await start({ home, agent: agentOf(reads('w')) })).explain(rejected)).toMatchObject(reasons);
+});
+
+test('with worst, the slow models of a review are guards too, and settle no case that lacks a score', async () => {
+  const review = { order: { models: [jsonFile(fileOf('u')), jsonFile(fileOf('v'))] } };
+  const { node, explain } = await start({ agent: agentOf(reads('xz'), WORST), review });
+  await expect.poll(async () => (await node.listReviews()).kinds).toEqual(['order']);
+  const lacking = await node.propose(order({ x: -8, u: -8, v: -8 }));
+  const doubtful = await node.propose(order({ x: -8, z: 0, u: -8, v: 2 }));
+  await expect.poll(async () => (await node.get(doubtful.id)).review?.answer).toBe('REJECT');
+  expect(await node.get(lacking.id)).toMatchObject({ act: 'NOT_YET', review: { state: 'OPEN' } });
+  expect((await explain(lacking)).notes.join()).toContain('needs the verdict of the model z');
+});
