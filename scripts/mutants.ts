@@ -16,6 +16,7 @@ import { DURABILITY_MUTANTS } from './mutants/durability.ts';
 import { EPOCH_MUTANTS } from './mutants/epochs.ts';
 import { HISTORY_MUTANTS } from './mutants/history.ts';
 import { JUDGEMENT_MUTANTS } from './mutants/judgement.ts';
+import { LAW_MUTANTS } from './mutants/laws.ts';
 import { LEARNING_MUTANTS } from './mutants/learning.ts';
 import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
 import { RECORD_MUTANTS } from './mutants/records.ts';
@@ -43,6 +44,7 @@ const MUTANTS = [
   ...SERVICE_MUTANTS,
   ...RECORD_MUTANTS,
   ...REVIEW_MUTANTS,
+  ...LAW_MUTANTS,
 ];
 
 export interface Mutant extends Breakage {

@@ -1,0 +1,97 @@
+/** Law 10, with the real commands. Windows, labels and forests depend on a validator's history, so these policies have none. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { HttpNode } from '../../src/client/http/http-node.ts';
+import { connect } from '../../src/connect.ts';
+import { rowsOf, runPq, SOON } from '../cli/members.ts';
+import { folderWith } from '../cli/plugins/files.ts';
+import { Running } from '../cli/running.ts';
+import { modelFileOf, settingsOf } from './files.ts';
+import { FIELDS, isOwn, policy, records } from './policies.ts';
+import { verdictsOf } from './validator.ts';
+
+const POLICIES = Number(process.env.LAW_POLICIES || 8);
+const VERDICTS = { APPROVED: 'approve', EXPIRED: 'abstain', REJECTED: 'reject', REFUSED: 'reject' };
+
+const inFiles = policy
+  .map((drawn) => ({
+    ...drawn,
+    forests: undefined,
+    labels: undefined,
+    rules: drawn.rules.filter(({ when }) => !when?.includes('spent')),
+    models: drawn.models
+      .filter(({ type }) => type !== 'untrained' && type !== 'subclass')
+      .map((model) => ({ ...model, isGrouped: false })),
+  }))
+  .filter(({ models }) => models.length > 1);
+
+/** With `isPlugged`, the plugin chooses how scores become votes, and the operator names only another kind. */
+function filesOf(drawn) {
+  const { kind, models, code, isPlugged } = drawn;
+  const { thresholds, combine, confidenceThreshold, ...settings } = settingsOf(drawn);
+  const voting = { thresholds, combine, confidenceThreshold };
+  const ofOperator = isPlugged ? { thresholds: { loan: { approveBelow: 0.4, rejectAbove: 0.6 } } } : voting;
+  const plugin = `import { addCode, ownModel } from '${new URL('own-code.ts', import.meta.url)}';
+export default ({ agent }) => {
+  for (const model of ${JSON.stringify(models.filter(isOwn))}) agent.addModel(ownModel(model, '${kind}'));
+  for (const [i, each] of ${JSON.stringify(code)}.entries()) addCode(agent, 'code ' + i, each, '${kind}');
+  agent.configure(${JSON.stringify(isPlugged ? voting : {})});
+};`;
+  const files = models.flatMap((model) => (isOwn(model) ? [] : modelFileOf(model, kind)));
+  const config = { ...settings, ...ofOperator, models: ['none', ...files], plugins: ['own.mjs'], timeoutPhase: '5s' };
+  const member = files.length === 0 ? [] : ['--member', files.join()];
+  const windows = settings.windows ? ['--windows', ...settings.windows] : [];
+  return { texts: { 'own.mjs': plugin, 'home/config.yaml': JSON.stringify(config) }, flags: [...member, ...windows] };
+}
+
+async function startValidator(folder) {
+  const [port, api] = await freePorts(2);
+  const node = new Running(`node --node 1 --validators 1 --home home --port ${port} --api ${api}`.split(' '), folder);
+  onTestFinished(() => node.stop('SIGKILL'));
+  const url = `http://localhost:${api}`;
+  const isReady = () =>
+    fetch(`${url}/readyz`).then(
+      ({ ok }) => ok,
+      () => node.state,
+    );
+  await expect.poll(isReady, SOON).toBe(true);
+  const client = await connect(url);
+  const refused = (error) => (error.code === 'RECORD_VETOED' ? { decision: 'REFUSED' } : Promise.reject(error));
+  const decide = (kind, all) => Promise.all(all.map((data) => client.propose({ kind, data }).catch(refused)));
+  return { node, decide, explain: ({ id }) => new HttpNode(url).call('Explain', { id }, 60_000) };
+}
+
+const verdictsIn = (rows) => rows.map(({ decision }) => VERDICTS[decision]);
+
+test.for(fc.sample(fc.tuple(inFiles, records), { numRuns: POLICIES, unbiased: true }))(
+  'law 10: a rehearsal, a validator, its reload and its restart vote alike by drawn policy %$',
+  async ([drawn, some]) => {
+    const { kind } = drawn;
+    // A validator refuses a client's record that its schema or its models cannot take.
+    const all = some.filter((data) => FIELDS.every((field) => field in data));
+    const expected = await verdictsOf(drawn, all);
+    const { texts, flags } = filesOf(drawn);
+    const folder = folderWith({ ...texts, 'rows.jsonl': all.map((data) => JSON.stringify(data)).join('\n') });
+    const words = `rehearse rows.jsonl --kind ${kind} --rules home/config.yaml --plugin own.mjs --out out.csv`;
+    const rehearsal = await runPq(folder, [...words.split(' '), ...flags]);
+    expect(rehearsal.code, rehearsal.stderr).toBe(0);
+    expect(verdictsIn(rowsOf(readFileSync(join(folder, 'out.csv')))), 'rehearsal').toEqual(expected);
+
+    const first = await startValidator(folder);
+    const decided = await first.decide(kind, all);
+    expect(verdictsIn(decided), 'validator').toEqual(expected);
+    const voted = decided.find(({ id }) => id);
+    const { verdict, p, approveBelow, rejectAbove, models } = await first.explain(voted);
+    expect(await runPq(folder, 'model reload --home home')).toMatchObject({ code: 0 });
+    expect(verdictsIn(await first.decide(kind, all)), 'reload').toEqual(expected);
+    await first.node.stop();
+
+    const second = await startValidator(folder);
+    expect(verdictsIn(await second.decide(kind, all)), 'restart').toEqual(expected);
+    const reasons = await second.explain(voted);
+    expect(reasons).toEqual({ ...reasons, verdict, p, approveBelow, rejectAbove, models });
+  },
+);

@@ -1,0 +1,47 @@
+/** Runs one law on drawn policies. `LAW_POLICIES` sets their number for each test. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { code, policy, records } from './policies.ts';
+
+const POLICIES = Number(process.env.LAW_POLICIES || 100);
+/** A law must meet so many records on which it could fail. */
+const LEAST_COMPARISONS = 50;
+
+export const SEVERITY = { approve: 0, abstain: 1, reject: 2 };
+
+/**
+ * `check` calls `holds(isTrue, facts, exception)` wherever the law could fail. A breach needs one of the law's `exceptions`. With the usual
+ * seed, each of these must have a breach too: otherwise the manual states a needless exception, or the generator is too weak to find one.
+ */
+export function law(title, exceptions, check) {
+  test(title, { timeout: 6000 * POLICIES }, async () => {
+    const unused = new Set(exceptions);
+    let comparisons = 0;
+    const holds = (isTrue, facts, exception) => {
+      if (!exception) comparisons++;
+      if (isTrue) return;
+      if (!exceptions.includes(exception)) throw new Error(`The law is broken: ${JSON.stringify(facts)}`);
+      unused.delete(exception);
+    };
+    const drawn = fc.record({ policy, records: fc.noShrink(records), extra: code, turn: fc.noShrink(fc.nat(999)) });
+    const property = fc.asyncProperty(drawn, (each) => check(each, holds));
+    const { failed, counterexample, errorInstance, seed } = await fc.check(property, {
+      numRuns: POLICIES,
+      unbiased: true,
+    });
+    if (failed) {
+      const shown = JSON.stringify({ ...counterexample[0], records: undefined });
+      throw new Error(`${errorInstance.message}\nSeed ${seed} drew ${shown}`, { cause: errorInstance });
+    }
+    if (process.env.PROPERTY_SEED) return;
+    expect(comparisons).toBeGreaterThanOrEqual(LEAST_COMPARISONS);
+    expect([...unused]).toEqual([]);
+  });
+}
+
+/** The models that judge the policy's kind. */
+export function judgesOf({ models }) {
+  return models.some(({ isGeneral }) => !isGeneral) ? models.filter(({ isGeneral }) => !isGeneral) : models;
+}
+
+export const askedCode = (drawn) => drawn.code.filter(({ kinds }) => kinds !== 'loan');

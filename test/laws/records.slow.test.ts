@@ -1,0 +1,104 @@
+/** The laws about changes that the sender of a record can make. */
+import { askedCode, judgesOf, law } from './law.ts';
+import { FIELDS, isOwn, LISTS, without } from './policies.ts';
+import { Validator } from './validator.ts';
+
+/** `changesOf` gives a record's variants as `{ data, exception }`. None may be approved, unless the record is. */
+async function neverHelps({ policy, records }, holds, changesOf) {
+  const validator = await Validator.of(policy);
+  const before = await validator.verdicts(records);
+  const stopped = records.filter((_, i) => before[i] !== 'approve');
+  const changes = stopped.flatMap((record, i) => changesOf(record, i).map((change) => ({ record, ...change })));
+  const after = await validator.verdicts(changes.map(({ data }) => data));
+  for (const [i, change] of changes.entries()) holds(after[i] !== 'approve', change, change.exception);
+}
+
+/** The fields of a record that the policy reads. */
+function fieldsRead(policy, record) {
+  const others = [askedCode(policy).length > 0 && 'amount', policy.forests && 'rare', policy.labels];
+  const ofRules = policy.rules.flatMap(({ when = '' }) => when.replace(/spent|gross/, 'customer amount').split(/\W/));
+  const read = [...judgesOf(policy).map(({ field, each }) => each ?? field), ...others, ...ofRules];
+  return Object.keys(record).filter((name) => read.includes(name));
+}
+
+const readersOf = (policy, name) => judgesOf(policy).filter(({ field, each }) => (each ?? field) === name);
+const isReadByCode = (policy, name) => name === 'amount' && askedCode(policy).length > 0;
+
+function spellingsOf(value) {
+  if (Array.isArray(value)) return [{ ...value }, JSON.stringify(value), [value], [...value, 'x']];
+  const hidden = [[value], { value }, ` ${value}`, `${value}\u200b`];
+  if (typeof value === 'string') return [...hidden, value.replace(/^0x(.*)/, (_, hex) => `0x${hex.toUpperCase()}`)];
+  const inHex = Number.isInteger(value) ? [`0x${value.toString(16)}`, `0x0${value.toString(16)}`] : [];
+  return [...hidden, ...inHex, `${value}`, value.toFixed(2), value.toFixed(2).replace('.', ',')];
+}
+
+law('law 2: another spelling of a value, or an unreadable one, never helps', ['own code'], (drawn, holds) => {
+  const { policy, turn } = drawn;
+  return neverHelps(drawn, holds, (record, i) =>
+    fieldsRead(policy, record).map((name) => {
+      const variants = spellingsOf(record[name]).map((value) => ({ ...record, [name]: value }));
+      variants.push({ ...without(record, name), [name.toUpperCase()]: record[name] });
+      const isExcepted = isReadByCode(policy, name) || (!policy.combine && readersOf(policy, name).some(isOwn));
+      return { name, data: variants[(turn + i) % variants.length], exception: isExcepted && 'own code' };
+    }),
+  );
+});
+
+function excuseForOmitting(policy, name) {
+  if (policy.schema === 'required') return undefined;
+  if (name === 'tip') return 'has()';
+  if (name === 'shared') return 'a shared model';
+  if (isReadByCode(policy, name)) return 'own code';
+  if (policy.combine || !FIELDS.includes(name)) return undefined;
+  const mayStandIn = judgesOf(policy).length > 1 || policy.labels === 'shared' || judgesOf(policy)[0]?.isGeneral;
+  return mayStandIn && 'others stand in for a model';
+}
+
+const OMISSIONS = ['has()', 'a shared model', 'own code', 'others stand in for a model'];
+
+law('law 3: leaving out a field never helps', OMISSIONS, (drawn, holds) =>
+  neverHelps(drawn, holds, (record, i) =>
+    fieldsRead(drawn.policy, record).map((name) => ({
+      name,
+      data: [without(record, name), { ...record, [name]: null }, { ...record, [name]: '' }][i % 3],
+      exception: excuseForOmitting(drawn.policy, name),
+    })),
+  ),
+);
+
+law('law 8: a higher score never helps', [], (drawn, holds) =>
+  neverHelps(drawn, holds, (record, i) => {
+    const raised = (data, name) => (name in data ? { ...data, [name]: data[name] + [0.61, 3.03][i % 2] } : data);
+    return [...judgesOf(drawn.policy), { field: i % 4 < 2 ? 'shared' : 'rare' }].map(({ field, each }) => ({
+      data: each ? { ...record, [each]: record[each].map((item) => raised(item, field)) } : raised(record, field),
+    }));
+  }),
+);
+
+law('law 8: a further item never helps', ['the first scored item'], (drawn, holds) => {
+  const harmless = Object.fromEntries(FIELDS.map((name) => [name, -8.1]));
+  const scored = LISTS.filter((name) => readersOf(drawn.policy, name).length > 0);
+  return neverHelps(drawn, holds, (record) =>
+    scored.map((name) => ({
+      data: { ...record, [name]: [...record[name], harmless] },
+      exception:
+        scored.every((list) => record[list].length === 0 || isFirstOfEnsemble(drawn.policy, record)) &&
+        'the first scored item',
+    })),
+  );
+});
+
+/** With `worst`, an ensemble is a mean of its own. */
+function isFirstOfEnsemble({ combine, models }, record) {
+  const lists = models.flatMap(({ isGrouped, each }) => (isGrouped && each) || []);
+  return combine && lists.length > 0 && lists.every((list) => record[list].length === 0);
+}
+
+law("with worst, a case without one model's score waits for a person", [], async ({ policy, records, turn }, holds) => {
+  const models = judgesOf(policy).filter(({ type }) => type !== 'untrained' && type !== 'llm');
+  if (models.length === 0) return;
+  const { field, each = field } = models[turn % models.length];
+  const changed = records.map((record, i) => (i % 2 ? without(record, each) : { ...record, [each]: 'high' }));
+  const validator = await Validator.of({ ...policy, combine: 'worst' });
+  for (const [i, verdict] of (await validator.reviewed(changed)).entries()) holds(verdict !== 'approve', changed[i]);
+});
