@@ -8,6 +8,8 @@ import { type Data, isAbsent, plainText, Unusable, valueAt } from './values.ts';
 
 /** The meanings of so many names are remembered, up to this length. Clients choose the names. */
 const [MAX_NAMES, MAX_NAME_LENGTH] = [8192, 200];
+/** A name that reaches deeper into a field is not compared with it, because each further dot doubles the places to look at. */
+const MAX_INNER_STEPS = 8;
 
 const MISSPELT = new Unusable('is absent, but the record has this name with other capitals or with spaces');
 const TWICE = new Unusable('is there again with other capitals or with spaces, and has another value there');
@@ -29,8 +31,21 @@ interface Meaning {
   readonly splits: readonly Wanted[];
 }
 
+/** The state of the look at one record. It may have thousands of names for one field, so no name may cost the size of that field. */
+interface Look {
+  readonly data: Data;
+  readonly values: Map<Wanted, unknown>;
+  readonly problems: Map<string, Unusable>;
+}
+
+function valueIn({ data, values }: Look, field: Wanted): unknown {
+  if (!values.has(field)) values.set(field, field.column.find(data));
+  return values.get(field);
+}
+
 /** Names that differ only in capitals, outer blanks or their Unicode form have the same folded name. The capital of ß is SS. */
 export function foldedName(path: string): string {
+  if (/^[!-~]*$/.test(path)) return path.toLowerCase();
   return path.split('.').map(plainText).join('.').toUpperCase().toLowerCase();
 }
 
@@ -39,6 +54,15 @@ function splitBy({ splits }: Meaning, path: string, name: string): readonly Want
   if (splits.length === 0 || !plainText(name).includes('.')) return [];
   const before = path.split('.').length - name.split('.').length;
   return splits.filter(({ column }) => column.steps.length > before);
+}
+
+/** True for a holder whose name has hundreds of blanks. They would be folded again for each field inside of it. */
+function isPadded(path: string, { holds: [field] }: Meaning): boolean {
+  return field !== undefined && path.length > field.path.length + MAX_NAME_LENGTH;
+}
+
+function hasInside(whole: unknown, steps: readonly string[], value: unknown): boolean {
+  return steps.length <= MAX_INNER_STEPS && isDeepStrictEqual(valueAt(whole, steps), value);
 }
 
 export class FieldNames {
@@ -82,22 +106,24 @@ export class FieldNames {
 
   /** The wanted paths that the record's names make unusable; undefined if there is none. */
   problemsIn(data: Data): ReadonlyMap<string, Unusable> | undefined {
-    let problems: Map<string, Unusable> | undefined;
+    let look: Look | undefined;
     // The loop also visits the entries that are added while it runs. It visits each object of the record at most once.
     const open = [{ holder: data, before: '' }];
     for (const { holder, before } of open) {
-      for (const name of Object.keys(holder)) {
+      const names = Object.keys(holder);
+      for (const name of names) {
         const path = before + name;
-        const meaning = this.#meaningOf(path);
+        const meaning = this.#meaningOf(path, names.length <= MAX_NAMES);
         if (meaning === null || isAbsent(holder[name])) continue;
         const value = holder[name];
-        if (meaning.holds.length > 0 && typeof value === 'object')
+        look ??= { data, values: new Map(), problems: new Map() };
+        if (meaning.holds.length > 0 && typeof value === 'object' && !isPadded(path, meaning))
           open.push({ holder: value as Data, before: `${path}.` });
-        for (const [field, problem] of this.#problemsAt(data, before, name, value, meaning))
-          problems = (problems ?? new Map<string, Unusable>()).set(field.path, problem);
+        for (const [field, problem] of this.#problemsAt(look, before, name, value, meaning))
+          look.problems.set(field.path, problem);
       }
     }
-    return problems;
+    return look?.problems.size ? look.problems : undefined;
   }
 
   /** True if a field with this path may make a wanted one unusable. `name`: the end of the path that the record writes as one name. */
@@ -119,35 +145,38 @@ export class FieldNames {
   }
 
   *#problemsAt(
-    data: Data,
+    look: Look,
     before: string,
     name: string,
     value: unknown,
     meaning: Meaning,
   ): Generator<[Wanted, Unusable]> {
     const path = before + name;
+    if (isPadded(path, meaning)) for (const field of meaning.holds) yield [field, MISSPELT];
     for (const field of meaning.misspells) {
-      const exact = field.column.find(data);
+      if (look.problems.has(field.path)) continue;
+      const exact = valueIn(look, field);
       if (!isDeepStrictEqual(exact, value)) yield [field, exact === undefined ? MISSPELT : TWICE];
     }
     for (const field of splitBy(meaning, path, name)) {
-      const whole = field.column.find(data);
+      if (look.problems.has(field.path)) continue;
+      const whole = valueIn(look, field);
       const rest = plainText(path).split('.').slice(field.column.steps.length);
       // pandas calls a repeated column `amount.1`.
       if (whole === undefined && !/^[1-9]\d*$/.test(rest.join('.'))) yield [field, SPLIT];
-      else if (typeof whole === 'object' && !isDeepStrictEqual(valueAt(whole, rest), value)) yield [field, BESIDE];
+      else if (typeof whole === 'object' && !hasInside(whole, rest, value)) yield [field, BESIDE];
     }
     if (typeof value === 'object' ? !Array.isArray(value) : this.#scalars.has(path)) return;
     const depth = path.split('.').length;
     for (const field of meaning.holds) {
       // A list may be too short for an index, and pandas calls a repeated column `amount.1`.
       const step = field.column.steps[depth];
-      if (step !== undefined && !/^\d+$/.test(step) && field.column.find(data) === undefined) yield [field, NO_HOLDER];
+      if (step !== undefined && !/^\d+$/.test(step) && valueIn(look, field) === undefined) yield [field, NO_HOLDER];
     }
   }
 
-  /** Null for a path that needs no look at its value. */
-  #meaningOf(path: string): Meaning | null {
+  /** Null for a path that needs no look at its value. `isKept`: false for names that would only push each other out of the cache. */
+  #meaningOf(path: string, isKept = true): Meaning | null {
     const known = this.#meanings.get(path);
     if (known !== undefined) return known;
     const folded = foldedName(path);
@@ -155,16 +184,14 @@ export class FieldNames {
       this.#spellings.flatMap((each) => each[table].get(spelt(name, each.spelling)) ?? []);
     const isExact = this.#spellings.some(({ exact, spelling }) => exact.has(path) || exact.has(spelt(path, spelling)));
     const mayBeWhole = ({ path: own, use }: Wanted): boolean => use !== 'id' && !this.#scalars.has(own);
-    const holders = Array.from(folded.matchAll(/\./g))
-      .slice(0, this.#depth)
-      .map(({ index }) => folded.slice(0, index));
+    const holders = Array.from(folded.matchAll(/\./g).take(this.#depth), ({ index }) => folded.slice(0, index));
     const lists = {
       misspells: isExact ? [] : among('at', folded),
       holds: among('inside', folded),
       splits: holders.flatMap((holder) => among('at', holder).filter((field) => !isExact || mayBeWhole(field))),
     };
     const meaning = Object.values(lists).some(({ length }) => length > 0) ? lists : null;
-    if (path.length <= MAX_NAME_LENGTH) this.#meanings.set(path, meaning);
+    if (isKept && path.length <= MAX_NAME_LENGTH) this.#meanings.set(path, meaning);
     return meaning;
   }
 }

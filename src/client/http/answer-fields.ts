@@ -48,7 +48,9 @@ export function checkedName(name: string): string {
 }
 
 function folded(name: string): string {
+  // Sorting a long run of marks takes quadratic time, and no checked name has a mark.
   return name
+    .replace(/[\p{M}\uff9e\uff9f]{8,}/gu, '\u0301')
     .normalize('NFKC')
     .toUpperCase()
     .replace(/[\s_\p{Cf}-]/gu, '');

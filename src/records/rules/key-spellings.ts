@@ -1,6 +1,7 @@
 /** Notices keys that a condition misses only by their spelling, such as `Owner` in `card.exists(k, k.startsWith("own"))`. */
 import { RE2JS } from '@bufbuild/re2';
 import { foldedName } from '../names.ts';
+import { hasPart } from './text-search.ts';
 
 export const MISSPELT = 'an object has a wanted name with other capitals or with spaces';
 export const SPLIT = 'an object has a part of a wanted field under a name with dots';
@@ -13,7 +14,7 @@ const WORD_BORDER = /(?<=\p{Ll})(?=\p{Lu})/gu;
 const MAX_CHANCE_LENGTH = 4;
 const WORD_START = /(?<!\p{L})|(?<=\p{Ll})(?=\p{Lu})/gu;
 
-type Method = 'includes' | 'startsWith' | 'endsWith';
+type Method = Parameters<typeof hasPart>[1];
 
 const withoutCase = new WeakMap<RE2JS, RE2JS>();
 
@@ -63,7 +64,7 @@ export class KeySpellings {
   missedPart(text: string, method: Method, part: string): void {
     this.missed(text, (name) => {
       const [folded, wanted] = [foldedName(name), part.toLowerCase()];
-      if (!folded[method](wanted)) return false;
+      if (!hasPart(folded, method, wanted)) return false;
       const isOtherSpelling = (each: string): boolean => each.toLowerCase() === wanted && name[method](each);
       if (name === text && this.#sought.values().some(isOtherSpelling)) return false;
       if (part.length > MAX_CHANCE_LENGTH || part.search(WORD_BORDER) >= 0) return true;
@@ -72,7 +73,7 @@ export class KeySpellings {
         .matchAll(WORD_START)
         .some(({ index }) => name.slice(index, index + part.length).toLowerCase() === wanted);
     });
-    if (!this.#sought.has(part)) this.missed(part, (name) => foldedName(text)[method](foldedName(name)));
+    if (!this.#sought.has(part)) this.missed(part, (name) => hasPart(foldedName(text), method, foldedName(name)));
   }
 
   /** Call it when a test has not found `text`. `finds` repeats the test, and ignores capitals. */

@@ -37,6 +37,7 @@ test.each<[string, Record<string, unknown>, boolean | RegExp]>([
   ['a.map(t, number(t.value)).sum() == 9000', { a: Array(9000).fill({ value: '0x1', note: 'x'.repeat(20) }) }, true],
   ['a.all(x, a.all(y, x + y >= 0))', { a: many(2000), note: 'x'.repeat(900_000) }, /too many steps/],
   ['size(a) > 0', { a: Array(20_002).fill({ b: 1 }) }, /more than 20000 lists/],
+  ['a.lowerAscii() == "ab-cÄäde" && a.upperAscii() == "AB-CÄäDE"', { a: 'aB-cÄäDe' }, true],
   ['2 * amount > 5', { amount: 2.75 }, true],
   ['amount / 2 == 1.5 && amount % 2 == 1 && 1 / 2 > 0', { amount: 3 }, true],
   ['size(items) * 1.5 - amount > 0', { items: [1, 2], amount: 2 }, true],
