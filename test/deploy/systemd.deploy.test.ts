@@ -1,4 +1,7 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -22,6 +25,35 @@ test('systemd-analyze finds no fault in the units, and little exposure', async (
   const verified = await run('sh', ['-c', '"$@" 2>&1', 'sh', analyze, 'verify', '--man=no', ...files]);
   expect(verified).not.toContain('pq');
   for (const file of files) await run(analyze, ['security', '--offline=true', `--threshold=${MAX_EXPOSURE}`, file]);
+});
+
+test('the health unit kills a validator only when its port takes a call and gives no answer', async (context) => {
+  installed(context, 'curl', 'curl');
+  const folder = temporaryDirectory();
+  const calls = join(folder, 'calls');
+  // The test must not reach the systemd of this machine.
+  writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\necho "$@" > ${calls}\n`, { mode: 0o755 });
+  const wasKilled = [];
+  const server = createServer((request, response) => {
+    const count = wasKilled.push(existsSync(calls));
+    if (count === 1) request.socket.destroy();
+    if (count === 2) response.end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const env = {
+    PATH: `${folder}:${process.env.PATH}`,
+    HEALTH_URL: `http://127.0.0.1:${server.address().port}/healthz`,
+    WAIT_SECONDS: '5',
+    PAUSE_SECONDS: '0.1',
+  };
+  const script = /^ExecStart=sh -c '(.+)'$/m.exec(unit('pq-health.service'))[1].replace('$$', '$');
+  const loop = spawn('sh', ['-c', script], { env, detached: true });
+  onTestFinished(() => {
+    process.kill(-loop.pid);
+    server.close();
+  });
+  await expect.poll(() => readFileSync(calls, 'utf8'), POLL).toBe('kill --signal=KILL pq\n');
+  expect(wasKilled.slice(0, 3)).toEqual([false, false, false]);
 });
 
 test('sysusers.conf puts the signer into the group of the validator', async (context) => {
