@@ -76,7 +76,8 @@ const WRITERS = {
       branch('then_branch', node('Add', ['z', 'step'], ['b'])),
       branch('else_branch', node('Identity', ['z'], ['b'])),
     ];
-    return onnxFile(card, [node('Less', ['z', 'step'], ['c']), nodeWith(node('If', ['c'], ['y']), { attribute })]);
+    const condition = [node('ReduceMin', ['z'], ['least']), node('Less', ['least', 'step'], ['c'])];
+    return onnxFile(card, [...condition, nodeWith(node('If', ['c'], ['y']), { attribute })]);
   },
   served: (card) => {
     const rows = Array.from({ length: 24 }, (_, i) => i / 2 - 6.25).map((z) => `${z},${sigmoid(z)}\n`);

@@ -88,9 +88,16 @@ const modelsUpTo = (maxLength) =>
     selector: ({ type, field, each }) => `${type.replace('subclass', 'simple')} ${field} ${each}`,
   });
 
+/** Many plain models of both families, so that the mean leaves out some scores but no thresholds. */
+const crowd = fc
+  .subarray(FIELDS, { minLength: 2 })
+  .map((fields) =>
+    fields.map((field) => ({ type: 'simple', field, thresholds: LOW_FIELDS.includes(field) ? LOW : undefined })),
+  );
+
 export const policy = plain({
   kind: mostly(7, 'order', 'masked.order'),
-  models: fc.oneof(modelsUpTo(2), modelsUpTo(7)),
+  models: fc.oneof(modelsUpTo(1), modelsUpTo(2), modelsUpTo(7), modelsUpTo(7), crowd),
   code: sometimes(1, fc.array(code, { maxLength: 3 }), []),
   rules: sometimes(1, fc.subarray([...STOPPING_RULES, ...APPROVING_RULES], { maxLength: 6 }), []),
   schema: mostly(3, undefined, 'optional', 'required'),

@@ -56,15 +56,18 @@ function excuseForOmitting(policy, name) {
 
 const OMISSIONS = ['has()', 'a shared model', 'own code', 'others stand in for a model'];
 
-law('law 3: leaving out a field never helps', OMISSIONS, (drawn, holds) =>
-  neverHelps(drawn, holds, (record, i) =>
-    fieldsRead(drawn.policy, record).map((name) => ({
+law('law 3: leaving out a field never helps', OMISSIONS, (drawn, holds) => {
+  // An omission can help only if another part is ready to approve.
+  const ready = { role: 'module', limit: 9000, otherwise: 'approve', weight: 0.2, kinds: 'own' };
+  const policy = drawn.turn % 2 ? drawn.policy : { ...drawn.policy, code: [...drawn.policy.code, ready] };
+  return neverHelps({ ...drawn, policy }, holds, (record, i) =>
+    fieldsRead(policy, record).map((name) => ({
       name,
       data: [without(record, name), { ...record, [name]: null }, { ...record, [name]: '' }][i % 3],
-      exception: excuseForOmitting(drawn.policy, name),
+      exception: excuseForOmitting(policy, name),
     })),
-  ),
-);
+  );
+});
 
 law('law 8: a higher score never helps', [], (drawn, holds) =>
   neverHelps(drawn, holds, (record, i) => {
