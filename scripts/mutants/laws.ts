@@ -68,7 +68,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'law 6: an ensemble keeps the thresholds of a model without a score',
     file: 'agent/pooling/guards.ts',
-    from: 'part.answer?.parts ? meanOf(part.answer.parts, i, list) : ',
+    from: 'part.answer?.parts ? meanOf(part.answer.parts, i, lists) : ',
     to: '',
     tests: ['laws/parts'],
   },
@@ -117,7 +117,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'law 8: two lists are averaged',
     file: 'agent/pooling/guards.ts',
-    from: ' || (listOf(model) ?? list) !== list',
+    from: ' || (list !== undefined && !lists.includes(list))',
     to: '',
     tests: ['laws/records'],
   },

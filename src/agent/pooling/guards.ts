@@ -1,8 +1,9 @@
 /**
  * A guard is a score that can stop a record alone. The vote follows the worst guard.
  *
- * - With `combine: mean`, each list of `each` gives one guard: the mean of its models and of the models of the whole record. Choosing the
- *   worst list before the mean would be wrong. A higher score could then select a list with more models, which dilute the others.
+ * - With `combine: mean`, each set of the record's lists gives one guard: the mean of their models and of the models of the whole record. So
+ *   a harmless list hides no other one, and doubtful lists still add up. Choosing the worst list before the mean would be wrong, because a
+ *   higher score could then select a list with more models, which dilute the others.
  * - With `combine: worst`, each of the agent's models is a guard. An ensemble, and the mean with a shared model, count as with `mean`.
  */
 import { type Assessment, GAP, type Guards, type Mean, type Part } from '../assessment.ts';
@@ -11,6 +12,9 @@ import type { Model } from '../model.ts';
 import { meanThresholds } from '../thresholds.ts';
 import { UntrainedModel } from '../untrained-model.ts';
 import { pooledOpinion } from './pooled-opinion.ts';
+
+/** Each list doubles the number of sets. If a kind's models judge more lists, each list counts only alone. */
+const MAX_JOINED_LISTS = 4;
 
 /** Adds the guards of each proposal, unless the mean says all. `worst`: for each proposal, true if its kind has `combine: worst`. */
 export function withGuards(all: Assessment, worst: readonly boolean[] = []): Assessment {
@@ -42,14 +46,18 @@ function isLacking(part: Part, i: number): boolean {
 }
 
 function meansByList(parts: readonly Part[], i: number): Mean[] {
-  const lists = new Set(singlesOf(parts).flatMap((part) => (hasScore(part, i) && listOf(part.model)) || []));
-  return (lists.size === 0 ? [undefined] : [...lists]).flatMap((list) => meanWithShared(parts, i, list) ?? []);
+  const ofLists = singlesOf(parts).filter(({ model }) => listOf(model) !== undefined);
+  const mayJoin = new Set(ofLists.map(({ model }) => listOf(model))).size <= MAX_JOINED_LISTS;
+  const sets: string[][] = [];
+  for (const list of new Set(ofLists.flatMap((part) => (hasScore(part, i) ? listOf(part.model)! : []))))
+    sets.push([list], ...(mayJoin ? sets.map((set) => [...set, list]) : []));
+  return (sets.length === 0 ? [[]] : sets).flatMap((lists) => meanWithShared(parts, i, lists) ?? []);
 }
 
 /** A shared model has half of the weight, and is judged by the thresholds of the agent's own models. */
-function meanWithShared(parts: readonly Part[], i: number, list: string | undefined): Mean | undefined {
+function meanWithShared(parts: readonly Part[], i: number, lists: readonly string[]): Mean | undefined {
   const ownParts = parts.filter(({ isShared }) => !isShared);
-  const own = meanOf(ownParts, i, list);
+  const own = meanOf(ownParts, i, lists);
   const shared = parts.find((part) => part.isShared && hasScore(part, i));
   if (shared === undefined) return own;
   const thresholds = own
@@ -61,9 +69,9 @@ function meanWithShared(parts: readonly Part[], i: number, list: string | undefi
 }
 
 /** Leaves out the models of other lists. Undefined if no model has a score. */
-function meanOf(parts: readonly Part[], i: number, list: string | undefined): Mean | undefined {
+function meanOf(parts: readonly Part[], i: number, lists: readonly string[]): Mean | undefined {
   const heard = parts.flatMap((part) => {
-    const mean = part.answer?.parts ? meanOf(part.answer.parts, i, list) : singleOf(part, i, list);
+    const mean = part.answer?.parts ? meanOf(part.answer.parts, i, lists) : singleOf(part, i, lists);
     return mean ? { mean, p: mean.score, loss: part.loss } : [];
   });
   if (heard.length < 2) return heard[0]?.mean;
@@ -74,9 +82,10 @@ function meanOf(parts: readonly Part[], i: number, list: string | undefined): Me
   };
 }
 
-function singleOf(part: Part, i: number, list: string | undefined): Mean | undefined {
+function singleOf(part: Part, i: number, lists: readonly string[]): Mean | undefined {
   const { model, answer } = part;
-  if (!hasScore(part, i) || (listOf(model) ?? list) !== list) return undefined;
+  const list = listOf(model);
+  if (!hasScore(part, i) || (list !== undefined && !lists.includes(list))) return undefined;
   const { thresholds } = model;
   const score = answer!.p[i]!;
   return { score, thresholds, singles: [{ model, score, thresholds }] };
