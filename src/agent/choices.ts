@@ -10,13 +10,13 @@ export interface Choice {
   readonly value: number | object;
 }
 
-/** The operator replaces its entries for all kinds. A plugin replaces those that it names, or all with `{}`. Throws like {@link changedConfig}. */
+/** A change replaces its author's entries for the kinds that it names, or for all with `{}`. The operator's `thresholds` always replace all. Throws like {@link changedConfig}. */
 export function withChanges(choices: readonly Choice[], changes: object, plugin?: string): Choice[] {
   const checked = changedConfig(DEFAULT_AGENT_CONFIG, changes);
   const added = Object.keys(changes).flatMap((name): Choice[] => {
     const value = checked[name as keyof AgentConfig]!;
     const byKind = Object.entries(value).map(([kind, entry]) => ({ plugin, name, kind, value: { [kind]: entry } }));
-    return plugin === undefined || byKind.length === 0 ? [{ plugin, name, value }] : byKind;
+    return (plugin === undefined && name === 'thresholds') || byKind.length === 0 ? [{ plugin, name, value }] : byKind;
   });
   const isReplaced = (old: Choice): boolean =>
     old.plugin === plugin && added.some(({ name, kind = old.kind }) => name === old.name && kind === old.kind);

@@ -18,12 +18,3 @@ export function parseCombine(value: unknown): CombineByKind {
 export function takesWorst(combine: CombineByKind | undefined, kind: string): boolean {
   return combine !== undefined && entryFor(combine, kind) === 'worst';
 }
-
-/** A warning if the setting names a kind without a model, and leaves several models of another kind to the mean. */
-export function misspeltCombine(combine: CombineByKind, models: readonly { readonly kind: string }[]): string[] {
-  const kinds = models.map(({ kind }) => kind);
-  const unused = Object.keys(combine).find((kind) => kind !== ANY_KIND && !kinds.includes(kind));
-  const averaged = kinds.find((kind, i) => kind !== ANY_KIND && kinds.indexOf(kind) < i && !entryFor(combine, kind));
-  if (unused === undefined || averaged === undefined) return [];
-  return [`The setting combine names the kind ${unused}, which has no model, and not ${averaged}: check the spelling.`];
-}

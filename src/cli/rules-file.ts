@@ -65,6 +65,14 @@ export function readThresholds(given: string): VoteSettings {
   return picked(settings, ...names);
 }
 
+/** A file of rules may come from another member, so it never loads code. `loaded`: the plugins of the command's flags. */
+export function unloadedPlugins(given: string | undefined, loaded: readonly string[]): string[] {
+  const named = given !== undefined && existsSync(given) ? [fromFile(given).plugins ?? []].flat() : [];
+  return named.length > loaded.length
+    ? [`--rules does not load the plugins of ${given}: name each with --plugin.`]
+    : [];
+}
+
 /** The flags of a test network's node, with the rules, lists and thresholds that the file has now. Throws `CONFIG_FILE` if it is gone. */
 export function withTestnetRules<Flags extends object>(flags: Flags, file: string | undefined): Flags {
   if (file === undefined) return flags;

@@ -2,9 +2,9 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { logit } from '../../src/agent/calibration.ts';
-import { misspeltCombine } from '../../src/agent/combine.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Agent, EnsembleModel, SimpleModel, startNode } from '../../src/index.ts';
+import { guardWarnings } from '../../src/validator/policy/guard-warnings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
 
@@ -51,6 +51,12 @@ test.for([-6.2, -5.6])('a harmless list with the log-odds %d hides no bad record
   expect(await voteOf(models, { z: 8, items: [{ x: -6 }], refunds: [{ x, y: -6.2 }] })).toBe('reject');
 });
 
+test.for([[[]], [[{ x: -9 }]]])('two doubtful lists add up, also beside the list %j', async ([c]) => {
+  const models = [...reads('z'), ...['a', 'b', 'c'].flatMap((each) => reads('x', { each }))];
+  expect(await voteOf(models, { z: -3, a: [{ x: 1 }], b: [], c })).toBe('approve');
+  expect(await voteOf(models, { z: -3, a: [{ x: 1 }], b: [{ x: 1 }], c })).toBe('abstain');
+});
+
 test.for([
   [{ order: 'worst' }, 'reject'],
   [{ '*': 'worst' }, 'reject'],
@@ -72,10 +78,21 @@ test.for([['worst'], [null], [{ order: 'max' }], [{ Order: 'worst' }], [['worst'
   },
 );
 
-test('a misspelt kind in combine gets a warning only where models are averaged', () => {
-  expect(misspeltCombine({ orders: 'worst' }, reads('xz'))).toHaveLength(1);
-  expect(misspeltCombine({ orders: 'worst' }, reads('x'))).toEqual([]);
-  expect(misspeltCombine({ order: 'worst', loan: 'worst' }, reads('xz'))).toEqual([]);
+test.for([
+  ['a misspelt kind', { combine: { orders: 'worst' } }, reads('xz'), ['spelling']],
+  ['a misspelt kind with one model', { combine: { orders: 'worst' } }, reads('x'), []],
+  ['a further kind', { combine: { order: 'worst', loan: 'worst' } }, reads('xz'), []],
+  ['looser thresholds', { ...WORST, thresholds: { order: LOW.thresholds } }, reads('xz', LOWER), ['stricter']],
+  ['stricter thresholds', { ...WORST, thresholds: { order: LOWER.thresholds } }, reads('xz', LOW), []],
+  ['a model without a kind', WORST, [...reads('x'), ...reads('z', { kind: undefined })], ['z is not asked']],
+])('combine with %s is warned of only if a model loses its say', ([, config, models, texts]) => {
+  expect(guardWarnings(config, models)).toEqual(texts.map((text) => expect.stringContaining(text)));
+});
+
+test('combine for another kind keeps the earlier entry', () => {
+  const agent = agentOf([], WORST);
+  agent.configure({ combine: { loan: 'worst' } });
+  expect(agent.config.combine).toEqual({ order: 'worst', loan: 'worst' });
 });
 
 test("a policy's id covers worst and its ensembles, and stays the same with mean", () => {

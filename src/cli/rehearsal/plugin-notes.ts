@@ -2,6 +2,7 @@
 
 import type { Agent } from '../../agent/agent.ts';
 import { isAsked, type ModuleSum } from '../../agent/modules.ts';
+import { modelsFor } from '../../agent/policy.ts';
 import { plural } from '../ui/format.ts';
 
 /** Names those for a kind that no model or rule knows, because that kind may be misspelt. */
@@ -14,6 +15,15 @@ export function unaskedNotes({ policy, readers }: Agent, kind: string): string[]
       ({ name, kinds, isCheck }) =>
         `The ${isCheck ? 'check' : 'module'} ${name} is not asked: it is for ${kinds}, and these records are of kind ${kind}.`,
     );
+}
+
+export function unapprovedNotes({ policy }: Agent, kind: string): string[] {
+  const asked = policy.modules.filter((module) => isAsked(module, kind));
+  const hasOthers = modelsFor(policy, kind).length > 0 || policy.rules?.some(({ verdict }) => verdict === 'approve');
+  if (hasOthers || asked.length === 0 || asked.some(({ isCheck }) => !isCheck)) return [];
+  return [
+    'Checks approve nothing, so the records that pass stay undecided. Give --member, or --rules with {otherwise: approve}.',
+  ];
 }
 
 /** One remark for each that has failed. `lines`: the line of each record. */

@@ -3,7 +3,6 @@
  * doctor, a rehearsal and a test network.
  */
 
-import { misspeltCombine } from '../../agent/combine.ts';
 import type { Model } from '../../agent/model.ts';
 import { isAsked, type PolicyModule } from '../../agent/modules.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
@@ -20,6 +19,7 @@ import { Checks } from '../checks.ts';
 import type { Settings } from '../settings.ts';
 import { sharedModelsOf } from '../unworkable-settings.ts';
 import { checkForests } from './forest-settings.ts';
+import { guardWarnings } from './guard-warnings.ts';
 import { openSchemas, type Secrets } from './masks.ts';
 import { openRules, ruleWarnings } from './rules.ts';
 
@@ -36,7 +36,7 @@ export async function loadPolicy(
   checks = new Checks(),
   secrets: Secrets = 'files',
 ): Promise<LoadedPolicy> {
-  const { forests, review, thresholds = {}, combine = {} } = settings;
+  const { forests, review, thresholds = {} } = settings;
   const decide = genesis?.application.decide;
   if (forests)
     checks.warn('FOREST_NO_REVIEW', 'forests', await checks.run('forests', () => checkForests(settings, decide)));
@@ -65,7 +65,7 @@ export async function loadPolicy(
       'rules',
       ruleWarnings({ rules: parts.rulebook.rules, models, modules }, review, forests),
     );
-    checks.warn('POLICY_DOUBTFUL', 'models', misspeltCombine(combine, models));
+    checks.warn('POLICY_DOUBTFUL', 'models', guardWarnings(settings, models));
     const misspelt = misspeltThresholds(thresholds, models);
     if (misspelt !== null) checks.warn('THRESHOLDS_UNUSED', 'thresholds', [misspelt]);
   };

@@ -63,3 +63,16 @@ test('a check gets masked records in a rehearsal, as it does in a validator', as
   const code = `${APPROVES} agent.addCheck('own', ({ data }) => data.country !== 'DE' && data.amount < 99, ['*']);`;
   expect((await rehearse(code, '--rules a.yaml', files)).decisions).toEqual(['APPROVED', 'REJECTED', 'APPROVED']);
 });
+
+test('a rehearsal says that checks alone approve nothing, and that it has not loaded all plugins of --rules', async () => {
+  const files = { 'a.yaml': 'rules: {}\nplugins: [own.ts, other.ts]' };
+  const { stderr } = await rehearse("agent.addCheck('all', () => true, ['order']);", '--rules a.yaml', files);
+  expect(stderr).toMatch(/does not load the plugins.*Checks approve nothing/s);
+});
+
+test('a rehearsal has at most 128 calls of a check under way', async () => {
+  const check =
+    'async () => { const mine = ++calls; await new Promise((go) => setTimeout(go, 200)); calls--; return mine <= 128; }';
+  const code = `let calls = 0; agent.addCheck('few', ${check}, ['order']); ${APPROVES}`;
+  expect(new Set((await rehearse(code, '', { 'rows.csv': LABELLED })).decisions)).toEqual(new Set(['APPROVED']));
+});
