@@ -1,5 +1,5 @@
 /**
- * Searches for records that hold up a reader: `node bench/readers.ts [--seed N] [--draws N] [--only PATTERN] [--tokenizer FILE]… [--all]`.
+ * Searches for records that hold up a reader: `npm run bench -- readers [--seed N] [--draws N] [--only PATTERN] [--tokenizer FILE]… [--all]`.
  *
  * Every reader gets every shape with 10 KB and 100 KB. Its slowest shape, and the one whose time grows most, are measured again and with
  * 1 MB. All times are processor time of this thread. The table has the worst readers of each group, and `--all` lists every reader.
@@ -12,7 +12,7 @@ import { allReaders, KIND, type Reader } from './readers/catalogue.ts';
 import { type Shape, shapesOf } from './readers/shapes.ts';
 
 const SIZES = [9900, 99_000, 990_000] as const;
-const MAX_RUNS = 3;
+const MAX_RUNS = 2;
 /** Shorter times count as so many milliseconds, because their ratios are noise. */
 const LEAST_MS = 4;
 /** A shape that grows too much, and takes longer with 100 KB, is not tried with 1 MB. Milliseconds. */
@@ -50,12 +50,16 @@ function timeOf({ read }: Reader, record: JsonRecord): number {
   return wallMs < LEAST_MS ? wallMs : Math.min(wallMs, (user + system) / 1000);
 }
 
-/** A result beyond the aims is measured again, and the quickest runs count: a collection of garbage may fall into any of them. */
+/** A result beyond the aims is measured once more on a collected heap, because the garbage of the search may have caused it. */
 function measured(first: Result): Result {
   if (stallOf(first) > GIVE_UP_MS && growthOf(first) > MAX_GROWTH) return first;
   let timesMs = SIZES.map(() => Number.POSITIVE_INFINITY);
   for (let run = 0; run < MAX_RUNS && isBeyond({ ...first, timesMs }); run++)
-    timesMs = SIZES.map((bytes, i) => Math.min(timesMs[i]!, timeOf(first.reader, recordOf(first.shape, bytes))));
+    timesMs = SIZES.map((bytes) => {
+      const record = recordOf(first.shape, bytes);
+      if (run > 0) globalThis.gc?.();
+      return timeOf(first.reader, record);
+    });
   return { ...first, timesMs };
 }
 

@@ -18,7 +18,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   programs: { measures: 'the rates at which programs get decisions' },
   quality: { measures: 'shared models and forests on labelled tables' },
   qzmq: { measures: 'QZMQ against CURVE and TLS' },
-  readers: { measures: 'the records that hold up a reader longest' },
+  readers: { measures: 'the records that hold up a reader longest', args: ['--expose-gc', 'bench/readers.ts'] },
   robust: { measures: 'learning while some members lie' },
   sim: { measures: 'the messages of large committees', args: ['--max-old-space-size=14000', 'bench/sim.ts'] },
   sizing: { measures: 'the disk and network that a validator needs' },

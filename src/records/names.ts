@@ -78,11 +78,14 @@ export class FieldNames {
   readonly #fields: readonly NamedField[];
   /** The most steps of a wanted path. */
   readonly #depth: number;
+  /** The numbers in wanted paths. No other item of a list needs a look. */
+  readonly #indexes: readonly string[];
   readonly #meanings = new BoundedMap<string, Meaning | null>(MAX_NAMES);
 
   /** A name among `fields` is never taken for a misspelling, so a policy may read both `Time` and `time`. */
   constructor(fields: readonly NamedField[]) {
     this.#fields = fields;
+    this.#indexes = [...new Set(fields.flatMap(({ path }) => foldedName(path).match(/\d+/g) ?? []))];
     this.#depth = fields.reduce((most, { path }) => Math.max(most, path.split('.').length), 0);
     this.#scalars = new Set(fields.flatMap(({ path, wants }) => (wants === 'value' ? [] : path)));
     this.#spellings = Array.from(
@@ -110,7 +113,7 @@ export class FieldNames {
     // The loop also visits the entries that are added while it runs. It visits each object of the record at most once.
     const open = [{ holder: data, before: '' }];
     for (const { holder, before } of open) {
-      const names = Object.keys(holder);
+      const names = Array.isArray(holder) ? this.#indexes : Object.keys(holder);
       for (const name of names) {
         const path = before + name;
         const meaning = this.#meaningOf(path, names.length <= MAX_NAMES);

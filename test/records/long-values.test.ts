@@ -75,6 +75,11 @@ test.each([
   expect([...new FieldNames([{ path, wants: 'value' }]).problemsIn(data).keys()]).toEqual([path]);
 });
 
+test('a misspelling is found in the wanted item of a long list', () => {
+  const names = new FieldNames([{ path: 'a.19999.Sum', wants: 'number' }]);
+  expect([...names.problemsIn({ a: payments }).keys()]).toEqual(['a.19999.Sum']);
+});
+
 test.each(['Left', 'Right'])(
   'a tokenizer that cuts on the side %s gets only the end that the model reads',
   (direction) => {
