@@ -1,12 +1,13 @@
 // Counts the decided records of a commit in the cached pages. Its twin is `count` in src/records/windows/counter.ts.
 import { addToRows, writeRow } from './window-buckets';
 import {
-  Entry, ENTRY_HEAD, entryOf, freeNumbers, hasOverflowed, insert, NAME_BYTES, Page, PAGE_HEAD, pageIn, pagesIn, roomFor,
+  Entry, ENTRY_HEAD, entryOf, freeNumbers, hasOverflowed, insert, NAME_BYTES, Page, PAGE_HEAD, pageIn, pagesIn, roomFor, want,
 } from './window-entries';
 import { writeName } from './window-names';
+import { ABSENT, isAbsent, isBorrowed, ownUntil } from './window-page-state';
 import { BUCKETS, Flight, flightAt, itemOf, membershipOf, plan, Series, takes } from './window-plan';
 
-const MAX_GROUP_PAGES = 64;
+const MAX_GROUP_PAGES = 256;
 
 @unmanaged
 class Decision {
@@ -45,7 +46,10 @@ function canCount(decision: Decision, flight: Flight): bool {
     growth += PAGE_HEAD + (series.rowBytes >> 3);
     if (entry.length + growth > entry.room) free -= ENTRY_HEAD + roomFor(entry.length + growth);
     if (free < 0) return false;
-    if (pageIn(entry, series.id, spanOf(decision, series)) !== null) continue;
+    const page = pageIn(entry, series.id, spanOf(decision, series));
+    // Only the host can take a page back into its group.
+    if (page !== null && isBorrowed(page.stamp)) return false;
+    if (page !== null) continue;
     newPages++;
     if (hasOverflowed(entry) || pagesIn(entry) + newPages > MAX_GROUP_PAGES) return false;
   }
@@ -64,18 +68,32 @@ function countIn(series: Series, decision: Decision, flight: Flight, nowMs: f64,
   let page = changetype<Page>(pageIn(entry, series.id, span));
   if (changetype<i32>(page) === 0) {
     page = changetype<Page>(insert(group, entry, entry.to, PAGE_HEAD));
-    page.untilMs = 0;
+    page.stamp = ABSENT;
     page.span = span;
     page.series = series.id;
     page.length = 0;
-    changes.numbers += 4 * PAGE_HEAD;
     entry = changetype<Entry>(entryOf(group));
   }
-  page.untilMs = max(page.untilMs, nowMs + series.keepMs);
+  if (isAbsent(page.stamp)) changes.numbers += 4 * PAGE_HEAD;
+  page.stamp = ownUntil(page.stamp, nowMs + series.keepMs);
   if (addToRows(page.from, page.to, series, flight, decision.timeMs)) return;
   const end = page.to;
   page.length += series.rowBytes >> 3;
   writeRow(insert(group, entry, end, series.rowBytes >> 3), series, flight, decision.timeMs);
+}
+
+/** Writes the pages that `windowsCount` needs from the host. Returns their end. */
+export function windowsWantedToCount(slots: i32, decisions: i32, count: i32, out: i32): i32 {
+  let end = out;
+  for (let i = 0; i < count; i++) {
+    const flight = flightAt(load<i32>(slots + (i << 2)));
+    const decision = changetype<Decision>(decisions + i * i32(offsetof<Decision>()));
+    for (let place = 0; place < plan.seriesCount; place++) {
+      const series = itemOf<Series>(plan.series, place), span = spanOf(decision, series);
+      if (isCounted(decision, place, flight)) end = want(end, membershipOf(flight, series.groupAt), series.id, span, span);
+    }
+  }
+  return end;
 }
 
 /** Counts the decisions `from` … `count` − 1. Returns the first one that the host must count, or `count`. */

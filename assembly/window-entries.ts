@@ -3,6 +3,7 @@ import { setNamed, valueNamed, writeName } from './window-names';
 import { entries, entriesEnd, entryNames, flightAt, Grouping, itemOf, Membership, membershipOf, plan } from './window-plan';
 
 export const ENTRY_HEAD = 2, PAGE_HEAD = 3, NAME_BYTES = 12;
+const WANTED_BYTES = 24;
 
 @unmanaged
 export class Entry {
@@ -16,7 +17,8 @@ export class Entry {
 
 @unmanaged
 export class Page {
-  untilMs: f64;
+  /** Its state and its time of deletion: see window-page-state.ts. */
+  stamp: f64;
   span: f64;
   series: i32;
   length: i32;
@@ -48,6 +50,21 @@ export function pagesIn(entry: Entry): i32 {
 @inline
 export function hasOverflowed(entry: Entry): bool {
   return pageIn(entry, 0, 0) !== null;
+}
+
+/** Asks the host for those of a group's pages that may stand alone. Returns the end of the questions. */
+export function want(at: i32, group: Membership, series: i32, firstSpan: f64, lastSpan: f64): i32 {
+  const entry = group.hasName ? entryOf(group) : null;
+  if (entry === null || !hasOverflowed(entry)) return at;
+  let end = at;
+  for (let span = firstSpan; span <= lastSpan; span++) {
+    if (pageIn(entry, series, span) !== null) continue;
+    writeName(end, group);
+    store<i32>(end, series, NAME_BYTES);
+    store<f64>(end, span, NAME_BYTES + 4);
+    end += WANTED_BYTES;
+  }
+  return end;
 }
 
 /** The table's first word is the end of its last entry. */

@@ -1,6 +1,6 @@
 // Computes the windows of a block's records, which no series has counted yet. Its twin is `valuesOf` in src/records/windows/counter.ts.
 import { COUNT, MEAN, MIN, newestOver, SINCE, SUM, valueOver, writeRow } from './window-buckets';
-import { entryOf, hasOverflowed, pageIn } from './window-entries';
+import { entryOf, hasOverflowed, pageIn, want } from './window-entries';
 import { appendFlights, FEW_RECORDS, join, UNSURE } from './window-flights';
 import { isNamed } from './window-names';
 import {
@@ -80,12 +80,17 @@ function writeValues(series: Series, flight: Flight, offset: i32): bool {
   return true;
 }
 
+@inline
+function moveTo(series: Series, flight: Flight, nowMs: f64): void {
+  last = floor(flight.timeMs / series.bucketMs);
+  furthest = min(last + BUCKETS, floor((nowMs + MAX_AHEAD_MS) / series.bucketMs));
+}
+
 function seeIn(series: Series, flight: Flight, nowMs: f64): bool {
   const group = membershipOf(flight, series.lookupAt), own = membershipOf(flight, series.groupAt);
   to = from;
   if (!group.hasName) return writeValues(series, flight, 0);
-  last = floor(flight.timeMs / series.bucketMs);
-  furthest = min(last + BUCKETS, floor((nowMs + MAX_AHEAD_MS) / series.bucketMs));
+  moveTo(series, flight, nowMs);
   ownMs = NaN;
   const firstSpan = floor(last / BUCKETS) - 1, lastSpan = floor(furthest / BUCKETS);
   if (!appendPages(group, series, firstSpan, lastSpan)) return false;
@@ -100,6 +105,21 @@ function seeIn(series: Series, flight: Flight, nowMs: f64): bool {
   if (series.only !== APPROVED) return true;
   to = appendFlights(to, group, series, firstSpan, lastSpan);
   return writeValues(series, flight, plan.assumedOffset);
+}
+
+/** Writes the pages that `windowsSee` needs from the host, at most three for each record and series. Returns their end. */
+export function windowsWantedToSee(slots: i32, count: i32, nowMs: f64, out: i32): i32 {
+  let end = out;
+  for (let i = 0; i < count; i++) {
+    const flight = flightAt(load<i32>(slots + (i << 2)));
+    if (!(nowMs - flight.timeMs <= plan.lateMs)) continue;
+    for (let place = 0; place < plan.seriesCount; place++) {
+      const series = itemOf<Series>(plan.series, place);
+      moveTo(series, flight, nowMs);
+      end = want(end, membershipOf(flight, series.lookupAt), series.id, floor(last / BUCKETS) - 1, floor(furthest / BUCKETS));
+    }
+  }
+  return end;
 }
 
 /**

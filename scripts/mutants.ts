@@ -26,6 +26,7 @@ import { RULES_3_MUTANTS } from './mutants/rules-3.ts';
 import { SERVICE_MUTANTS } from './mutants/service.ts';
 import { STRANGER_MUTANTS } from './mutants/strangers.ts';
 import { type Breakage, ROOT, withBreakage, withCopy } from './mutants/tree.ts';
+import { WINDOW_MUTANTS } from './mutants/windows.ts';
 import { WIRE_MUTANTS } from './mutants/wire.ts';
 
 const MUTANTS = [
@@ -45,6 +46,7 @@ const MUTANTS = [
   ...RECORD_MUTANTS,
   ...REVIEW_MUTANTS,
   ...LAW_MUTANTS,
+  ...WINDOW_MUTANTS,
 ];
 
 export interface Mutant extends Breakage {

@@ -6,11 +6,11 @@ import { utf8 } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { syncFolder } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
-import { ArchiveDirectory } from '../../store/archive-disk.ts';
 import { Database } from '../../store/database.ts';
 import { refuseWindows } from './damage.ts';
 import { ImportLog } from './import-log.ts';
 import { ImportsNote } from './imports-note.ts';
+import { RunDirectory } from './pages/run-directory.ts';
 import { BEHIND_PAGES, FIRST_PAGE } from './pages/single-pages.ts';
 
 /** The file of the database never shrinks. Once its pages have moved to the log, a larger one is written anew. */
@@ -21,7 +21,7 @@ const FIRST_KEY = utf8('A');
 export type OpenWindows = Database & {
   readonly note: ImportsNote;
   readonly importLog: ImportLog;
-  readonly files: ArchiveDirectory;
+  readonly files: RunDirectory;
 };
 
 /** `hasDraft`: the caller uses the folder of {@link draftOf}. Throws `WINDOWS_DAMAGED`, and the codes of the disk. */
@@ -42,7 +42,7 @@ export async function openWindows(home: string, { hasDraft = false } = {}): Prom
     await shrink(windows, database);
     database = await open();
   }
-  return Object.assign(database, { note: new ImportsNote(home), importLog, files: new ArchiveDirectory(windowPages) });
+  return Object.assign(database, { note: new ImportsNote(home), importLog, files: new RunDirectory(windowPages) });
 }
 
 /** Deletes closed windows that are damaged. Returns false, and leaves them, if new ones could not tell which imports they lack. */

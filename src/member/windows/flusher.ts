@@ -1,6 +1,7 @@
 /** Writes the changes of the windows to disk. One flush runs at a time, which bounds their memory. */
 import { errorText } from '../../records/budget.ts';
 import type { KindParts } from './kind-parts.ts';
+import { turnsOn } from './turns.ts';
 import type { Upkeep } from './upkeep.ts';
 
 interface Flushed extends Pick<KindParts, 'book' | 'clock' | 'time'> {
@@ -20,7 +21,7 @@ export class Flusher {
   async flush({ book, clock, time, upkeep }: Flushed): Promise<void> {
     while (this.running !== undefined) await this.running;
     this.#begunMs = clock.now();
-    const running = book.flush(time.passedMs());
+    const running = book.flush(time.passedMs(), turnsOn(clock));
     this.running = running;
     try {
       await running;

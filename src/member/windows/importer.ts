@@ -5,10 +5,9 @@ import { MAX_AHEAD_MS } from '../../records/time.ts';
 import type { ImportedRecord } from './import-log.ts';
 import type { KindImports } from './kind-imports.ts';
 import type { KindParts } from './kind-parts.ts';
+import { turnsOn } from './turns.ts';
 import { ImportRuns, type TableSpan } from './unfinished-imports.ts';
 
-/** Time after which the filling lets the validator vote, milliseconds. */
-const TURN_MS = 8;
 /** The runs of clients are below this number. */
 const RUNS = 2 ** 32;
 
@@ -25,7 +24,6 @@ export class Importer {
   readonly #parts: ImporterParts;
   #last: Promise<unknown> = Promise.resolve();
   #tasks = 0;
-  #turnMs = 0;
 
   constructor(parts: ImporterParts) {
     this.#parts = parts;
@@ -56,8 +54,10 @@ export class Importer {
       const number = periods.logged! + 1;
       book.importLog?.append({ kind: periods.kind, number, atMs: Math.ceil(clock.systemMs()), run }, timed);
       const imported = { new: 0, variant: 0, 'reused key': 0, 'partly known': 0, known: 0, 'no time': 0 };
+      const turns = turnsOn(clock);
       try {
         for (const row of rows) {
+          if (turns.isOver()) await turns.next();
           if (book.pages.isFlushDue) await flush();
           const result = imports.add(row, run);
           imported[result]++;
@@ -87,12 +87,13 @@ export class Importer {
     const runs = new Set(calls.flatMap(({ number, run }) => (number > readByAll ? run : [])));
     const first = calls.findIndex(({ run }) => runs.has(run));
     book.head.fillings = (book.head.fillings ?? 0) + 1;
+    const turns = turnsOn(clock);
     for (const call of first < 0 ? [] : calls.slice(first)) {
       const rows = book.importLog!.rowsOf(call);
       imports.noteLost(rows ? call.number - 1 : call.number, call.atMs + MAX_AHEAD_MS);
       try {
         for (const row of rows ?? []) {
-          if (clock.now() > this.#turnMs + TURN_MS) await this.#nextTurn();
+          if (turns.isOver()) await turns.next();
           if (book.pages.isFlushDue) await flush();
           if (!isInUse(imports)) return;
           imports.addKept(row, call.run + RUNS * book.head.fillings, behind);
@@ -105,11 +106,6 @@ export class Importer {
     }
     imports.noteLost(periods.logged!, clock.systemMs() + MAX_AHEAD_MS);
     imports.noteRead(periods.logged!);
-  }
-
-  async #nextTurn(): Promise<void> {
-    await new Promise<void>((resolve) => this.#parts.clock.after(0, resolve));
-    this.#turnMs = this.#parts.clock.now();
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {

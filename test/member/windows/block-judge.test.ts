@@ -77,6 +77,46 @@ test('plain records take the kernel with where, only, for, labels and computed f
   expect(member.paths).toEqual({ kernel: 1000, twin: 0 });
 });
 
+test('new and late records take the kernel in a group with a long history', async () => {
+  const member = new Member('wasm').start(await policyOf({ time: 'time', windows: BY_CARD }));
+  const pay = async (hoursAgo, amount) => {
+    const timeOf = (hours) => new Date(member.nowMs - 3_600_000 * hours).toISOString();
+    const block = hoursAgo.map((hours) => proposalOf({ card: 'C', amount, time: timeOf(hours) }, `${hours} ${amount}`));
+    const votes = await member.judge(block);
+    member.decide(block);
+    await member.book.flush();
+    return votes.map(({ windows }) => windows[0]);
+  };
+  for (let hours = 900; hours > 0; hours -= 3) await pay([hours], 1);
+  member.start();
+  expect(await pay([0, 3, 600, 601.5, 1000], 10)).toEqual([10, 11, 11, 10, 10]);
+  member.start();
+  expect(await pay([0, 3, 600, 601.5, 1000], 100)).toEqual([110, 111, 111, 110, 110]);
+  expect(member.paths.twin).toBe(0);
+});
+
+test.each([1, 2, 3])('moved pages and paused flushes change no window and no stored page (seed %i)', async (seed) => {
+  const random = seeded(seed);
+  const windows = { ...BY_CARD, shops: { by: 'card', over: '2h', value: 'distinct(shop)', only: 'approved' } };
+  const policy = await policyOf({ time: 'time', windows });
+  const both = ['wasm', 'twin'].map((name) => new Member(name, seed === 3 ? TINY_CACHE : undefined).start(policy));
+  let sent = 0;
+  const pay = async () => {
+    const block = Array.from({ length: 10 }, () => {
+      const time = new Date(both[0].nowMs - 60_000 * random.below(6000)).toISOString();
+      return proposalOf({ card: random.below(3), shop: random.below(9), amount: sent, time }, `${sent++}`);
+    });
+    await withBoth(both, (member) => member.judge(block));
+    for (const member of both) member.decide(block);
+  };
+  // The twin does not flush, so its pages stay in their groups.
+  while (sent < 800) {
+    await pay();
+    await both[0].book.flush(0, { isOver: () => random.chance(50), next: pay });
+  }
+  await withBoth(both, async (member) => (await member.storedPages()).sort());
+});
+
 test('lists, host and address give the same votes and windows on both paths', async () => {
   const blocked = await loadList('blocked', { entries: ['bad.example'], holds: 'hosts' }, [], []);
   const file = {

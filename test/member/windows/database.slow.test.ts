@@ -6,6 +6,7 @@ import { HandOver } from '../../../src/home/hand-over/hand-over.ts';
 import { notePreviousHomes } from '../../../src/home/hand-over/previous-home.ts';
 import { WINDOWS_CARRIER } from '../../../src/member/windows/carried-windows.ts';
 import { openWindows } from '../../../src/member/windows/database.ts';
+import { LARGE_RUN_BYTES, RunDirectory } from '../../../src/member/windows/pages/run-directory.ts';
 import { singlePagesOf } from '../../../src/member/windows/pages/single-pages.ts';
 import { withStoredWindows } from '../../../src/member/windows/stored-windows.ts';
 import { WindowBook } from '../../../src/member/windows/window-book.ts';
@@ -41,6 +42,41 @@ test('buckets are deleted by the time of their last change, and not by the time 
   };
   expect(sweep(NOW + HOUR)).toEqual([2, ...Array(49).fill(1)]);
   expect(sweep(NOW + 2 * HOUR)).toEqual([2, ...Array(49).fill(0)]);
+});
+
+test('a flush that pauses stores the head that fits its pages, with the time of any later deletion', async () => {
+  const home = temporaryDirectory();
+  const { book, count } = await bookIn(home);
+  for (let card = 1; card < 10; card++) count(card, NOW);
+  const [progress] = book.head.progress;
+  let counted = 0;
+  const next = () => {
+    count(0, NOW);
+    progress.cursor = { commit: ++counted, position: 0 };
+    book.reach(counted);
+  };
+  await book.flush(0, { isOver: () => true, next });
+  await book.close();
+  const restarted = await bookIn(home);
+  const { commit } = restarted.book.head.progress[0].cursor;
+  expect(commit).toBeLessThan(counted);
+  expect(restarted.countOf(0)).toBe(commit);
+  expect(restarted.book.head.reachedMs).toBe(counted);
+});
+
+test.runIf(process.platform === 'linux')('a large run loses its name at once, and is freed later', async () => {
+  const folder = temporaryDirectory();
+  const files = new RunDirectory(folder);
+  files.write('1.pages', 0, new Uint8Array(LARGE_RUN_BYTES));
+  const run = statSync(join(folder, '1.pages'));
+  const isOpen = () =>
+    readdirSync('/proc/self/fd')
+      .map((fd) => statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false }))
+      .some((file) => file?.ino === run.ino && file.dev === run.dev);
+  files.remove('1.pages');
+  expect(files.names()).toEqual([]);
+  expect(isOpen()).toBe(true);
+  await expect.poll(isOpen, { timeout: 30_000 }).toBe(false);
 });
 
 test('pages of format 1 count while they are migrated, and the next start frees their room', async () => {

@@ -7,14 +7,14 @@ import { HASH_BYTES } from '../../../src/records/windows/counter.ts';
 test('names and longer keys are sorted as their texts are, also if they begin alike', () => {
   const unit = fc.constantFrom('\x00', 'a', '\xff');
   const key = fc.string({ unit, minLength: HASH_BYTES, maxLength: HASH_BYTES + 2 });
-  const list = new KeyList();
+  let list: KeyList;
   const textAt = (at: number): string => {
     const found = list.keyAt(at);
     return typeof found === 'string' ? found : Buffer.from(found.buffer).toString('latin1');
   };
   fc.assert(
     fc.property(fc.array(key, { maxLength: 600, size: 'max' }), (keys) => {
-      list.clear();
+      list = new KeyList();
       for (const each of keys) list.add(each.length === HASH_BYTES ? wordsOf(each) : each);
       expect(Array.from(list.sorted(), textAt)).toEqual(keys.toSorted());
     }),

@@ -158,6 +158,18 @@ test('the number of runs is bounded even if nobody compacts the log', async () =
   expect(numbersOf(store.table.read(groupOf(1), 1, 0))).toEqual([1]);
 });
 
+test('merges keep up with a writer that leaves them one step for each flush', async () => {
+  const database = memoryDatabase();
+  const store = new PageStore(database);
+  const numbers = Array(4000).fill(1);
+  for (let flush = 0; flush < 2 * MAX_RUNS; flush++) {
+    for (let i = 0; i < 20; i++) fill(store.table.change(groupOf(20 * flush + i), 1, 0, 100), numbers);
+    await commit(store);
+    store.tidy(expiryAt(0));
+    expect(runListOf(database.get(RUNS_KEY)).length).toBeLessThan(MAX_RUNS);
+  }
+});
+
 test('a change of a group with many spans writes a bounded number of its pages', async () => {
   const database = memoryDatabase();
   const store = new PageStore(database);
@@ -168,6 +180,151 @@ test('a change of a group with many spans writes a bounded number of its pages',
   await commit(store);
   expect(bytesOn(database) - before).toBeLessThan(50 * MAX_GROUP_PAGES);
 });
+
+/** A group with 40 stored pages of 424 bytes, which may be deleted after the time 100. */
+async function groupWithHistory() {
+  const database = memoryDatabase();
+  const store = new PageStore(database);
+  for (let span = 0; span < 40; span++) fill(store.table.change(groupOf(0), 1, span, 100), Array(50).fill(span));
+  await commit(store);
+  return { database, store };
+}
+
+test('a change writes no old page again, also if that was read', async () => {
+  const { database, store } = await groupWithHistory();
+  const before = bytesOn(database);
+  for (let span = 0; span < 40; span++) expect(numbersOf(store.table.read(groupOf(0), 1, span))[0]).toBe(span);
+  expect(store.isChanged).toBe(false);
+  store.table.change(groupOf(0), 1, 39, 100);
+  await commit(store);
+  expect(bytesOn(database) - before).toBeLessThan(1000);
+});
+
+test('an old page that is changed keeps its time, and its deletion does not bring back its earlier state', async () => {
+  const { store } = await groupWithHistory();
+  const oldPage = () => numbersOf(store.table.read(groupOf(0), 1, 5));
+  // This page moves again, and keeps the group looking for those that stand alone.
+  fill(store.table.change(groupOf(0), 1, 6, 1000), Array(300).fill(6));
+  await commit(store);
+  fill(store.table.change(groupOf(0), 1, 5, 10), [1]);
+  await commit(store, 50);
+  expect(oldPage()).toEqual([1]);
+  fill(store.table.change(groupOf(0), 1, 5, 110), [2]);
+  await commit(store, 120);
+  expect(oldPage()).toEqual([]);
+});
+
+test('a moved page whose time has passed is gone after the next deletion, from the files and from the cache', async () => {
+  const { database, store } = await groupWithHistory();
+  const oldPage = () => numbersOf(store.table.read(groupOf(0), 1, 5));
+  store.table.change(groupOf(0), 1, 6, 1000);
+  await commit(store);
+  expect(oldPage()).toHaveLength(50);
+  store.expire();
+  await tidyAll(store, 101);
+  expect(oldPage()).toEqual([]);
+  expect(Array.from(singlePagesOf(runsOf(database)), ([key]) => nameOf(key))).toEqual([`w${groupOf(0)}1.6`]);
+  expect(bytesOn(database)).toBeLessThan(1000);
+});
+
+test('a moved page is found as long as it lives, also if all other pages of its group are deleted', async () => {
+  const store = new PageStore(memoryDatabase());
+  for (let span = 0; span < 40; span++)
+    fill(store.table.change(groupOf(0), 1, span, span === 5 ? 1000 : 100), Array(50).fill(span));
+  await commit(store);
+  store.expire();
+  await tidyAll(store, 1000);
+  expect(numbersOf(store.table.read(groupOf(0), 1, 5))).toEqual(Array(50).fill(5));
+});
+
+test('one flush moves a bounded number of old pages', async () => {
+  const database = memoryDatabase();
+  const store = new PageStore(database, SMALL);
+  for (let i = 0; i < 30; i++)
+    for (let span = 0; span < 12; span++) fill(store.table.change(groupOf(i), 1, span, 100), Array(50).fill(span));
+  await commit(store);
+  expect(runsOf(database)[0].facts.entries).toBe(30 + SMALL.changedEntries);
+});
+
+test('a flush writes a bounded number of bytes between two pauses, and does not stop the counting', async () => {
+  const database = memoryDatabase();
+  const store = new PageStore(database, SMALL);
+  for (let i = 0; i < 200; i++) fill(store.table.change(groupOf(i), 1, 0, 100), Array(1000).fill(i));
+  expect(store.table.isFlushDue).toBe(true);
+  let written = 0;
+  const next = () => {
+    expect(store.table.isFlushDue).toBe(false);
+    expect(bytesOn(database) - written).toBeLessThan(150_000);
+    written = bytesOn(database);
+  };
+  await store.commit(expiryAt(0), () => ({ key: HEAD }), { turns: { isOver: () => true, next } });
+  next();
+  expect(written).toBeGreaterThan(1_600_000);
+});
+
+test('a flush ends although its group changes in each pause, and writes that group once', async () => {
+  const database = memoryDatabase();
+  const store = new PageStore(database, SMALL);
+  const next = () => store.table.change(groupOf(0), 1, 0, 100);
+  next();
+  await store.commit(expiryAt(0), () => ({ key: HEAD }), { turns: { isOver: () => true, next } });
+  expect(runsOf(database)[0].facts.entries).toBe(1);
+});
+
+test('the changes of a failed flush are still due', async () => {
+  const database = memoryDatabase();
+  const store = new PageStore(database);
+  fill(store.table.change(groupOf(0), 1, 0, 100), [1]);
+  database.fails = () => true;
+  await expect(commit(store)).rejects.toMatchObject({ code: 'STORE_DISK_FULL' });
+  expect(store.isChanged).toBe(true);
+  expect(database.files.names()).toEqual([]);
+});
+
+test.each([1, 2, 3, 4])(
+  'changes, merges, kills and a full disk in the pauses of a flush leave the pages of one moment (seed %i)',
+  async (seed) => {
+    const random = seeded(seed);
+    const database = memoryDatabase();
+    const places = Array.from({ length: 600 }, (_, i) => ({ group: groupOf(i % 30), span: Math.floor(i / 30) }));
+    let store = new PageStore(database, SMALL);
+    let truth = new Map();
+    const states = [new Map()];
+    // The span 0 stands for a mark.
+    const read = ({ group, span }) =>
+      span === 0 ? store.table.readMark(`${group}m`) : numbersOf(store.table.read(group, 1, span));
+    const isWrong = (place) => !isDeepStrictEqual(read(place), truth.get(place) ?? []);
+    const isFull = (error) => expect(error).toMatchObject({ code: 'STORE_DISK_FULL' });
+    const work = async () => {
+      const place = places[random.below(places.length)];
+      expect(isWrong(place)).toBe(false);
+      if (random.chance(100)) await (async () => store.tidy(expiryAt(0)))().catch(isFull);
+      if (random.chance(500)) return;
+      const numbers = Array(random.below(random.chance(30) ? 9000 : 200)).fill(random.below(1e6));
+      if (place.span === 0) store.table.writeMark(`${place.group}m`, numbers, 1e9);
+      else fill(store.table.change(place.group, 1, place.span, 1e9), numbers);
+      truth.set(place, numbers);
+    };
+    database.fails = () => random.chance(40);
+    let kills = 0;
+    for (let flush = 0; flush < 80; flush++) {
+      for (let i = 0; i < 30; i++) await work();
+      const killed = Promise.withResolvers();
+      // A killed flush never goes on, so it cannot remove its file.
+      const next = () => (random.chance(5) ? new Promise(() => killed.resolve(true)) : work());
+      const turns = { isOver: () => random.chance(500), next };
+      const head = () => ({ key: HEAD, value: Buffer.from(`${states.length - 1}`) });
+      const committed = store.commit(expiryAt(0), head, { turns, onFrozen: () => states.push(new Map(truth)) });
+      if ((await Promise.race([committed.catch(isFull), killed.promise])) !== true) continue;
+      kills++;
+      database.files.crash(() => random.chance(500));
+      store = new PageStore(database, SMALL);
+      truth = new Map(states[database.get(HEAD) ?? 0]);
+      expect(places.filter(isWrong)).toEqual([]);
+    }
+    expect(kills).toBeGreaterThan(0);
+  },
+);
 
 test('after a restart, a new group is seldom looked for on the disk', async () => {
   const database = memoryDatabase();

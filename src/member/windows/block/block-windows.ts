@@ -10,9 +10,10 @@ import { errorText } from '../../../records/budget.ts';
 import type { ReadRecord } from '../../../records/reader.ts';
 import { SOURCE } from '../../../records/record-layout.ts';
 import { ScannedRecord } from '../../../records/scanned-record.ts';
-import { type Counter, HASH_BYTES, type Placed } from '../../../records/windows/counter.ts';
+import type { Counter, Placed } from '../../../records/windows/counter.ts';
 import { FLIGHT } from '../flight-rows.ts';
 import type { InFlight } from '../in-flight.ts';
+import { WANTED_WORDS } from '../pages/page-table.ts';
 import type { WindowBook } from '../window-book.ts';
 import { planOf } from './plan.ts';
 
@@ -75,7 +76,7 @@ export class BlockWindows {
       rows.write(slots[i]!, record);
       if (record.unusable || record.former || hasFailed(record.matches)) rows.set(slots[i]!, FLIGHT.TIME, Number.NaN);
     }
-    this.#loadMissing(slots.length);
+    this.#loadMissing(slots.length, (kernel) => kernel.windowsWantedToSee(at, slots.length, nowMs, this.#results.at));
   }
 
   /** Computes the values of the records `from` … `count` − 1 of the last {@link read}. Returns the first one that the twin must judge, or `count`. */
@@ -89,9 +90,11 @@ export class BlockWindows {
     const results = this.#results;
     this.#begin(all.map(({ slot }) => slot));
     this.#writeDecisions(all);
-    this.#loadMissing(all.length);
-    pages.young.spare();
     const { at } = this.#arguments;
+    this.#loadMissing(all.length, (kernel) =>
+      kernel.windowsWantedToCount(at, at + SLOTS_BYTES, all.length, results.at),
+    );
+    pages.young.spare();
     for (let i = 0; i < all.length; i++) {
       i = this.#call((kernel) => kernel.windowsCount(at, at + SLOTS_BYTES, i, all.length, nowMs, results.at));
       pages.noteChanges(this.#namesIn(CHANGES_HEAD_BYTES, results.i32[1]!), results.i32[0]!);
@@ -109,8 +112,8 @@ export class BlockWindows {
       const plan = planOf(this.#counter, this.#inFlight.rows, this.#book.head.secret);
       this.#scratch.reserve(this.#heap.instance.exports.windowsScratchBytes());
       this.#arguments.reserve(SLOTS_BYTES + DECISION_BYTES * BLOCK_RECORDS);
-      // Each series may have a group and a lookup.
-      this.#results.reserve(CHANGES_HEAD_BYTES + 2 * this.#counter.series.length * HASH_BYTES * BLOCK_RECORDS);
+      // The largest result has three wanted pages for each record and series.
+      this.#results.reserve(3 * 4 * WANTED_WORDS * this.#counter.series.length * BLOCK_RECORDS);
       this.#plan.reserve(plan.byteLength + PADDING_BYTES);
       this.#plan.i32.set(plan);
     }
@@ -159,11 +162,13 @@ export class BlockWindows {
     }
   }
 
-  #loadMissing(count: number): void {
+  /** Loads the groups of some records, and then the pages that `wanted` lists. */
+  #loadMissing(count: number, wanted: (kernel: WasmExports) => number): void {
     const { pages } = this.#book;
     pages.makeRoom();
     const end = this.#call((kernel) => kernel.windowsMissing(this.#arguments.at, count, this.#results.at));
     pages.loadAll(this.#namesIn(0, end));
+    pages.borrowAll(this.#namesIn(0, this.#call(wanted)));
   }
 
   /** The names among the results, from an offset up to an address. They are a copy, because the heap may grow. */

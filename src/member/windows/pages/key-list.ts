@@ -30,6 +30,11 @@ export class KeyList {
     return this.#name;
   }
 
+  /** The keys of groups, as {@link keyAt} gives them. */
+  *names(): Generator<Int32Array> {
+    for (const at of this.places) if (this.#bytes.buffer[at] === HASH_BYTES) yield this.keyAt(at) as Int32Array;
+  }
+
   /** The places in the order of their keys. Keys begin with a hash, so their first bytes decide nearly all of that order. */
   sorted(): Int32Array {
     const { buffer, view } = this.#bytes;
@@ -41,10 +46,5 @@ export class KeyList {
       if (end > first + 1) places.subarray(first, end).sort((a, b) => compareKeys(buffer, a, buffer, b));
     }
     return places;
-  }
-
-  clear(): void {
-    this.places.length = 0;
-    this.#end = 0;
   }
 }

@@ -5,6 +5,7 @@ import type { Heap } from '../../../kernels/region.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { Database } from '../../../store/database.ts';
 import type { Operation } from '../../../store/operation.ts';
+import type { Turns } from '../turns.ts';
 import type { Expiry } from './entry.ts';
 import { PageTable, type TableLimits } from './page-table.ts';
 import type { RunFacts } from './run.ts';
@@ -18,6 +19,13 @@ const FIRST_CHECKS = 512;
 const PAGES_PER_MIGRATION_STEP = 1024;
 
 export type PageDatabase = Pick<Database, 'get' | 'range' | 'writeThrough' | 'close'> & { readonly files: ArchiveDisk };
+
+interface CommitOptions {
+  /** Without them, the files are written in one piece. */
+  readonly turns?: Turns | undefined;
+  /** Called at the moment whose pages are stored. Later changes belong to the next commit. */
+  readonly onFrozen?: () => void;
+}
 
 export function runListOf(value: Uint8Array | undefined): RunFacts[] {
   return value === undefined ? [] : (parseJson(Buffer.from(value).toString()) as RunFacts[]);
@@ -66,10 +74,15 @@ export class PageStore {
     return this.#log.fail(error);
   }
 
-  /** Stores the pages as they are now, and the result of `head` with them: all or nothing. One commit runs at a time. */
-  async commit(expiry: Expiry, head: () => Operation): Promise<void> {
-    this.table.flush(expiry);
-    const [own, migrated] = [head(), this.#migrated.length];
+  /** Stores the pages of one moment, and the result of `head` with them: all or nothing. One commit runs at a time. */
+  async commit(expiry: Expiry, head: () => Operation, { turns, onFrozen }: CommitOptions = {}): Promise<void> {
+    const migrated = this.#migrated.length;
+    this.requireWhole();
+    for (const _ of this.table.flush(expiry, onFrozen)) {
+      if (turns?.isOver()) await turns.next();
+      this.requireWhole();
+    }
+    const own = head();
     await this.#log.commit(async (runs) => {
       const list = JSON.stringify(runs);
       const deletions = this.#migrated.slice(0, migrated).map((key) => ({ key }));
