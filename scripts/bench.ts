@@ -23,6 +23,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   sim: { measures: 'the messages of large committees', args: ['--max-old-space-size=14000', 'bench/sim.ts'] },
   sizing: { measures: 'the disk and network that a validator needs' },
   stages: { measures: 'the CPU time of a record, stage by stage' },
+  tables: { measures: 'tables and imports against a long history, also against another build' },
   wasm: { measures: 'WebAssembly against TypeScript', args: ['src/cli/main.ts', 'bench', 'wasm', '--all'] },
   windows: { measures: 'the gain and the cost of windows on card payments' },
 };

@@ -20,6 +20,8 @@ export interface NetworkOptions {
   /** The path of `pq.js`. */
   readonly pq: string;
   readonly validators: number;
+  /** The network takes three ports for each validator from this one on. Default: any free ones. */
+  readonly firstPort?: number | undefined;
   /** The size of a made-up ONNX model, or the path of another model. */
   readonly trees?: number;
   readonly model?: string;
@@ -62,8 +64,9 @@ export class RecordsNetwork {
     options: NetworkOptions,
     work: (network: RecordsNetwork) => Promise<Result>,
   ): Promise<Result> {
-    const { validators, roundTripMs } = options;
-    const ports = await freePorts(3 * validators);
+    const { validators, roundTripMs, firstPort } = options;
+    const length = 3 * validators;
+    const ports = firstPort === undefined ? await freePorts(length) : Array.from({ length }, (_, i) => firstPort + i);
     const network = new RecordsNetwork(ports.splice(0, validators));
     const peerPorts = ports.splice(0, validators);
     const proxies = roundTripMs === undefined ? [] : await openDistance(peerPorts, ports, roundTripMs);
@@ -103,6 +106,11 @@ export class RecordsNetwork {
   mainThreadMs(): number {
     const times = this.#children.map(({ pid }) => Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'utf8'), 10));
     return times.reduce((sum, ns) => sum + ns / 1e6, 0) / times.length;
+  }
+
+  /** The bytes that the first validator has written to files and sockets. It needs Linux. */
+  writtenBytes(): number {
+    return Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${this.#children[0]!.pid}/io`, 'utf8'))?.[1]);
   }
 
   async killLast(): Promise<void> {
