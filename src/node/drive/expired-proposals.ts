@@ -26,6 +26,7 @@ interface ExpiredParts {
   /** True if the votes of the other members have decided this proposal. */
   readonly wasJudged: (id: Uint8Array) => boolean;
   readonly isStopped: () => boolean;
+  readonly maxExpiryMs: () => number;
 }
 
 export class ExpiredProposals {
@@ -56,6 +57,20 @@ export class ExpiredProposals {
   async settle(expiriesMs: readonly number[], isWanted: () => boolean): Promise<boolean> {
     const { clock, isStopped } = this.#parts;
     while (isWanted() && expiriesMs.some((expiryMs) => expiryMs >= clock.commitMs && this.has(expiryMs)))
+      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+    return !isStopped();
+  }
+
+  /** True if no commit could open the proposal yet. A liar could otherwise give a fatal record an expiry that no restart outlasts. */
+  isTooFar(expiryMs: number): boolean {
+    const { clock, maxExpiryMs } = this.#parts;
+    return expiryMs > Math.max(clock.systemMs(), clock.commitMs) + maxExpiryMs();
+  }
+
+  /** To a clock that is behind, usual expiries look too far until the next commit. Returns false if the node has stopped. */
+  async awaitNear(expiryMs: number, limitMs: number): Promise<boolean> {
+    const { clock, isStopped } = this.#parts;
+    for (const endMs = clock.now() + limitMs; clock.now() < endMs && !isStopped() && this.isTooFar(expiryMs); )
       await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
     return !isStopped();
   }

@@ -96,7 +96,7 @@ test('a record that froze one member stays out of its reviews, reloads and expla
   expect(timesMet()).toEqual([1]);
 });
 
-test.each([45_000, -45_000])('a validator whose clock is off by %i ms votes from its start', async (ms) => {
+test.each([45_000, -45_000, -100_000])('a validator whose clock is off by %i ms votes from its start', async (ms) => {
   const network = await makeNetwork(4);
   const [first] = await network.startAll(0, 1);
   await network.start(2, ms);

@@ -400,6 +400,7 @@ function afterRestart(proposals, options: Options = {}) {
     isAheadBy: (ms) => network.aheadMs >= ms,
     wasJudged: () => network.isJudged,
     isStopped: () => false,
+    maxExpiryMs: () => 60_000,
   });
   const { judge, asked } = setUp({ clock, expired, ...options });
   const judging = judge.judge(payloadOf(...proposals), AUTHOR, { isWanted: () => true, onMissing() {} });
@@ -446,3 +447,24 @@ test.each([
   expect(lines).toMatchObject([{ level, message: expect.stringContaining(`${toHex(records[0].id)} (loan)`) }]);
   expect(lines[0].message.match(/\(loan\)/g)).toHaveLength(MAX_NAMED_RECORDS);
 });
+
+test.each([
+  ['a liar has chosen it', 0, OPINION.ABSTAIN, [1]],
+  ['the clock is behind', 3_590_000, OPINION.APPROVE, [2]],
+])(
+  'an expiry in an hour keeps a record from the models only until commit time nears it: %s',
+  async (_, aheadMs, verdict, calls) => {
+    const clock = Object.assign(new ManualClock(), { commitMs: 0 });
+    const nowMs = clock.systemMs();
+    const encoded = [20_000, 3_600_000].map((ms) =>
+      encodeProposal(recordProposal(kernels, { kind: 'loan', data: {} }, new Uint8Array(16), nowMs + ms, {})),
+    );
+    const expired = new ExpiredProposals({ clock, isStopped: () => false, maxExpiryMs: () => 60_000 });
+    const { judge, asked } = setUp({ clock, expired, windowMs: () => 500 });
+    const judging = judge.judge(payloadOf(...identifyProposals(kernels, encoded)), AUTHOR);
+    clock.commitMs = nowMs + aheadMs;
+    clock.advance(1000);
+    expect((await judging).verdicts).toEqual(Uint8Array.of(OPINION.APPROVE, verdict));
+    expect(asked).toEqual(calls);
+  },
+);
