@@ -27,6 +27,12 @@ test.each([
   ['a > "0x3635c9adc5dea00000"', { a: '0x10f0cf064dd59200000' }, true],
   ['a < "0x00B0" && a >= "0x0A0" && a <= "0xA0"', { a: '0xa0' }, true],
   ['a > "0xff"', { a: `0x1${'0'.repeat(999)}` }, true],
+  [
+    'a.startsWith("0xA9059CBB") && a.contains("CBB00DeAd") && a.endsWith("DeAdBeEf")',
+    { a: '0xa9059cbb00deadbeef' },
+    true,
+  ],
+  ['a.startsWith("0x") || a.contains("A") || b.contains("DEADBEEF")', { a: '0Xab', b: 'deadbeef' }, false],
   ['a > 2', { a: '0x3' }, /text and number/],
 ])('no evaluator misreads the hex texts in %s (case %#)', (when, data, expected) => {
   const compiler = new Compiler(new Map(), []);
