@@ -1,7 +1,8 @@
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agent/training/labelled-records.ts';
 import { eventFeed } from '../api/event-feed.ts';
-import type { JsonRecord } from '../app/record-format.ts';
+import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
+import { fromHex } from '../bytes.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { StreamSource } from '../client/http/decision-source.ts';
 import { followNodes } from '../client/http/decision-stream.ts';
@@ -119,6 +120,12 @@ export class LocalNode implements OwnNode {
   lapsed(options: LapsedOptions = {}): AsyncGenerator<FinalOutcome, void> {
     const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
     return lapsedOf([(after) => this.#service.lapsed.list(after)], { ...options, signal });
+  }
+
+  /** The bytes of a decided record's text, also after its deletion. Undefined if this node has never held it. @internal */
+  recordBytesOf(id: string): number | undefined {
+    const bodyBytes = this.#service.archive.byId(fromHex(id))?.bodyBytes;
+    return bodyBytes ? bodyBytes - SALT_BYTES : undefined;
   }
 
   /** This node as one of several sources of decisions. @internal */

@@ -1,4 +1,4 @@
-/** This folder runs a user's state machine on the accepted records of one kind. It uses only the public calls of a node, and stores nothing. */
+/** This folder runs a user's state machine on the accepted records of one kind. It reads them from its node, and stores nothing. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Module } from '../../agent/modules.ts';
 import { MASKED_PREFIX, recordText } from '../../app/record-format.ts';

@@ -1,5 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { recordText } from '../../../src/app/record-format.ts';
 import { Agent, PqError, Replica, SimpleModel, startNode } from '../../../src/index.ts';
+import { withRecordBytes } from '../../../src/protocol/committee/record-limit.ts';
 import { CARD_SCHEMA, KIND, startMaskedNetwork } from '../../support/masked-network.ts';
 import { accepted, expectAgreement, genesisOf, journal, startMembers, WAIT } from './members.ts';
 
@@ -145,6 +147,24 @@ test('after all records are deleted, a current application continues, and an old
     const { ended } = await start(0, { application: journal(application.blocks.slice(0, kept)) });
     expect(await ended).toMatchObject({ code: 'APP_HISTORY' });
   }
+});
+
+test('in a network with large records, an application continues after a burst of small ones is deleted', async () => {
+  const application = { name: 'modules', state: { records: { keepBodiesMs: DAY_MS } } };
+  const genesis = withRecordBytes({ ...genesisOf(1), application }, 1_000_000);
+  const { members, start } = await startMembers(1, () => ({ isPaused: true }), genesis);
+  const [first] = members;
+  const [outcome] = await Promise.all(Array.from({ length: 600 }, () => accepted(first.node)));
+  const { record } = await first.node.get(outcome.id, { votes: true });
+  first.run();
+  const { height } = await first.replica.executed(outcome, WAIT);
+  await expect.poll(() => first.application.blocks.length).toBe(height + 1);
+  const { node, run } = await returnLater({ members, start });
+  await expect.poll(async () => (await node.get(outcome.id, { votes: true })).record).toBeUndefined();
+  expect(node.recordBytesOf(outcome.id)).toBe(recordText(record).length);
+  run();
+  await expectAgreement(members);
+  expect(first.application.ids()).toHaveLength(604);
 });
 
 test('a deleted record is never left out of a new block', async () => {

@@ -5,12 +5,13 @@ const cursorOf = (i) => String(i).padStart(5, '0');
 const END = { cursor: cursorOf(9999), decidedMs: 1, accepted: true };
 
 /** A node with so many accepted records before one state record. Without a `note`, all bodies are deleted. */
-function sourceOf(count, note?) {
+function sourceOf(count, note?, deletedBytes?) {
   const record = note && { kind: 'block', data: { note } };
   const node = {
     genesis: { application: { state: { records: { maxRecordBytes: 1_000_000 } } } },
     list: () => Array.from({ length: count }, (_, i) => ({ accepted: true, cursor: cursorOf(i + 1), record })),
     status: () => ({ ready: true }),
+    recordBytesOf: () => deletedBytes,
     get: () => END,
     follow: () => [END],
   };
@@ -25,7 +26,12 @@ test.each([
   expect(through).toBe(cursorOf(count));
 });
 
-test('a replica stops if the end of its block depends on the sizes of deleted records', async () => {
+test('a replica stops if the end of its block depends on unknown sizes of deleted records', async () => {
   expect(await placeAfter(sourceOf(33), 1, '0')).toMatchObject({ through: END.cursor });
   await expect(placeAfter(sourceOf(40), 1, '0')).rejects.toMatchObject({ code: 'APP_HISTORY' });
+});
+
+test('deleted records of known sizes end their block where they did before', async () => {
+  expect(await placeAfter(sourceOf(600, undefined, 50), 1, '0')).toMatchObject({ through: END.cursor });
+  expect(await placeAfter(sourceOf(600, undefined, 999_000), 1, '0')).toMatchObject({ through: cursorOf(34) });
 });
