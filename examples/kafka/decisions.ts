@@ -13,7 +13,7 @@ import {
   stringSerializers,
 } from '@platformatic/kafka';
 import type { Connection, FinalOutcome } from 'photon-quasar/connect';
-import { batchesOf, MAX_BATCH } from './batches.ts';
+import { batchesOf, MAX_BATCH, sendsOf } from './batches.ts';
 import { isUnjudged } from './records.ts';
 
 type TextMessage = MessageToProduce<string, string, string, string>;
@@ -40,7 +40,7 @@ export async function writeDecisions(network: Connection, kafka: BaseOptions, ki
 
   async function commit(messages: TextMessage[]): Promise<void> {
     const transaction = await producer.beginTransaction();
-    await transaction.send({ messages });
+    for (const part of sendsOf(messages)) await transaction.send({ messages: part });
     await transaction.commit();
   }
 

@@ -84,7 +84,7 @@ export async function startValidator(folder: string, api: string): Promise<{ val
   write('windows.json', { kind: 'order', time: 'time', late: '1h', windows });
   write('rules.yaml', { rules: { order: [{ when: 'card_sum > 1000', verdict: 'veto' }] } });
   pq(`init --home alice --name alice --address ${await freeAddress()}`);
-  pq('genesis create alice/validator.json --chain orders');
+  pq('genesis create alice/validator.json --chain orders --max-record-bytes 1000000');
   const token = pq('clients add relay --role propose,read,review --scope own --home alice').trim();
   const policy = '--model model.json --windows windows.json --rules rules.yaml --review {"order":{}}';
   const start = `start --home alice --genesis genesis.json --api ${api} ${policy}`;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   Admin,
@@ -13,6 +13,7 @@ import {
   stringSerializers,
 } from '@platformatic/kafka';
 import { connect } from 'photon-quasar/connect';
+import { blockAt } from '../blocks/blocks.ts';
 import { freeAddress, Service, startBroker, startValidator } from './local-services.ts';
 
 const WAVE = 60;
@@ -35,9 +36,7 @@ async function eventually<Value>(attempt: () => Value | Promise<Value>): Promise
   }
 }
 
-test('each key gets its decision once, although relay, validator and broker are killed and a partition is added', {
-  timeout: 600_000,
-}, async (t) => {
+async function startServices(t: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'pq-kafka-'));
   const services: Service[] = [];
   t.after(async () => {
@@ -60,10 +59,52 @@ test('each key gets its decision once, although relay, validator and broker are 
   await admin.createTopics({ topics: ['order.records', 'order.decisions', 'order.refused'], partitions: 3 });
   const network = await eventually(() => connect(`http://${api}`, { token }));
   await eventually(async () => assert.deepEqual((await network.listReviews()).kinds, ['order']));
-  const args = [join(import.meta.dirname, 'relay.ts'), 'order', address, `http://${api}`, 'genesis.json'];
-  const relay = new Service(process.execPath, args, folder, { PQ_TOKEN: token });
-  services.push(relay);
-  const starts = (): number => relay.output.split('Following after').length - 1;
+
+  function startRelay() {
+    const args = [join(import.meta.dirname, 'relay.ts'), 'order', address, `http://${api}`, 'genesis.json'];
+    const relay = new Service(process.execPath, args, folder, { PQ_TOKEN: token });
+    services.push(relay);
+    const starts = (): number => relay.output.split('Following after').length - 1;
+    return { relay, starts };
+  }
+
+  return { broker, validator, kafka, admin, network, startRelay };
+}
+
+test('the relay takes a backlog of 150 large records without a restart', { timeout: 600_000 }, async (t) => {
+  const { kafka, startRelay } = await startServices(t);
+  const producer = new Producer({ ...kafka, serializers: stringSerializers });
+  const keys = Array.from({ length: 150 }, (_, number) => `large-${number}`);
+  for (const key of keys) {
+    const { transactions } = blockAt(1, key === 'large-70' ? 990 : 150);
+    const value = JSON.stringify({ card: key, amount: 1, time: NOW, transactions });
+    await eventually(() => producer.send({ messages: [{ topic: 'order.records', key, value }] }));
+  }
+  const { starts } = startRelay();
+  const consumer = new Consumer({ ...kafka, groupId: 'test', deserializers: stringDeserializers, retries: 60 });
+  const stream = await consumer.consume({
+    topics: ['order.decisions'],
+    mode: 'earliest',
+    isolationLevel: FetchIsolationLevels.READ_COMMITTED,
+    autocommit: false,
+    maxWaitTime: 200,
+  });
+  const answers: string[] = [];
+  stream.on('data', ({ value }) => {
+    const { act, data } = JSON.parse(value);
+    answers.push(`${data.card} ${act}`);
+  });
+  for (const count of keys.keys()) await eventually(() => assert.ok(answers.length > count || starts() > 1));
+  await consumer.close(true);
+  assert.equal(starts(), 1);
+  assert.deepEqual(answers.sort(), keys.map((key) => `${key} YES`).sort());
+});
+
+test('each key gets its decision once, although relay, validator and broker are killed and a partition is added', {
+  timeout: 600_000,
+}, async (t) => {
+  const { broker, validator, kafka, admin, network, startRelay } = await startServices(t);
+  const { relay, starts } = startRelay();
 
   const producer = new Producer({ ...kafka, serializers: stringSerializers });
   async function send(messages: { key?: string; value?: string; partition?: number }[]): Promise<void> {
