@@ -45,7 +45,8 @@ volumeMounts: []
 
 # Uninstalling keeps the volume. Never restore it from a snapshot, and never clone it.
 storage:
-  # Leave more room than the setting retainBytes, which is 32 GiB by default.
+  # It holds the log, up to the setting retainBytes (32 GiB by default), and the archive, with 30 days of records by default.
+  # docs/history.md and docs/blocks.md calculate both. A StatefulSet cannot change this size later.
   size: 50Gi
   className: ''
   # Use ReadWriteOnce only if the storage driver lacks this mode, or before Kubernetes 1.32.

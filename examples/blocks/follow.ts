@@ -1,0 +1,153 @@
+/**
+ * A plugin that proposes each block of the chain at RPC_URL under its hash. Its first start begins at FIRST_BLOCK, or at the newest block.
+ *
+ * The network's decisions are its memory. If a block's parent has none, the chain was reorganised, and the plugin steps back. So its own
+ * file has only three values, however deep a reorganisation is.
+ */
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { isPqError, type Outcome, type OwnNode, type Plugin } from 'photon-quasar';
+import { rpc } from './rpc.ts';
+
+const KIND = 'block';
+const POLL_MS = 500;
+const WARN_EVERY_MS = 60_000;
+/** A member's turn is this much longer than the voting window. */
+const TURN_MS = 5_000;
+/** These codes concern one block, which must not hold up the chain. */
+const REFUSALS = /^(?:RECORD_\w+|KEY_TAKEN|VETO_UNKNOWN)$/;
+
+type Block = { number: string; hash: string; parentHash: string };
+/** The heights of the first and the next block, and the hash of the last one that is done. */
+type Place = { first: number; next: number; last?: string };
+
+/** An open review counts, because the network goes on with it. */
+function isJudged({ state, reason, review }: Outcome): boolean {
+  return state === 'FINAL' && reason !== 'TIMEOUT' && reason !== 'EPOCH' && review?.retryMs === undefined;
+}
+
+/** A home of a test network has no such file, but bears its member's name. */
+function memberIn(home: string): string {
+  const file = join(home, 'validator.json');
+  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')).name : basename(home);
+}
+
+class Follower {
+  readonly #node: OwnNode;
+  readonly #url: string;
+  readonly #file: string;
+  /** The time that other members get to propose a block. It differs for each member, so that usually only one proposes. */
+  readonly #patienceMs: number;
+  #hasTurn = false;
+  #place: Place | undefined;
+
+  constructor(node: OwnNode, url: string, dataFolder: string) {
+    this.#node = node;
+    this.#url = url;
+    this.#file = join(dataFolder, 'followed-chain.json');
+    if (existsSync(this.#file)) this.#place = JSON.parse(readFileSync(this.#file, 'utf8'));
+    const name = memberIn(dirname(dataFolder));
+    const { validators, parameters } = node.genesis;
+    const turns = 1 + validators.filter((other) => other.name < name).length;
+    this.#patienceMs = turns * (parameters.openMs + TURN_MS);
+  }
+
+  /** Resolves to true if it has moved forward. After an error, call it again. */
+  async step(): Promise<boolean> {
+    const head = await this.#block('latest', false);
+    const start = Number(process.env.FIRST_BLOCK || head.number);
+    const place = this.#place ?? this.#save({ first: start, next: start });
+    // A reorganisation need not make the chain longer.
+    const height = Math.min(place.next, Number(head.number));
+    if (height < place.first || (height < place.next && (await this.#isDone(head.hash)))) return false;
+
+    const block = await this.#block(`0x${height.toString(16)}`, true);
+    if (height > place.first && !(await this.#isDone(block.parentHash))) {
+      this.#save({ ...place, next: height - 1 });
+      return false;
+    }
+    if (await this.#awaitTurn(block.hash)) await this.#propose(block);
+    this.#save({ ...place, next: height + 1, last: block.hash });
+    return true;
+  }
+
+  async #block(number: string, withTransactions: boolean): Promise<Block> {
+    const block = await rpc<Block | null>(this.#url, 'eth_getBlockByNumber', number, withTransactions);
+    if (!block?.hash || !Number.isInteger(Number(block.number)))
+      throw new Error(`the chain's node lacks block ${number}`);
+    return block;
+  }
+
+  async #isDone(hash: string): Promise<boolean> {
+    try {
+      return hash === this.#place?.last || isJudged(await this.#node.get({ kind: KIND, key: hash }));
+    } catch (error) {
+      if (isPqError(error, 'PROPOSAL_UNKNOWN')) return false;
+      throw error;
+    }
+  }
+
+  /** Resolves to false if the block needs no proposal any more. A member keeps its turn until another one is quicker. */
+  async #awaitTurn(hash: string): Promise<boolean> {
+    for (let waitedMs = 0; !(await this.#isDone(hash)); waitedMs += POLL_MS) {
+      this.#hasTurn ||= waitedMs >= this.#patienceMs;
+      if (this.#hasTurn) return true;
+      await this.#node.ready();
+      await delay(POLL_MS);
+    }
+    this.#hasTurn = false;
+    return false;
+  }
+
+  async #propose(block: Block): Promise<void> {
+    const name = `Block ${Number(block.number)} ${block.hash}`;
+    try {
+      const outcome = await this.#node.propose({ kind: KIND, key: block.hash, data: block });
+      if (!isJudged(outcome)) throw new Error(`${name} has no decision yet`);
+      if (outcome.winner === undefined) console.log(`${name}: ${outcome.decision}`);
+      else this.#hasTurn = false;
+    } catch (error) {
+      if (!isPqError(error) || !REFUSALS.test(error.code)) throw error;
+      console.warn(`${name} is skipped. ${error.code}: ${error.message}`);
+    }
+  }
+
+  #save(place: Place): Place {
+    writeFileSync(`${this.#file}.new`, JSON.stringify(place), { flush: true });
+    renameSync(`${this.#file}.new`, this.#file);
+    this.#place = place;
+    return place;
+  }
+}
+
+const plugin: Plugin = ({ dataFolder }) => {
+  const { RPC_URL = '', FIRST_BLOCK = '' } = process.env;
+  if (!/^https?:\/\/[^@]+$/.test(RPC_URL))
+    throw new Error("Set RPC_URL to the HTTP URL of your chain's node, without a user name.");
+  if (!/^\d*$/.test(FIRST_BLOCK)) throw new Error('Set FIRST_BLOCK to a height, such as 17.');
+
+  async function run(node: OwnNode): Promise<void> {
+    const follower = new Follower(node, RPC_URL, dataFolder);
+    let isRunning = true;
+    void node.exited.then(() => {
+      isRunning = false;
+    });
+    for (let warnedMs = 0; isRunning; ) {
+      try {
+        if (await follower.step()) continue;
+      } catch (error) {
+        if (isPqError(error, 'NODE_STOPPED')) return;
+        if (!isPqError(error, 'NODE_STARTING') && Date.now() - warnedMs >= WARN_EVERY_MS) {
+          console.warn(`The follower of the chain will try again after ${error}`);
+          warnedMs = Date.now();
+        }
+      }
+      await delay(POLL_MS);
+    }
+  }
+
+  return { run };
+};
+
+export default plugin;
