@@ -17,8 +17,10 @@ export async function* batchesOf<Item>(stream: Readable): AsyncGenerator<Item[]>
   }
 }
 
-/** Splits messages into sends that a broker takes. A larger message travels alone. */
-export function* sendsOf<Message extends { value?: string }>(messages: readonly Message[]): Generator<Message[]> {
+/** Splits messages into sends of a limited size. A larger message travels alone. */
+export function* sendsOf<Message extends { value?: string | Buffer }>(
+  messages: readonly Message[],
+): Generator<Message[]> {
   let send: Message[] = [];
   let bytes = 0;
   for (const message of messages) {

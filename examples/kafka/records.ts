@@ -9,7 +9,7 @@ import {
   Producer,
 } from '@platformatic/kafka';
 import { type Connection, isPqError, type JsonRecord, type Outcome, PqError } from 'photon-quasar/connect';
-import { batchesOf } from './batches.ts';
+import { batchesOf, sendsOf } from './batches.ts';
 
 const PAUSE_MS = 1000;
 const MAX_PAUSE_MS = 60_000;
@@ -44,7 +44,8 @@ export async function proposeRecords(network: Connection, kafka: BaseOptions, ki
 
   async function handleAll(): Promise<void> {
     for await (const batch of batchesOf<Message>(stream)) {
-      await Promise.all(batch.map(handle));
+      // A node that got a hundred large records at once would refuse most of them, again and again.
+      for (const part of sendsOf(batch)) await Promise.all(part.map(handle));
       const lastOfPartitions = new Map(batch.map((message) => [message.partition, message]));
       for (const message of lastOfPartitions.values()) await message.commit();
     }
@@ -105,5 +106,6 @@ async function proposeUntilDone(
 }
 
 function isPassing({ code, data }: PqError): boolean {
-  return code === 'API_UNREACHABLE' || data.status === 429 || Number(data.status) >= 500;
+  // A record can expire on its way to a busy node.
+  return code === 'API_UNREACHABLE' || code === 'PROPOSAL_EXPIRED' || data.status === 429 || Number(data.status) >= 500;
 }

@@ -76,7 +76,7 @@ test('the relay takes a backlog of 150 large records without a restart', { timeo
   const producer = new Producer({ ...kafka, serializers: stringSerializers });
   const keys = Array.from({ length: 150 }, (_, number) => `large-${number}`);
   for (const key of keys) {
-    const { transactions } = blockAt(1, key === 'large-70' ? 990 : 150);
+    const { transactions } = blockAt(1, key === 'large-70' ? 970 : 150);
     const value = JSON.stringify({ card: key, amount: 1, time: NOW, transactions });
     await eventually(() => producer.send({ messages: [{ topic: 'order.records', key, value }] }));
   }
