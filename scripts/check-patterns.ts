@@ -30,7 +30,11 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'records/rules/program.ts',
     'store/hash-index.ts',
   ],
-  'Their text or their match has a small bound.': ['agent/features/origin.ts', 'node/archive/plain-kinds.ts'],
+  'Their text or their match has a small bound.': [
+    'agent/features/origin.ts',
+    'node/archive/plain-kinds.ts',
+    'records/rules/matcher.ts',
+  ],
 };
 
 function problemsIn(file: string): string[] {
