@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { CALM } from '../../../src/sim/settings.ts';
 import { simulate } from '../../sim/run.ts';
 
-const RECORDS = 90;
+const RECORDS = 30;
 const RECORD_BYTES = 900_000;
 const RETURN_MS = 70_000;
 
-test('a member that fetches 81 MB of missed records at 20 Mbit/s blames no peer', { timeout: 900_000 }, async () => {
+test('a member that fetches 27 MB of missed records at 5 Mbit/s blames no peer', { timeout: 300_000 }, async () => {
   const steps = new Set();
   let receivedBytes = 0;
   const script = (stage) => {
@@ -18,7 +18,7 @@ test('a member that fetches 81 MB of missed records at 20 Mbit/s blames no peer'
       stage.at(1000 + 500 * i, () => stage.submitRecord(stage.validators[i % 3], RECORD_BYTES));
     // Small records push the large ones out of the peers' logs.
     for (let ms = 50_000; ms < RETURN_MS; ms += 1000) stage.at(ms, () => stage.submitRecord(stage.validators[0]));
-    stage.at(RETURN_MS - 1, () => stage.limit(returning, 20_000));
+    stage.at(RETURN_MS - 1, () => stage.limit(returning, 5_000));
     stage.every(1000, () => {
       receivedBytes = stage.receivedBytes(returning);
     });
