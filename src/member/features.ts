@@ -76,7 +76,10 @@ export function createFeatures(core: FeatureHost): Features {
   const masks: MaskGuard = new MaskGuard(core, () => reviews.rulings);
   const windows = createWindows(core, masks);
   const asJudged = asJudgedBy(core, windows, policies);
-  const isWithheld = withholdingBy(core, policies);
+  const isWithheld: IsWithheld = withholdingBy(core, policies, (decision) => {
+    const { isClaim, first } = reviews.standings.of(decision);
+    return isClaim ? first! : decision;
+  });
   const owners = createOwners(core);
   const publisher = createPublisher(core);
   const forests = createForests(core, () => learning.learner.withholds());

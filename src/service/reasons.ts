@@ -34,6 +34,8 @@ export interface Reasons extends VoteReasons {
   readonly vote: Explanation['verdict'] | null;
 }
 
+const LAPSED = 'A record that expired before any commit has no reasons, because no vote on it counted.';
+
 export interface ReasonParts {
   /** Undefined in the simulator. */
   readonly policies: Policies | undefined;
@@ -63,7 +65,8 @@ export class ReasonFinder {
     const found = visibleById(archive, id, visibility);
     if (found === undefined) {
       freshness.require('no decision has this id');
-      throw unknownProposal(id, archive, visibility);
+      const { code, message, data } = unknownProposal(id, archive, visibility);
+      throw new PqError(code, `${message} ${LAPSED}`, data);
     }
     const record = found.record();
     if (record === undefined || policies === undefined)

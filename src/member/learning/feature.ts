@@ -44,8 +44,7 @@ export function createLearning(
     sign: (message, context) => parts.identity.signing.sign(message, context),
     submit: (proposals) => core.submit(proposals, LEARNING_CLIENT),
     withWindows: (id, item) => asJudged(windows.setOf(item.kind) && core.archivist.reader.byId(id), item),
-    isWithheld: ({ id, proposal }) =>
-      core.expired.has(proposal.expiryMs) && isWithheld(core.archivist.reader.byId(id), 'models'),
+    isWithheld: ({ id }) => isWithheld(core.archivist.reader.byId(id), 'models'),
     uncountedVote: (decided) => policies && uncountedVote(core, policies.votes, decided),
     onFailed: (error) => core.warn('LEARNING_FAILED', 'This validator could not propose what it learned', error),
   });

@@ -12,10 +12,17 @@ export type IsWithheld = (decision: ArchivedDecision | undefined, asked?: 'all' 
 /**
  * A record is withheld if it expired before the start, and this member has never formed an opinion on it. But if the other members have
  * judged it, only the operator's own code is in doubt. So a validator without such code still judges the cases that it has missed.
+ * `originalOf`: for a record that was proposed again after a ruling, the decision on which the models were asked.
  */
-export function withholdingBy({ expired, consensus }: FeatureHost, policies: Policies | undefined): IsWithheld {
-  return (decision, asked = 'all') => {
-    if (policies === undefined || decision === undefined || !expired.has(decision.entry.expiryMs)) return false;
+export function withholdingBy(
+  { expired, consensus }: FeatureHost,
+  policies: Policies | undefined,
+  originalOf: (decision: ArchivedDecision) => ArchivedDecision,
+): IsWithheld {
+  return (given, asked = 'all') => {
+    if (policies === undefined || given === undefined) return false;
+    const decision = originalOf(given);
+    if (!expired.has(decision.entry.expiryMs)) return false;
     const { decided, entry, kind } = decision;
     const { agent, votes } = policies;
     const models = [...judgesOf(agent.models(), kind), ...agent.shadowModels()].flatMap(singleModelsOf);

@@ -26,6 +26,7 @@ interface ExpiredParts {
   /** True if the votes of the other members have decided this proposal. */
   readonly wasJudged: (id: Uint8Array) => boolean;
   readonly isStopped: () => boolean;
+  readonly nameOf: (author: number) => string;
   readonly maxExpiryMs: () => number;
 }
 
@@ -36,7 +37,7 @@ export class ExpiredProposals {
   /** The other members' clocks have shown that this expiry lies after the start. */
   #aliveFromMs = Number.POSITIVE_INFINITY;
   readonly #named = new Set<string>();
-  readonly #unlogged: { readonly id: string; readonly kind: string; readonly expiryMs: number }[] = [];
+  readonly #unlogged: { readonly id: string; readonly text: string; readonly expiryMs: number }[] = [];
 
   constructor(parts: ExpiredParts) {
     this.#parts = parts;
@@ -76,18 +77,19 @@ export class ExpiredProposals {
   }
 
   /** Names an expired record in the log. */
-  note({ id: bytes, proposal: { body, expiryMs } }: IdentifiedProposal): void {
+  note({ id: bytes, proposal: { body, expiryMs } }: IdentifiedProposal, author: number): void {
     const id = toHex(bytes);
     if (this.#named.size === MAX_NAMED_RECORDS || this.#named.has(id)) return;
     this.#named.add(id);
-    this.#unlogged.push({ id, kind: statedKind(body) ?? 'unknown', expiryMs });
+    const text = `${id} (${statedKind(body) ?? 'unknown'}) from ${this.#parts.nameOf(author)}`;
+    this.#unlogged.push({ id, text, expiryMs });
     if (this.#unlogged.length === 1) this.#parts.clock.after(COLLECT_MS, () => this.#log());
   }
 
   #log(): void {
     const records = this.#unlogged.splice(0).filter(({ expiryMs }) => this.has(expiryMs));
     if (records.length === 0 || this.#parts.isStopped()) return;
-    const names = records.map(({ id, kind }) => `${id} (${kind})`).join(', ');
+    const names = records.map(({ text }) => text).join(', ');
     const rest = this.#named.size === MAX_NAMED_RECORDS ? ' Further ones are not named.' : '';
     const message = `These records had expired before this validator started, and were still undecided here. It does not judge them. If it hung or crashed, one of them may be the cause: ${names}.${rest}`;
     // Every validator that catches up meets such records.

@@ -29,12 +29,12 @@ export default ({ agent }) => {
   }, ['loan']);
 };`;
 
-async function setUp(fragile, fault) {
+async function setUp(fragile, fault, windows = 'windows.json') {
   const configOf = (name, folder) => {
     writeFileSync(join(folder, 'windows.json'), JSON.stringify(WINDOWS));
     writeFileSync(join(folder, `${name}.mjs`), pluginOf(name, fault));
     const plugins = fragile.includes(name) ? `\nplugins: [${name}.mjs]` : '';
-    return `models: [${name}.json]\nwindows: [windows.json]${plugins}`;
+    return `models: [${name}.json]\nwindows: [${windows}]${plugins}`;
   };
   const members = await startMembers({ a: MODEL, b: MODEL, c: MODEL, d: MODEL }, { configOf });
   const call = (name, method, request) => new HttpNode(members.apiOf(name)).call(method, request, 30_000);
@@ -44,9 +44,9 @@ async function setUp(fragile, fault) {
     members,
     call,
     timesMet: () => fragile.map((name) => readFileSync(metFile(name)).length),
-    propose(data, wait = '20s') {
+    propose(data, wait = '20s', key = undefined) {
       expiryMs = Date.now() + LIFETIME_MS;
-      const record = { kind: 'loan', data: { customer: 'C-1', ...data } };
+      const record = { kind: 'loan', key, data: { customer: 'C-1', ...data } };
       return call('a', 'Propose', { record, wait, expireTime: new Date(expiryMs).toISOString() });
     },
     async restart() {
@@ -72,7 +72,7 @@ test.each(Object.keys(FAULTS))('restarts end the stop when a module %s at three 
   await vi.waitFor(async () => expect(await call('a', 'Get', { id })).toMatchObject({ act: 'NO' }), SOON);
   // The last member to return may find the record ended already.
   const logs = () => Array.from(members.running.values(), ({ output }) => output).join('');
-  await expect.poll(logs, SOON).toMatch(new RegExp(`warn.*RECORDS_SKIPPED.*${id} \\(loan\\)`));
+  await expect.poll(logs, SOON).toMatch(new RegExp(`warn.*RECORDS_SKIPPED.*${id} \\(loan\\) from a`));
   await reload('b');
   expect(timesMet()).toEqual([1, 1, 1]);
 });
@@ -93,6 +93,19 @@ test('a record that froze one member stays out of its reviews, reloads and expla
 
   for (const name of ['b', 'c', 'd']) await call(name, 'AnswerReview', { id, answer: 'REJECT' });
   await vi.waitFor(async () => expect(await call('d', 'Get', { id })).toMatchObject({ act: 'NO' }), SOON);
+  expect(timesMet()).toEqual([1]);
+});
+
+test('a record that froze one member stays out of its reloads after people have approved it', PATIENCE, async () => {
+  const { call, propose, restart, reload, timesMet } = await setUp(['d'], 'hangs', '');
+  const { id } = await propose({ amount: 100, fatal: true }, '20s', 'K');
+  await restart();
+  for (const name of ['a', 'b', 'c']) await call(name, 'AnswerReview', { id, answer: 'APPROVE' });
+  await vi.waitFor(
+    async () => expect(await call('d', 'Get', { kind: 'loan', key: 'K' })).toMatchObject({ act: 'YES' }),
+    SOON,
+  );
+  await reload('d');
   expect(timesMet()).toEqual([1]);
 });
 

@@ -398,6 +398,7 @@ function afterRestart(proposals, options: Options = {}) {
     clock,
     log: (line) => lines.push(line),
     isAheadBy: (ms) => network.aheadMs >= ms,
+    nameOf: () => 'bob',
     wasJudged: () => network.isJudged,
     isStopped: () => false,
     maxExpiryMs: () => 60_000,
