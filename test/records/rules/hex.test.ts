@@ -33,7 +33,14 @@ test.each([
     true,
   ],
   ['a.startsWith("0x") || a.contains("A") || b.contains("DEADBEEF")', { a: '0Xab', b: 'deadbeef' }, false],
-  ['a > 2', { a: '0x3' }, /text and number/],
+  ['a > 2 && a < 3.5 && 3 <= a', { a: '0x3' }, true],
+  ['a > "0x2"', { a: 3 }, true],
+  ['a > 1e21', { a: '0x3635c9adc5dea00001' }, true],
+  ['a > 2', { a: '0x' }, /text and number/],
+  ['a < "1000000000000000000"', { a: '0xde0b6b3a7640001' }, false],
+  ['a < "1e18"', { a: '0xde0b6b3a7640001' }, /spell numbers/],
+  ['a == "2" && b == "0x10"', { a: '0x2', b: '16' }, true],
+  ['a == "02"', { a: '0x2' }, false],
 ])('no evaluator misreads the hex texts in %s (case %#)', (when, data, expected) => {
   const compiler = new Compiler(new Map(), []);
   const condition = compiler.compile('block.1', when);
