@@ -57,6 +57,9 @@ class Follower {
   async step(): Promise<boolean> {
     const head = await this.#block('latest', false);
     const start = Number(process.env.FIRST_BLOCK || head.number);
+    const first = this.#place?.first ?? start;
+    if (first > Number(head.number))
+      throw new Error(`the chain ends before the first block, ${first}. Check FIRST_BLOCK, or delete ${this.#file}`);
     const place = this.#place ?? this.#save({ first: start, next: start });
     // A reorganisation need not make the chain longer.
     const height = Math.min(place.next, Number(head.number));

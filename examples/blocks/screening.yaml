@@ -1,6 +1,6 @@
 # A block shows only direct calls. These rules do not see a transfer that a contract makes, such as in a swap.
 lists:
-  sanctioned: {file: home:sanctioned.txt, holds: ids, remark: none}
+  sanctioned: {file: home:sanctioned.txt, holds: ids}
 rules:
   block:
     - name: sender
