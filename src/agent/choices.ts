@@ -23,7 +23,7 @@ export function withChanges(choices: readonly Choice[], changes: object, plugin?
   return [...choices.filter((old) => !isReplaced(old)), ...added];
 }
 
-/** Of two choices for the same setting and kind, the later one counts. */
+/** If two choices name the same setting and kind, the later one counts. */
 export function configOf(choices: readonly Choice[]): AgentConfig {
   const chosen: Record<string, Choice['value']> = {};
   for (const { name, value } of choices)

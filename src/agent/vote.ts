@@ -126,7 +126,7 @@ function withinItsModels(mean: Mean, context: Context): Ballot {
   return SEVERITY[together.verdict] > SEVERITY[harshest.verdict] ? harshest : together;
 }
 
-/** Of two guards with the same ballot, the reasons name the one with the higher score. */
+/** If two guards give the same ballot, the reasons name the one with the higher score. */
 function bySeverity(a: Ballot, b: Ballot): number {
   return (
     SEVERITY[a.verdict] - SEVERITY[b.verdict] || (a.scaled ?? a.p) - (b.scaled ?? b.p) || a.by!.score - b.by!.score

@@ -60,6 +60,7 @@ const wrongSettings = (port: number, api: number) => [
   { allowOperator: [{}] },
   { confidenceThreshold: 2 },
   { thresholds: { loan: { approveBelow: 0.9, rejectAbove: 0.1 } } },
+  { combine: { loan: 'best' } },
   { rules: { loan: [{ when: 'amount >', verdict: 'reject' }] } },
   { lists: { blocked: 'home:gone' } },
   { timeoutPhase: '5s' },
