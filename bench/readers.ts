@@ -12,11 +12,11 @@ import { allReaders, KIND, type Reader } from './readers/catalogue.ts';
 import { type Shape, shapesOf } from './readers/shapes.ts';
 
 const SIZES = [9900, 99_000, 990_000] as const;
-const MAX_RUNS = 2;
+const REPEATS = 3;
+/** A rule refuses some records at once for their steps, but works through slightly smaller ones. So this share of a size is tried too. */
+const SMALLER = 0.8;
 /** Shorter times count as so many milliseconds, because their ratios are noise. */
 const LEAST_MS = 4;
-/** A shape that grows too much, and takes longer with 100 KB, is not tried with 1 MB. Milliseconds. */
-const GIVE_UP_MS = 300;
 const MAX_GROWTH = 15;
 const MAX_STALL_MS = 1000;
 
@@ -50,17 +50,25 @@ function timeOf({ read }: Reader, record: JsonRecord): number {
   return wallMs < LEAST_MS ? wallMs : Math.min(wallMs, (user + system) / 1000);
 }
 
-/** A result beyond the aims is measured once more on a collected heap, because the garbage of the search may have caused it. */
+/** Medians of several runs, each on a collected heap. The sizes take turns, because readers remember their last text. */
+function steadyTimesOf({ reader, shape }: Result, share: number): number[] {
+  const runs = Array.from({ length: REPEATS }, () =>
+    SIZES.map((bytes) => {
+      const record = recordOf(shape, share * bytes);
+      globalThis.gc?.();
+      return timeOf(reader, record);
+    }),
+  );
+  return SIZES.map((_, i) => runs.map((timesMs) => timesMs[i]!).sort((a, b) => a - b)[REPEATS >> 1]!);
+}
+
+/** A result beyond the aims is measured with more care, because the garbage of the search may have caused it. */
 function measured(first: Result): Result {
-  if (stallOf(first) > GIVE_UP_MS && growthOf(first) > MAX_GROWTH) return first;
-  let timesMs = SIZES.map(() => Number.POSITIVE_INFINITY);
-  for (let run = 0; run < MAX_RUNS && isBeyond({ ...first, timesMs }); run++)
-    timesMs = SIZES.map((bytes) => {
-      const record = recordOf(first.shape, bytes);
-      if (run > 0) globalThis.gc?.();
-      return timeOf(first.reader, record);
-    });
-  return { ...first, timesMs };
+  if (stallOf(first) > MAX_STALL_MS) return first;
+  const once = { ...first, timesMs: SIZES.map((bytes) => timeOf(first.reader, recordOf(first.shape, bytes))) };
+  if (!isBeyond(once)) return once;
+  const smallerMs = steadyTimesOf(first, SMALLER);
+  return { ...first, timesMs: steadyTimesOf(first, 1).map((ms, i) => Math.max(ms, smallerMs[i]!)) };
 }
 
 const isBeyond = (result: Result): boolean => growthOf(result) > MAX_GROWTH || stallOf(result) > MAX_STALL_MS;

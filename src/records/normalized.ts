@@ -3,8 +3,8 @@
  * runtime does that with an insertion sort. So a long run of marks is first sorted here, by buckets.
  */
 
-/** The two half-width signs become marks in the compatible forms. */
-const MARKS = /[\p{M}\uff9e\uff9f]+/gu;
+/** The marks before a place, and those from it on. The two half-width signs become marks in the compatible forms. */
+const MARKS_AROUND = /(?<=([\p{M}\uff9e\uff9f]*))[\p{M}\uff9e\uff9f]+/uy;
 /** The runtime sorts a run of this length quickly. No language has longer ones. */
 const SHORT_RUN = 64;
 const SHORT_PIECES = /.{1,32}/gu;
@@ -16,9 +16,19 @@ let ranks: Uint8Array | undefined;
 export function normalized(text: string, form: 'NFD' | 'NFKC'): string {
   if (text.length <= SHORT_RUN) return text.normalize(form);
   const decomposed = (piece: string): string => piece.normalize(form === 'NFD' ? 'NFD' : 'NFKD');
-  return text
-    .replace(MARKS, (run) => (run.length > SHORT_RUN ? sorted(run.replace(SHORT_PIECES, decomposed)) : run))
-    .normalize(form);
+  let head = '';
+  let done = 0;
+  // Every long run covers one of these places. A look at each character would cost more than the normalisation.
+  for (let place = 0; place < text.length; place = Math.max(place, done) + SHORT_RUN) {
+    MARKS_AROUND.lastIndex = text.codePointAt(place - 1)! > 0xffff ? place - 1 : place;
+    const [after = '', before = ''] = MARKS_AROUND.exec(text) ?? [];
+    const run = before + after;
+    if (run.length <= SHORT_RUN) continue;
+    const end = MARKS_AROUND.lastIndex;
+    head += text.slice(done, end - run.length) + sorted(run.replace(SHORT_PIECES, decomposed));
+    done = end;
+  }
+  return (head + text.slice(done)).normalize(form);
 }
 
 /** A mark without a class keeps its place, and no other mark passes it. */

@@ -19,7 +19,7 @@ test('long runs of marks are normalized as the runtime does it', () => {
   );
   const run = fc.oneof(textOf(marks, 60, 200), textOf('\u0301\u0300\u0316\u0323\u0344\u0345\u0f73\uff9e', 60, 200));
   fc.assert(
-    fc.property(textOf('aệᾷｶ한', 0, 2), run, fc.constantFrom('NFD', 'NFKC'), (start, rest, form) => {
+    fc.property(textOf('aệᾷｶ한𝐚\u0316', 0, 70), run, fc.constantFrom('NFD', 'NFKC'), (start, rest, form) => {
       const text = (start + rest).repeat(2);
       expect(normalized(text, form)).toBe(text.normalize(form));
     }),

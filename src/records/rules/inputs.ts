@@ -99,11 +99,11 @@ export class Inputs {
     const input = begun(value, outermost);
     // The loop also visits the entries that are added while it runs.
     for (const [from, to, declared] of open) {
-      for (const [name, inner] of Object.entries(from)) {
+      for (const [name, inner] of Array.isArray(from) ? from.entries() : Object.entries(from)) {
         if (open.length > MAX_INPUT_PARTS) return { value: TOO_MANY_PARTS, isUntidy: false };
-        const copy = begun(inner, declared?.inner.get(name) ?? declared?.rest);
+        const copy = begun(inner, declared?.inner.get(String(name)) ?? declared?.rest);
         if (Array.isArray(to)) to.push(copy);
-        else if (!isAbsent(copy)) to.set(textOf(name), copy);
+        else if (!isAbsent(copy)) to.set(textOf(String(name)), copy);
       }
     }
     return { value: isAbsent(input) ? undefined : input, isUntidy };

@@ -110,6 +110,12 @@ test.each(Object.entries(MATCHES))('a list of %s matches by its type', async (ho
     for (const value of values) expect(list.has(value), String(value)).toBe(answers[group]);
 });
 
+test('long values that follow each other get their own answers', async () => {
+  const list = await loadList('blocked', { entries: ['AB'], holds: 'ids' }, [], []);
+  const answers = [...'BBCB'].map((letter) => list.has(`A${'-'.repeat(9000)}${letter}`));
+  expect(answers).toEqual([RESPELT, RESPELT, false, RESPELT]);
+});
+
 async function open(content, { holds, column, match }) {
   const file = join(temporaryDirectory(), 'list.txt');
   writeFileSync(file, content);
