@@ -10,6 +10,8 @@ const WORD = /^['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*$/u;
 /** Passports and payment systems write these letters as two (ICAO 9303). */
 const DIGRAPHS: Readonly<Record<string, string>> = { ä: 'ae', ö: 'oe', ü: 'ue', ø: 'oe', å: 'aa' };
 const WITH_DIGRAPH = /[äöüøå]/giu;
+const HEX_ID = /^(0x)?([\da-f]{40}|[\da-f]{64})$/i;
+const LABELLED_ACCOUNT = /^(?!0x)[^#]*?[\s:(](0x[\da-f]{40})(?![\w/:-])/i;
 
 export interface Hosted {
   /** In small letters, with the host in Punycode. A dot, a hyphen, a zero or an accent makes another owner, so these stay. */
@@ -55,4 +57,15 @@ export function nameFormsOf(id: string): string[] {
   const family = id.slice(0, id.indexOf(',') + 1).match(/[^\s,]+/g)?.length ?? 0;
   const givenFirst = loose.slice(family).join('') + loose.slice(0, family).join('');
   return [loose.sort().join(' '), givenFirst];
+}
+
+/** For an account or a hash in hex: the same digits with `0x` if it has none, and the reverse. */
+export function otherHexFormsOf(id: string): string[] {
+  const [, prefix, digits] = HEX_ID.exec(id) ?? [];
+  return digits === undefined ? [] : [prefix ? digits : `0x${digits}`];
+}
+
+/** The account behind a label, as in `ETH 0x…` or `eip155:1:0x…`. */
+export function labelledAccountIn(id: string): string | undefined {
+  return LABELLED_ACCOUNT.exec(id)?.[1];
 }

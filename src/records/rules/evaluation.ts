@@ -42,6 +42,8 @@ export class Evaluation {
   loopsOverKeys: Loop[] = [];
   /** During a further reading, these loops get the object's values, and only the keys that they look for. */
   loopsOverValues: readonly Loop[] = [];
+  /** The last part that `substring` has cut from a hex text. It is still hex, although it may lack `0x`. */
+  hexSlice: string | undefined;
 
   /** The plain form of a text during the second reading. A text of blanks stays as it is. */
   plain<Value>(value: Value): Value | string {

@@ -40,6 +40,13 @@ test.each([
   ['a < "1000000000000000000"', { a: '0xde0b6b3a7640001' }, false],
   ['a < "1e18"', { a: '0xde0b6b3a7640001' }, /spell numbers/],
   ['a == "2" && b == "0x10"', { a: '0x2', b: '16' }, true],
+  ['a.substring(2, 10) == "A9059CBB"', { a: '0xa9059cbb00' }, true],
+  ['"a9059cbb" != a.substring(2, 10)', { a: '0xA9059CBB00' }, false],
+  ['a.substring(2, 10) in ["23B872DD", "0xA9059CBB"]', { a: '0xa9059cbb00' }, true],
+  ['a.substring(4) == b.substring(2)', { a: '0x00deadbeef', b: '0xDeadBeef' }, true],
+  ['a.substring(2, 10) == "A9059CBC"', { a: '0xa9059cbb00' }, false],
+  ['a.substring(0, 8) == "DE893704"', { a: 'de8937040044' }, false],
+  ['a.substring(0, 2) == "0x" || a.substring(2, 3) == "A"', { a: '0Xa9059cbb' }, false],
   ['a == "02"', { a: '0x2' }, false],
 ])('no evaluator misreads the hex texts in %s (case %#)', (when, data, expected) => {
   const compiler = new Compiler(new Map(), []);

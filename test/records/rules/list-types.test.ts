@@ -124,6 +124,29 @@ async function open(content, { holds, column, match }) {
   return { list: new EntryList(packer.pack()), notes };
 }
 
+const ACCOUNT = 'DeadDEAd00000000000000000000000000001300';
+
+test.each([
+  ACCOUNT,
+  ACCOUNT.toUpperCase(),
+  `${ACCOUNT} # stolen`,
+  `0x${ACCOUNT}`,
+  `ETH 0x${ACCOUNT}`,
+  `Digital Currency Address - ETH 0x${ACCOUNT};`,
+  `eip155:1:0x${ACCOUNT}`,
+])('the entry %s stops its account with 0x and without', async (entry) => {
+  const { list } = await open(`0x${'1'.repeat(40)}\n${entry}\n`, { holds: 'ids' });
+  for (const prefix of ['0x', '']) {
+    expect(list.has(prefix + ACCOUNT.toLowerCase())).toBe(RESPELT);
+    expect(list.has(prefix + ACCOUNT.replace('13', '14'))).toBe(false);
+  }
+});
+
+test('an account in a remark is not listed', async () => {
+  const { list } = await open(`T-11 # paid by 0x${ACCOUNT}\n`, { holds: 'ids' });
+  expect(list.has(`0x${ACCOUNT}`)).toBe(false);
+});
+
 async function read(holds, content, column) {
   const { list, notes } = await open(content, { holds, column });
   return { entries: Buffer.from(list.lines).toString().split('\n').slice(0, -1), notes };
