@@ -5,8 +5,8 @@ import { cursorIn } from '../../../src/node/archive/segment.ts';
 const ROWS = 200;
 
 /** Reads from a peer that sends one row in each answer. `msFor` gives the time of an answer. */
-async function download(bodyBytes, msFor) {
-  const entries = Array.from({ length: ROWS }, (_, i) => Buffer.alloc(256, i));
+async function download(bodyBytes, msFor, count = ROWS) {
+  const entries = Array.from({ length: count }, (_, i) => Buffer.alloc(256, i));
   const result = { rows: 0, failures: 0, ms: 0 };
   const peers = {
     failuresOf: () => 0,
@@ -18,7 +18,7 @@ async function download(bodyBytes, msFor) {
   };
   const context = { clock: { now: () => result.ms }, jobs: { pause() {} } };
   const rows = new PeerRows(context, peers, { peer: 1, stake: 1 }, Infinity, 4);
-  while (result.rows < ROWS && (await rows.from(cursorIn(entries[result.rows])))) result.rows++;
+  while (result.rows < count && (await rows.from(cursorIn(entries[result.rows])))) result.rows++;
   return result;
 }
 
@@ -37,4 +37,10 @@ test.each([0, 8000, 900_000])(
 
 test('a fast peer saves up no time for a later stall', async () => {
   expect(await download(100_000, (row) => (row < 100 ? 0 : 9000))).toMatchObject({ rows: 102, failures: 1 });
+});
+
+test('a liar that pads its rows is given up after half an hour', async () => {
+  const { failures, ms } = await download(1_000_000, () => 8000, 250);
+  expect(failures).toBe(1);
+  expect(ms).toBeLessThan(31 * 60_000);
 });
