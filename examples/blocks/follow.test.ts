@@ -37,6 +37,8 @@ const PLANTED = [
   { input: callOf('0xa9059cbb', LISTED).slice(0, -2) },
   { input: callOf('0x23b872dd', LISTED, USER, '0x5') },
   { input: callOf('0x23b872dd', USER, LISTED, '0x5') },
+  { input: callOf('0xe3ee160e', USER, LISTED, '0x5') },
+  { input: callOf('0x4000aea0', LISTED, '0x5') },
 ];
 
 async function startAnvil(folder: string, port = '0') {
@@ -85,6 +87,8 @@ test('each block gets one decision through reorganisations, a SIGKILL and an out
   await testnet('init', '--max-record-bytes', '100000');
   await testnet(
     'start',
+    '--timeout-phase',
+    '1s',
     '--plugin',
     join(import.meta.dirname, 'follow.ts'),
     '--rules',
@@ -160,14 +164,27 @@ test('each block gets one decision through reorganisations, a SIGKILL and an out
   await mineUpTo(1);
   await mine({ input: `0x${'00'.repeat(60_000)}` });
   await mine(undefined, 'APPROVED');
+  await mine(PLANTED[0], 'REJECTED');
+  await mine(HARMLESS[0], 'APPROVED');
   await testnet('start');
   network = await reach();
+  // A client is quicker than the members, and leaves out the transactions of the last two blocks.
+  const forgeries: string[] = [];
+  for (const key of [...expected.keys()].slice(-2)) {
+    const data = { ...(await rpc<object>(url, 'eth_getBlockByHash', key, true)), transactions: [] };
+    const outcome = await network.propose({ kind: 'block', key, data }).catch((error) => {
+      assert.equal(error.code, 'KEY_TAKEN');
+    });
+    assert.notEqual(outcome?.act, 'YES');
+    if (outcome) forgeries.push(outcome.id);
+  }
+  await mine(undefined, 'APPROVED');
   await caughtUp();
   assert.match(logs().join(), /is skipped. RECORD_/);
 
   const rows = await Array.fromAsync(network.list({ kind: 'block', after: '0' }));
   const judged = Map.groupBy(
-    rows.filter(({ reason }) => reason !== 'TIMEOUT'),
+    rows.filter(({ id, decision }) => decision !== 'EXPIRED' && !forgeries.includes(id)),
     ({ key }) => key,
   );
   for (let number = await height(); number > 0; number--) {

@@ -8,6 +8,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isPqError, type Outcome, type OwnNode, type Plugin } from 'photon-quasar';
+import { authenticityCheck, isAuthentic } from './authenticity.ts';
 import { rpc } from './rpc.ts';
 
 const KIND = 'block';
@@ -15,6 +16,8 @@ const POLL_MS = 500;
 const WARN_EVERY_MS = 60_000;
 /** A member's turn is this much longer than the voting window. */
 const TURN_MS = 5_000;
+/** The pauses before an undecided block is proposed again. Other members abstain until their chain nodes have it. */
+const RETRY_MS = [2_000, 4_000];
 /** These codes concern one block, which must not hold up the chain. */
 const REFUSALS = /^(?:RECORD_\w+|KEY_TAKEN|VETO_UNKNOWN)$/;
 
@@ -41,6 +44,8 @@ class Follower {
   readonly #patienceMs: number;
   #hasTurn = false;
   #place: Place | undefined;
+  /** The block that this member will propose again, and the number of its expiries so far. */
+  #retry: { hash: string; expiries: number } | undefined;
 
   constructor(node: OwnNode, url: string, dataFolder: string) {
     this.#node = node;
@@ -70,7 +75,7 @@ class Follower {
       this.#save({ ...place, next: height - 1 });
       return false;
     }
-    if (await this.#awaitTurn(block.hash)) await this.#propose(block);
+    if ((await this.#awaitTurn(block.hash)) && !(await this.#propose(block))) return false;
     this.#save({ ...place, next: height + 1, last: block.hash });
     return true;
   }
@@ -83,8 +88,15 @@ class Follower {
   }
 
   async #isDone(hash: string): Promise<boolean> {
+    if (hash === this.#place?.last) return true;
+    if (hash === this.#retry?.hash) return false;
     try {
-      return hash === this.#place?.last || isJudged(await this.#node.get({ kind: KIND, key: hash }));
+      const outcome = await this.#node.get({ kind: KIND, key: hash });
+      if (!isJudged(outcome)) return false;
+      if (outcome.accepted) return true;
+      // The rejection of a forgery says nothing about the real block.
+      const { record } = await this.#node.get(outcome.id, { votes: true });
+      return record === undefined || (await isAuthentic(this.#url, hash, record.data));
     } catch (error) {
       if (isPqError(error, 'PROPOSAL_UNKNOWN')) return false;
       throw error;
@@ -103,17 +115,26 @@ class Follower {
     return false;
   }
 
-  async #propose(block: Block): Promise<void> {
+  /** Resolves to false if the block needs another proposal. */
+  async #propose(block: Block): Promise<boolean> {
     const name = `Block ${Number(block.number)} ${block.hash}`;
     try {
       const outcome = await this.#node.propose({ kind: KIND, key: block.hash, data: block });
       if (!isJudged(outcome)) throw new Error(`${name} has no decision yet`);
+      const expiries = this.#retry?.hash === block.hash ? this.#retry.expiries : 0;
+      if (outcome.decision === 'EXPIRED' && outcome.review === undefined && expiries < RETRY_MS.length) {
+        this.#retry = { hash: block.hash, expiries: expiries + 1 };
+        await delay(RETRY_MS[expiries]);
+        return false;
+      }
       if (outcome.winner === undefined) console.log(`${name}: ${outcome.decision}`);
       else this.#hasTurn = false;
     } catch (error) {
       if (!isPqError(error) || !REFUSALS.test(error.code)) throw error;
       console.warn(`${name} is skipped. ${error.code}: ${error.message}`);
     }
+    this.#retry = undefined;
+    return true;
   }
 
   #save(place: Place): Place {
@@ -124,11 +145,12 @@ class Follower {
   }
 }
 
-const plugin: Plugin = ({ dataFolder }) => {
+const plugin: Plugin = ({ agent, dataFolder }) => {
   const { RPC_URL = '', FIRST_BLOCK = '' } = process.env;
   if (!/^https?:\/\/[^@]+$/.test(RPC_URL))
     throw new Error("Set RPC_URL to the HTTP URL of your chain's node, without a user name.");
   if (!/^\d*$/.test(FIRST_BLOCK)) throw new Error('Set FIRST_BLOCK to a height, such as 17.');
+  agent.addCheck('authentic', authenticityCheck(RPC_URL), [KIND]);
 
   async function run(node: OwnNode): Promise<void> {
     const follower = new Follower(node, RPC_URL, dataFolder);

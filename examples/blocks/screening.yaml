@@ -12,20 +12,19 @@ rules:
       when: transactions.exists(t, has(t.to) && t.to in sanctioned)
       verdict: reject
       reason: A payee is sanctioned.
-    # transfer(to, …), and the forms of transferFrom(from, to, …) in ERC-20, ERC-721 and ERC-1155.
+    # Tokens have many functions that transfer, so these rules read the first two arguments of every call.
     # The EVM reads zeros behind the end of a short input, and so do these rules.
     - name: token-first-account
       when: >-
-        transactions.exists(t,
-          t.input.matches("(?i)^0x(a9059cbb|23b872dd|42842e0e|b88d4fde|f242432a|2eb2c2d6)") && size(t.input) > 34 &&
+        transactions.exists(t, size(t.input) > 34 &&
           "0x" + (t.input + "0000000000000000000000000000000000000000").substring(34, 74) in sanctioned)
       verdict: reject
-      reason: A token transfer names a sanctioned account.
+      reason: A call, such as a token transfer, names a sanctioned account.
+    # The second argument of transfer(to, amount) is no account.
     - name: token-second-account
       when: >-
-        transactions.exists(t,
-          t.input.matches("(?i)^0x(23b872dd|42842e0e|b88d4fde|f242432a|2eb2c2d6)") && size(t.input) > 98 &&
+        transactions.exists(t, size(t.input) > 98 && !t.input.startsWith("0xa9059cbb") &&
           "0x" + (t.input + "0000000000000000000000000000000000000000").substring(98, 138) in sanctioned)
       verdict: reject
-      reason: A token transfer names a sanctioned account.
+      reason: A call, such as a token transfer, names a sanctioned account.
     - otherwise: approve
