@@ -18,21 +18,23 @@ const FAULTS = {
   exits: 'process.exit(1)',
 };
 
-const pluginOf = (name, fault) => `import { appendFileSync } from 'node:fs';
-export default ({ agent }) => {
-  agent.addModule('fragile', ({ data }) => {
-    if (data.fatal) {
-      appendFileSync('${name}.met', 'x');
-      ${FAULTS[fault]};
-    }
-    return { verdict: 'abstain', weight: 1 };
-  }, ['loan']);
+const pluginOf = (name, fault, hasShadow) => `import { appendFileSync } from 'node:fs';
+function read({ data }) {
+  if (data.fatal) {
+    appendFileSync('${name}.met', 'x');
+    ${FAULTS[fault]};
+  }
+  return 0;
+}
+export default async ({ agent }) => {
+  agent.addModule('fragile', (item) => ({ verdict: 'abstain', weight: 1 + read(item) }), ['loan']);
+  if (${hasShadow}) await agent.addShadowModel({ name: 'next', kind: 'loan', score: async (items) => items.map(read) });
 };`;
 
-async function setUp(fragile, fault, windows = 'windows.json') {
+async function setUp(fragile, fault, { windows = 'windows.json', hasShadow = false } = {}) {
   const configOf = (name, folder) => {
     writeFileSync(join(folder, 'windows.json'), JSON.stringify(WINDOWS));
-    writeFileSync(join(folder, `${name}.mjs`), pluginOf(name, fault));
+    writeFileSync(join(folder, `${name}.mjs`), pluginOf(name, fault, hasShadow));
     const plugins = fragile.includes(name) ? `\nplugins: [${name}.mjs]` : '';
     return `models: [${name}.json]\nwindows: [${windows}]${plugins}`;
   };
@@ -97,7 +99,7 @@ test('a record that froze one member stays out of its reviews, reloads and expla
 });
 
 test('a record that froze one member stays out of its reloads after people have approved it', PATIENCE, async () => {
-  const { call, propose, restart, reload, timesMet } = await setUp(['d'], 'hangs', '');
+  const { call, propose, restart, reload, timesMet } = await setUp(['d'], 'hangs', { windows: '' });
   const { id } = await propose({ amount: 100, fatal: true }, '20s', 'K');
   await restart();
   for (const name of ['a', 'b', 'c']) await call(name, 'AnswerReview', { id, answer: 'APPROVE' });
@@ -105,6 +107,16 @@ test('a record that froze one member stays out of its reloads after people have 
     async () => expect(await call('d', 'Get', { kind: 'loan', key: 'K' })).toMatchObject({ act: 'YES' }),
     SOON,
   );
+  await reload('d');
+  expect(timesMet()).toEqual([1]);
+});
+
+test('the label of a record that froze one member does not reach its shadow model', PATIENCE, async () => {
+  const { call, propose, restart, reload, timesMet } = await setUp(['d'], 'hangs', { hasShadow: true });
+  const { id } = await propose({ amount: 1, fatal: true });
+  await restart();
+  await call('d', 'Get', { id, wait: '20s' });
+  await call('d', 'Report', { id, label: 'REJECT' });
   await reload('d');
   expect(timesMet()).toEqual([1]);
 });
