@@ -32,7 +32,7 @@ interface ExpiredParts {
 
 export class ExpiredProposals {
   readonly #parts: ExpiredParts;
-  /** By the monotonic clock, so that a correction of the system clock corrects the time of the start too. */
+  /** The time of the start on the monotonic clock. So a correction of the system clock corrects that time too. */
   readonly #startedMs: number;
   /** The other members' clocks have shown that this expiry lies after the start. */
   #aliveFromMs = Number.POSITIVE_INFINITY;
