@@ -10,8 +10,9 @@ const WORD = /^['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*$/u;
 /** Passports and payment systems write these letters as two (ICAO 9303). */
 const DIGRAPHS: Readonly<Record<string, string>> = { ä: 'ae', ö: 'oe', ü: 'ue', ø: 'oe', å: 'aa' };
 const WITH_DIGRAPH = /[äöüøå]/giu;
-const HEX_ID = /^(0x)?([\da-f]{40}|[\da-f]{64})$/i;
-const LABELLED_ACCOUNT = /^(?!0x)[^#]*?[\s:(](0x[\da-f]{40})(?![\w/:-])/i;
+/** A padded number is none, because its loose form would be a short id. */
+const HEX_ID = /^(0x)?(?!0{21})([\da-f]{40}|[\da-f]{64})$/i;
+const INNER_ACCOUNT = /(?<=[^\da-z])(?:0x)?([\da-f]{40})(?![\da-z])/gi;
 
 export interface Hosted {
   /** In small letters, with the host in Punycode. A dot, a hyphen, a zero or an accent makes another owner, so these stay. */
@@ -65,7 +66,9 @@ export function otherHexFormsOf(id: string): string[] {
   return digits === undefined ? [] : [prefix ? digits : `0x${digits}`];
 }
 
-/** The account behind a label, as in `ETH 0x…` or `eip155:1:0x…`. */
-export function labelledAccountIn(id: string): string | undefined {
-  return LABELLED_ACCOUNT.exec(id)?.[1];
+/** The hex accounts behind other text, as in `ETH 0x…` or `eip155:1:0x…`. Those of a clear remark do not count. */
+export function accountsWithin(id: string): string[] {
+  if (id.search(INNER_ACCOUNT) < 0) return [];
+  const [listed] = id.split(/\s(?:#|\/\/)\s\D/, 1);
+  return Array.from(listed!.matchAll(INNER_ACCOUNT), ([, digits]) => `0x${digits}`);
 }

@@ -3,6 +3,7 @@ import type { RE2JS } from '@bufbuild/re2';
 import type { Column } from '../column.ts';
 import { plainText } from '../values.ts';
 import type { Lookup } from './entry-list.ts';
+import { HexSlices } from './hex-slices.ts';
 import type { Inputs } from './inputs.ts';
 import { KeySpellings } from './key-spellings.ts';
 import { Meter } from './meter.ts';
@@ -24,6 +25,7 @@ interface Loop {
 export class Evaluation {
   readonly meter = new Meter();
   readonly keySpellings = new KeySpellings();
+  readonly hexSlices = new HexSlices();
   /** `subject` names the value in an error. */
   readonly lookups: { readonly list: Lookup; readonly subject: string; readonly isField: boolean }[] = [];
   readonly loops: Loop[] = [];
@@ -42,8 +44,6 @@ export class Evaluation {
   loopsOverKeys: Loop[] = [];
   /** During a further reading, these loops get the object's values, and only the keys that they look for. */
   loopsOverValues: readonly Loop[] = [];
-  /** The last part that `substring` has cut from a hex text. It is still hex, although it may lack `0x`. */
-  hexSlice: string | undefined;
 
   /** The plain form of a text during the second reading. A text of blanks stays as it is. */
   plain<Value>(value: Value): Value | string {

@@ -119,7 +119,7 @@ export class Program {
     this.#run.loopsOverKeys = [];
     this.#run.keySpellings.clear();
     this.#run.looseMatch = undefined;
-    this.#run.hexSlice = undefined;
+    this.#run.hexSlices.clear();
   }
 
   /** An absent `since` may stand for an older record. The result is unknown if the condition has a limit at the window's end or beyond it. */

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { Compiler } from '../../../src/records/rules/conditions.ts';
 import { MAX_RULE_STEPS } from '../../../src/records/rules/limits.ts';
+import { loadList } from '../../../src/validator/policy/lists.ts';
 
 const UNSURE = 2;
+const selectors = await loadList('selectors', { entries: ['0xa9059cbb'] }, [], []);
 
 test.each([
   ['a == "0xAb"', { a: '0xaB' }, true],
@@ -47,9 +49,13 @@ test.each([
   ['a.substring(2, 10) == "A9059CBC"', { a: '0xa9059cbb00' }, false],
   ['a.substring(0, 8) == "DE893704"', { a: 'de8937040044' }, false],
   ['a.substring(0, 2) == "0x" || a.substring(2, 3) == "A"', { a: '0Xa9059cbb' }, false],
+  ['"A9059CBB" in [a.substring(2, 10), a.substring(4, 12)]', { a: '0xa9059cbb00' }, true],
+  ['a.substring(2).endsWith("059CBB00") && a.substring(2).substring(0, 8) == "A9059CBB"', { a: '0xa9059cbb00' }, true],
+  ['a.substring(2) > "000000B0"', { a: '0x000000a0' }, false],
+  ['a.substring(2, 10) in selectors', { a: '0xa9059cbb00' }, true],
   ['a == "02"', { a: '0x2' }, false],
 ])('no evaluator misreads the hex texts in %s (case %#)', (when, data, expected) => {
-  const compiler = new Compiler(new Map(), []);
+  const compiler = new Compiler(new Map([['selectors', selectors]]), []);
   const condition = compiler.compile('block.1', when);
   const record = compiler.read({ data });
   for (const strict of [true, false]) {

@@ -133,6 +133,11 @@ test.each([
   `0x${ACCOUNT}`,
   `ETH 0x${ACCOUNT}`,
   `Digital Currency Address - ETH 0x${ACCOUNT};`,
+  `ETH:${ACCOUNT}`,
+  `Exploiter #2 0x${ACCOUNT}`,
+  `0xName [0x${ACCOUNT}]`,
+  `https://explorer.example/address/0x${ACCOUNT}`,
+  `0x${'2'.repeat(40)} 0x${ACCOUNT}`,
   `eip155:1:0x${ACCOUNT}`,
 ])('the entry %s stops its account with 0x and without', async (entry) => {
   const { list } = await open(`0x${'1'.repeat(40)}\n${entry}\n`, { holds: 'ids' });
@@ -140,6 +145,11 @@ test.each([
     expect(list.has(prefix + ACCOUNT.toLowerCase())).toBe(RESPELT);
     expect(list.has(prefix + ACCOUNT.replace('13', '14'))).toBe(false);
   }
+});
+
+test.each([40, 64])('a number that is padded to %i hex digits does not match a short id', async (digits) => {
+  const { list } = await open(`1. 0x${ACCOUNT}\n4586\n`, { holds: 'ids' });
+  for (const number of ['1', '4586']) expect(list.has(`0x${number.padStart(digits, '0')}`)).toBe(false);
 });
 
 test('an account in a remark is not listed', async () => {
