@@ -40,6 +40,7 @@ const PLANTED = [
   { input: callOf('0xe3ee160e', USER, LISTED, '0x5') },
   { input: callOf('0x4000aea0', LISTED, '0x5') },
 ];
+const FORGERIES = [{ transactions: [] }, { Transactions: [] }, { withdrawals: [{ address: LISTED }] }];
 
 async function startAnvil(folder: string, port = '0') {
   const flags = [
@@ -165,13 +166,13 @@ test('each block gets one decision through reorganisations, a SIGKILL and an out
   await mine({ input: `0x${'00'.repeat(60_000)}` });
   await mine(undefined, 'APPROVED');
   await mine(PLANTED[0], 'REJECTED');
-  await mine(HARMLESS[0], 'APPROVED');
+  for (const _ of FORGERIES.slice(1)) await mine(HARMLESS[0], 'APPROVED');
   await testnet('start');
   network = await reach();
-  // A client is quicker than the members, and leaves out the transactions of the last two blocks.
+  // A client is quicker than the members, and changes the last blocks.
   const forgeries: string[] = [];
-  for (const key of [...expected.keys()].slice(-2)) {
-    const data = { ...(await rpc<object>(url, 'eth_getBlockByHash', key, true)), transactions: [] };
+  for (const [i, key] of [...expected.keys()].slice(-FORGERIES.length).entries()) {
+    const data = { ...(await rpc<object>(url, 'eth_getBlockByHash', key, true)), ...FORGERIES[i] };
     const outcome = await network.propose({ kind: 'block', key, data }).catch((error) => {
       assert.equal(error.code, 'KEY_TAKEN');
     });

@@ -7,8 +7,9 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { isPqError, type Outcome, type OwnNode, type Plugin } from 'photon-quasar';
-import { authenticityCheck, isAuthentic } from './authenticity.ts';
+import { authenticityCheck, haveSameContent, realBlock } from './authenticity.ts';
 import { rpc } from './rpc.ts';
 
 const KIND = 'block';
@@ -94,9 +95,10 @@ class Follower {
       const outcome = await this.#node.get({ kind: KIND, key: hash });
       if (!isJudged(outcome)) return false;
       if (outcome.accepted) return true;
-      // The rejection of a forgery says nothing about the real block.
+      // The fate of a forgery says nothing about the real block. One added field can make the rules abstain.
       const { record } = await this.#node.get(outcome.id, { votes: true });
-      return record === undefined || (await isAuthentic(this.#url, hash, record.data));
+      const isSame = outcome.decision === 'REJECTED' ? haveSameContent : isDeepStrictEqual;
+      return record === undefined || isSame(await realBlock(this.#url, hash), record.data);
     } catch (error) {
       if (isPqError(error, 'PROPOSAL_UNKNOWN')) return false;
       throw error;
