@@ -8,6 +8,13 @@ const KERNEL = ['member/windows/block-judge'];
 
 export const WINDOW_MUTANTS: readonly Mutant[] = [
   {
+    name: 'a restart forgets the undecided records that have their vote',
+    file: 'node/drive/judge.ts',
+    from: 'this.#recalled.add(recalled);',
+    to: '',
+    tests: ['member/windows/restart'],
+  },
+  {
     name: 'pages: a borrowed page reaches a file',
     file: 'member/windows/pages/entry-table.ts',
     from: "if (this.stateOf(page) !== 'own') return true;",

@@ -162,6 +162,8 @@ export type Output =
     }
   /** Let this node's models judge the block; answer with `opinion`. */
   | { readonly type: 'score'; readonly block: AcceptedBlock }
+  /** This node voted on the block before its restart, and some proposals are still undecided. It needs no answer. */
+  | { readonly type: 'recall'; readonly block: AcceptedBlock }
   /** Store an accepted block. It must be durable before the next `seal` is answered. */
   | { readonly type: 'store'; readonly block: AcceptedBlock }
   /** Store an executed commit. */

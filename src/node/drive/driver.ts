@@ -37,7 +37,7 @@ export interface DriverParts {
   readonly store: Pick<Store, 'addBlock' | 'addCommit'>;
   /** Checks a signature with the header context, at once or later; never rejects. */
   readonly verify: (check: Extract<Output, { type: 'verify' }>) => boolean | Promise<boolean>;
-  readonly judge: Pick<Judge, 'judge'>;
+  readonly judge: Pick<Judge, 'judge' | 'recall'>;
   readonly sealer: Pick<Sealer, 'seal' | 'stop'>;
   readonly send: (to: PeerNumber | 'all', bytes: Uint8Array) => void;
   readonly serve: (peer: PeerNumber, request: Message) => void;
@@ -148,6 +148,8 @@ export class Driver {
         return this.#verify(output);
       case 'score':
         return this.#score(output.block);
+      case 'recall':
+        return void parts.judge.recall(output.block.payload, output.block.ref.author === parts.consensus.self);
       case 'store':
         return parts.store.addBlock(blockEntry(output.block));
       case 'storeCommit':

@@ -1,0 +1,44 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Agent } from '../../../src/index.ts';
+import { startTestNetwork } from '../../../src/testing.ts';
+import { temporaryDirectory } from '../../node/temporary.ts';
+
+const WINDOWS = { kind: 'card', windows: { n: { by: 'customer', over: '1h', value: 'count' } } };
+const SOON = { timeout: 30_000 };
+const card = (name) => ({ kind: 'card', data: { customer: 'Ada', name } });
+
+test.each([2, 3])(
+  'under rules %i, an undecided record still counts after its voter has restarted',
+  async (consensus) => {
+    const file = join(temporaryDirectory(), 'windows.json');
+    writeFileSync(file, JSON.stringify(WINDOWS));
+    const release = Promise.withResolvers();
+    const counts = {};
+    function agent(validator) {
+      const made = new Agent();
+      made.configure({ timeoutPhase: 10_000 });
+      async function judge({ data }) {
+        if (validator === 0) counts[data.name] = data.n;
+        else if (data.name === 'open') await release.promise;
+        return { verdict: 'approve', weight: 1 };
+      }
+      made.addModule('slow', judge, ['card']);
+      return made;
+    }
+    const network = await startTestNetwork({ agent, consensus, windows: [file], openMs: 20_000, log: () => {} });
+    onTestFinished(() => network.stop());
+    const open = network.node(1).propose(card('open'));
+    await expect.poll(() => counts.open, SOON).toBe(1);
+    // The block with this record carries the vote on the open one.
+    await network.node(0).propose(card('before'));
+    await network.stop(0);
+    await network.restart(0);
+    await network.node(0).propose(card('after'));
+    release.resolve();
+    await open;
+    await expect.poll(() => counts, SOON).toEqual({ open: 1, before: 2, after: 3 });
+  },
+  120_000,
+);
