@@ -73,6 +73,9 @@ export class Coverage {
     const periods = this.#tracker.life.database!.book.head.imports.find(({ kind }) => kind === series.kind);
     if (periods?.unfinished === undefined) return [];
     const stopped = this.#tracker.life.database!.importer.runs.stoppedIn(periods, this.#parts.clock.now());
-    return stopped.filter(({ toMs }) => toMs + reachMsOf(series) >= this.#parts.clock.systemMs());
+    const { late = 0 } = this.#tracker.sets.get(series.kind) ?? {};
+    return stopped.filter(
+      ({ toMs }) => late === 'any' || toMs + late + reachMsOf(series) >= this.#parts.clock.systemMs(),
+    );
   }
 }

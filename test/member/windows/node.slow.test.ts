@@ -432,6 +432,18 @@ test('a table that was imported half way makes windows unknown, until it is impo
   expect(await running.show()).toEqual({ n: 3 });
 });
 
+test('half of an old table makes windows unknown that take records of any age', async () => {
+  const home = temporaryDirectory();
+  const replay = { time: 'at', late: 'any' };
+  const at = '2018-07-01T12:00:00Z';
+  const first = await start(home, { n: COUNT }, replay);
+  const table = { oldest: at, newest: at, rows: 2 };
+  await first.call('ImportWindows', { kind: 'card', rows: [{ record: card({ at }) }], run: 1, table });
+  await first.node.stop();
+  const { node } = await start(home, { n: COUNT }, replay, false);
+  expect(await node.propose(card({ at }))).toMatchObject({ decision: 'EXPIRED' });
+});
+
 test('the status names a disk that fails to store or compact the windows', async () => {
   const configure = vi.spyOn(Windows.prototype, 'configure');
   const { call } = await start(temporaryDirectory(), { n: COUNT });
