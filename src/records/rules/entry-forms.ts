@@ -10,8 +10,8 @@ const WORD = /^['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*$/u;
 /** Passports and payment systems write these letters as two (ICAO 9303). */
 const DIGRAPHS: Readonly<Record<string, string>> = { ä: 'ae', ö: 'oe', ü: 'ue', ø: 'oe', å: 'aa' };
 const WITH_DIGRAPH = /[äöüøå]/giu;
-/** A padded number is none, because its loose form would be a short id. */
-const HEX_ID = /^(0x)?(?!0{21})([\da-f]{40}|[\da-f]{64})$/i;
+/** An account may be padded to 32 bytes. A padded small number is none, because its loose form would be a short id. */
+const HEX_ID = /^(?:0x)?(?:0{24})?(?!0{21})([\da-f]{40}|[\da-f]{64})$/i;
 const INNER_ACCOUNT = /(?<=[^\da-z])(?:0x)?([\da-f]{40})(?![\da-z])/gi;
 
 export interface Hosted {
@@ -60,10 +60,10 @@ export function nameFormsOf(id: string): string[] {
   return [loose.sort().join(' '), givenFirst];
 }
 
-/** For an account or a hash in hex: the same digits with `0x` if it has none, and the reverse. */
+/** For an account or a hash in hex: its digits with `0x` and without. */
 export function otherHexFormsOf(id: string): string[] {
-  const [, prefix, digits] = HEX_ID.exec(id) ?? [];
-  return digits === undefined ? [] : [prefix ? digits : `0x${digits}`];
+  const [, digits] = HEX_ID.exec(id) ?? [];
+  return digits === undefined ? [] : [digits, `0x${digits}`];
 }
 
 /** The hex accounts behind other text, as in `ETH 0x…` or `eip155:1:0x…`. Those of a clear remark do not count. */

@@ -23,6 +23,12 @@ export class HexSlices {
     return this.#heads.size > 0 && this.#heads.has(text.slice(0, HEAD_LENGTH)) && HEX_PART.test(text);
   }
 
+  /** A slice with `0x` if it has none, and the reverse. Short or padded digits keep it, because a list could take them for a decimal id. */
+  otherFormOf(text: string): string | undefined {
+    if (!this.has(text)) return undefined;
+    return HEX.test(text) ? /^0x(?!00)(.{8,})/i.exec(text)?.[1] : `0x${text}`;
+  }
+
   /** -1, 0 or 1 for a slice and a text with as many hex digits. Undefined for other texts. */
   order(left: string, right: string): number | undefined {
     if (!(this.has(left) && HEX_PART.test(right)) && !(this.has(right) && HEX_PART.test(left))) return undefined;

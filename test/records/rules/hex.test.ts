@@ -4,7 +4,7 @@ import { MAX_RULE_STEPS } from '../../../src/records/rules/limits.ts';
 import { loadList } from '../../../src/validator/policy/lists.ts';
 
 const UNSURE = 2;
-const selectors = await loadList('selectors', { entries: ['0xa9059cbb'] }, [], []);
+const selectors = await loadList('selectors', { entries: ['0xa9059cbb', '23b872dd', '1'] }, [], []);
 
 test.each([
   ['a == "0xAb"', { a: '0xaB' }, true],
@@ -53,6 +53,8 @@ test.each([
   ['a.substring(2).endsWith("059CBB00") && a.substring(2).substring(0, 8) == "A9059CBB"', { a: '0xa9059cbb00' }, true],
   ['a.substring(2) > "000000B0"', { a: '0x000000a0' }, false],
   ['a.substring(2, 10) in selectors', { a: '0xa9059cbb00' }, true],
+  ['a.substring(0, 10) in selectors', { a: '0x23b872dd00' }, true],
+  ['a.substring(0, 10) in selectors', { a: '0x0000000100' }, false],
   ['a == "02"', { a: '0x2' }, false],
 ])('no evaluator misreads the hex texts in %s (case %#)', (when, data, expected) => {
   const compiler = new Compiler(new Map([['selectors', selectors]]), []);

@@ -141,7 +141,7 @@ test.each([
   `eip155:1:0x${ACCOUNT}`,
 ])('the entry %s stops its account with 0x and without', async (entry) => {
   const { list } = await open(`0x${'1'.repeat(40)}\n${entry}\n`, { holds: 'ids' });
-  for (const prefix of ['0x', '']) {
+  for (const prefix of ['0x', '', '0'.repeat(24), `0x${'0'.repeat(24)}`]) {
     expect(list.has(prefix + ACCOUNT.toLowerCase())).toBe(RESPELT);
     expect(list.has(prefix + ACCOUNT.replace('13', '14'))).toBe(false);
   }
