@@ -20,6 +20,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   qzmq: { measures: 'QZMQ against CURVE and TLS' },
   readers: { measures: 'the records that hold up a reader longest', args: ['--expose-gc', 'bench/readers.ts'] },
   robust: { measures: 'learning while some members lie' },
+  rounds: { measures: 'the CPU time of a round with 3, 4, 7 and 10 validators' },
   sim: { measures: 'the messages of large committees', args: ['--max-old-space-size=14000', 'bench/sim.ts'] },
   sizing: { measures: 'the disk and network that a validator needs' },
   stages: { measures: 'the CPU time of a record, stage by stage' },
