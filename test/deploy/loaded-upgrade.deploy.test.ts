@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -6,6 +7,7 @@ import { recordJson } from '../../bench/consensus/records/workload.ts';
 import { wholePolicy } from '../../bench/pace/setup.ts';
 import { mainFile } from '../cli/program.ts';
 import { LAST_RELEASE } from '../compatibility/release.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { POLL } from './processes.ts';
 
@@ -13,6 +15,9 @@ const UNDER_WAY = 50;
 /** Each validator must approve this many records in each stage of the upgrade. */
 const RECORDS_PER_STAGE = 500;
 const MAX_TRIES = 200;
+const PLUGIN = `export default ({ agent }) => {
+  agent.addModule('channel', ({ data }) => ({ verdict: data.channel === 'fax' ? 'reject' : 'abstain', weight: 10 }), ['loan']);
+};`;
 
 /** Keeps records under way at each client. A record is sent again with its key until it is approved. */
 function startLoad(clients) {
@@ -47,9 +52,15 @@ test('a network of the last release is upgraded under load by restarts alone, an
 }) => {
   const build = join(releasedProgram(LAST_RELEASE, skip), '../../..');
   const { connect } = await import(join(build, 'build/connect.js'));
-  await RecordsNetwork.run(wholePolicy(build, 4), async (network) => {
+  const plugin = join(temporaryDirectory(), 'channel.mjs');
+  writeFileSync(plugin, PLUGIN);
+  const options = { ...wholePolicy(build, 4), settingsOf: () => ['--plugin', plugin] };
+  await RecordsNetwork.run(options, async (network) => {
     const { genesis, ports } = network;
     const clients = await Promise.all(ports.map((port) => connect(`http://127.0.0.1:${port}`, { genesis })));
+    const byFax = JSON.parse(recordJson(0, false).replace('mobile', 'fax'));
+    const pluginRejects = () =>
+      expect.poll(async () => (await clients[0].propose(byFax)).decision, POLL).toBe('REJECTED');
     async function upgrade() {
       await using load = startLoad(clients);
       function everyoneApproves() {
@@ -58,9 +69,11 @@ test('a network of the last release is upgraded under load by restarts alone, an
         return expect.poll(fewest, POLL).toBeGreaterThan(RECORDS_PER_STAGE);
       }
       await everyoneApproves();
+      await pluginRejects();
       for (const i of ports.keys()) {
         await network.restart(i, mainFile());
         await everyoneApproves();
+        await pluginRejects();
       }
       return load.approved;
     }
