@@ -3437,7 +3437,7 @@ export const Decisions: GenService<{
     output: typeof ExplainResponseSchema;
   },
   /**
-   * Gives the values of this node's windows at a record's time. It counts neither that record nor later ones.
+   * Gives the values of this node's windows at a record's time. It counts neither that record nor later buckets.
    *
    * @generated from rpc pq.v1.Decisions.ShowWindows
    */
