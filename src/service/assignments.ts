@@ -64,7 +64,8 @@ export async function assignRecords(parts: AssignmentParts, client: Submitter, a
     }
   });
   const all = [...ids];
-  await parts.own(all.map(parseId), client);
+  const parsed = all.map((id) => parseId(id));
+  await parts.own(parsed, client);
   for (let from = 0; from < all.length; from += AUDITED_AT_ONCE) {
     const details = { name: client.client, ids: all.slice(from, from + AUDITED_AT_ONCE), force };
     await parts.audit?.({ subject: 'clients', action: 'assigned', via: 'client', by: '', details });

@@ -98,9 +98,9 @@ export class Lookup {
 }
 
 /** Throws `PROPOSAL_ID`. */
-export function parseId(id: string): ProposalId {
+export function parseId(id: string, problem = 'An id has 64 hex digits.'): ProposalId {
   if (/^[0-9a-f]{64}$/i.test(id)) return fromHex(id.toLowerCase()) as ProposalId;
-  throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits.', { id });
+  throw new PqError('PROPOSAL_ID', problem, { id });
 }
 
 /** Throw it only when this node may claim that no decision has the id. */

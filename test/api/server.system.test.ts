@@ -129,6 +129,12 @@ describe('the API', () => {
     expect(api.lines).toEqual([]);
   });
 
+  it('says which of several ids is malformed', async () => {
+    const { api } = await startApi();
+    const answer = await call(api, 'GetMany', { ids: ['00'.repeat(32), 'x'] });
+    expect(answer.json.message).toContain('ids[1]');
+  });
+
   it.each([
     ['a record without "record" around it', { kind: 'loan', data: {} }, '{"record": {"kind"'],
     ['a wait without a unit', { wait: '10' }, '"10s"'],
