@@ -25,7 +25,7 @@ export async function answersOf(agent: Agent, items: readonly ProposalData[]): P
   return answers;
 }
 
-/** The members vote as their models' files say. The first one sees `own`. Throws `MODEL_LATE`. */
+/** Each member votes by its agent's thresholds. The first one sees `own`. Throws `MODEL_LATE`. */
 export async function outcomeIn(
   network: Network,
   own: ProposalData,
