@@ -18,6 +18,8 @@ import { filesOf } from '../compatibility/release.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const PASSWORD = 'fixture password';
+/** Each command derives keys from passwords, which is slow on purpose. */
+const MANY_COMMANDS = { timeout: 300_000 };
 
 const jsonIn = (file) => JSON.parse(readFileSync(file, 'utf8'));
 
@@ -56,21 +58,25 @@ test('the check of a home finds damage in the waiting keys', async () => {
   expect(await checkKeys(home)).toEqual([expect.stringContaining('next-keys/validator.json')]);
 });
 
-test('the password of a home changes only after that of its waiting keys, and the doctor sees a difference', async () => {
-  const { home, nextKeys } = agreedHome();
-  const pq = (line, password) =>
-    runPq(dirname(home), line, undefined, { PQ_PASSWORD: password, PQ_NEW_PASSWORD: 'new password' });
-  const change = async (folder, file) => {
-    await pq(`keys export --home ${folder} --out ${file}`, PASSWORD);
-    return pq(`keys import ${file} --home ${folder}`, 'new password');
-  };
-  expect((await change(home, 'early')).stderr).toContain('NEXT_KEYS_PASSWORD');
-  expect(await change(nextKeys, 'waiting')).toMatchObject({ code: 0 });
-  expect((await pq(`doctor --home ${home}`, PASSWORD)).stdout).toMatch(/wrong +password: .*next-keys/);
-  expect(await change(home, 'present')).toMatchObject({ code: 0 });
-  await keysForStart(home, 'new password');
-  expect(existsSync(nextKeys)).toBe(false);
-});
+test(
+  'the password of a home changes only after that of its waiting keys, and the doctor sees a difference',
+  MANY_COMMANDS,
+  async () => {
+    const { home, nextKeys } = agreedHome();
+    const pq = (line, password) =>
+      runPq(dirname(home), line, undefined, { PQ_PASSWORD: password, PQ_NEW_PASSWORD: 'new password' });
+    const change = async (folder, file) => {
+      await pq(`keys export --home ${folder} --out ${file}`, PASSWORD);
+      return pq(`keys import ${file} --home ${folder}`, 'new password');
+    };
+    expect((await change(home, 'early')).stderr).toContain('NEXT_KEYS_PASSWORD');
+    expect(await change(nextKeys, 'waiting')).toMatchObject({ code: 0 });
+    expect((await pq(`doctor --home ${home}`, PASSWORD)).stdout).toMatch(/wrong +password: .*next-keys/);
+    expect(await change(home, 'present')).toMatchObject({ code: 0 });
+    await keysForStart(home, 'new password');
+    expect(existsSync(nextKeys)).toBe(false);
+  },
+);
 
 test('a validator approves its waiting keys by itself, but nothing more, and not without their keystore', async () => {
   const { home, nextKeys, approvals: file } = agreedHome();
