@@ -420,6 +420,7 @@ function policyMessageOf({ policy, fromMs, untilMs }: Period): MessageInitShape<
     ...(untilMs !== undefined && { untilTime: timestampFromMs(untilMs) }),
     models: policy.models.map(({ name, sha256 }) => ({ name: fileNameOf(name), sha256 })),
     modules: policy.modules.map(({ name }) => name),
+    checks: policy.modules.flatMap(({ name, isCheck }) => (isCheck ? name : [])),
     rules: policy.rules?.map(({ name }) => name) ?? [],
     lists: [...(policy.lists ?? [])],
   };

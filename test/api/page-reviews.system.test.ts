@@ -185,3 +185,26 @@ test("the page shows each member's forest, and a case shows the rarities of its 
   await reads(page, '.contributions th', 'age = 5');
   await fits(page, 'forest-reasons');
 });
+
+test('the reasons begin with the check that has rejected a record, and name the checks of an approved one', async ({
+  skip,
+}) => {
+  const page = await browse(skip);
+  const checking = () => {
+    const made = agent();
+    made.addCheck('limit', ({ data }) => data.amount <= 10 || 'Too large.', ['loan']);
+    return made;
+  };
+  const network = await startTestNetwork({ validators: 1, api: true, agent: checking, log: () => {} });
+  onTestFinished(() => network.stop());
+  const show = async (amount) => {
+    const { id } = await network.propose({ kind: 'loan', data: { amount } });
+    await page.goto(`${network.urls[0]}/#/decisions/${id}`);
+  };
+  await show(10);
+  await reads(page, '[data-section="reasons"]', 'its checks, for all kinds\tlimit');
+  expect(await page.innerText('[data-section="reasons"]')).not.toContain('objects');
+  await show(11);
+  await reads(page, '[data-section="reasons"] p:first-of-type', 'The check limit objects');
+  await fits(page, 'check-reasons');
+});

@@ -18,7 +18,7 @@ import { askAsReviewer } from './review.js';
  * @property {{ rarity: number, approveBelow: number, rejectAbove: number, members: { member?: string, isOwn?: boolean, rarity: number }[] }} [forests]
  * @property {Field[]} [contributions]
  * @property {{ name: string, value?: number, unknown?: string }[]} [windows]
- * @property {{ id: string, fromTime: string, untilTime?: string }} [policy]
+ * @property {{ id: string, fromTime: string, untilTime?: string, checks?: string[] }} [policy]
  */
 
 /** A longer value of a field is cut. The page shows the whole record elsewhere. */
@@ -49,10 +49,13 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
       unknown ? 'unknown' : value === undefined ? 'missing' : String(Number(value.toPrecision(10))),
     ]),
     ...(policy === undefined ? [] : [[`policy ${policy.id.slice(0, 16)}`, periodText(policy)]]),
+    ...(policy?.checks ? [['its checks, for all kinds', policy.checks.join(', ')]] : []),
   ];
+  const objection = modules.find(({ verdict, rule, isCheck }) => verdict === 'REJECT' && (rule || isCheck));
   put(
     body,
-    html`<p>${(p !== undefined || !forests) && `This validator ${p === undefined ? 'shows' : 'has'} ${scoreText(p)}.`} ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
+    html`${objection && html`<p><b>The ${objection.isCheck ? 'check' : 'rule'} <bdi>${visible(objection.name)}</bdi> objects, and no score outweighs that.</b></p>`}
+    <p>${(p !== undefined || !forests) && `This validator ${p === undefined ? 'shows' : 'has'} ${scoreText(p)}.`} ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
     ${forests && forestsText(forests)}
     ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
     ${contributions.length > 0 && bars(contributions)}

@@ -63,6 +63,7 @@ export interface JsonReasons {
     readonly untilTime?: string;
     readonly models?: readonly { readonly name: string; readonly sha256: string }[];
     readonly modules?: readonly string[];
+    readonly checks?: readonly string[];
     readonly rules?: readonly string[];
     readonly lists?: readonly { readonly name: string; readonly sha256: string }[];
   };
@@ -89,7 +90,8 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
           `The forests' mean rarity is ${rarityText(forests.rarity)}. ${limits(rarityText(forests.approveBelow), rarityText(forests.rejectAbove))}`,
         ]),
   ];
-  say(`${verdict}: ${scores.join(' ')}`);
+  const check = modules.find(({ isCheck }) => isCheck);
+  say(`${verdict}: ${check ? `The check ${check.name} objects, and no score outweighs that.` : scores.join(' ')}`);
   if (reasons.changed === true)
     say(`Its models or rules have changed since it voted ${vote}. These reasons are those of the present ones.`);
   if (vote === undefined && reasons.unrecorded !== true) say('No vote of this validator was counted for this record.');
@@ -128,18 +130,19 @@ function verdictText({
 
 /** A policy covers all kinds, so the text leaves out the models and modules that had no say in this record. */
 function policyText(
-  { id, fromTime, untilTime, models = [], modules = [], rules = [], lists = [] }: NonNullable<JsonReasons['policy']>,
+  policy: NonNullable<JsonReasons['policy']>,
   { forests, models: scored = [], modules: heard = [] }: JsonReasons,
 ): string {
+  const { id, fromTime, untilTime, models = [], modules = [], checks = [], rules = [], lists = [] } = policy;
   const times = untilTime === undefined ? `since ${fromTime}` : `from ${fromTime} until ${untilTime}`;
   const asked = new Set([...scored, ...heard].map(({ name }) => name));
-  const checks = heard.flatMap(({ name, isCheck }) => (isCheck ? name : []));
   const parts = [
     ...models
       .filter(({ name }) => asked.has(name))
       .map(({ name, sha256 }) => `${name} (sha256 ${sha256.slice(0, 12)})`),
     ...(forests?.members.length ? [plural(forests.members.length, 'forest')] : []),
-    ...modules.filter((name) => asked.has(name)).map((name) => `${checks.includes(name) ? 'check' : 'module'} ${name}`),
+    ...modules.filter((name) => asked.has(name) && !checks.includes(name)).map((name) => `module ${name}`),
+    ...(checks.length > 0 ? [plural(checks.length, 'check')] : []),
     ...(rules.length > 0 ? [plural(rules.length, 'rule')] : []),
     ...lists.map(({ name, sha256 }) => `list ${name} (sha256 ${sha256.slice(0, 12)})`),
   ];

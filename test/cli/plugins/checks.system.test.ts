@@ -29,7 +29,12 @@ test('a check is named in reasons and metrics, and a slow model settles no case 
   await members.pq('propose rows.csv --kind loan --home a --reasons --out out.csv');
   const [row] = rowsOf(readFileSync(join(members.folder, 'out.csv')));
   expect(row).toMatchObject({ decision: 'REJECTED', reason1: 'Too large.' });
-  expect((await members.pq(`explain ${row.id} --home a`)).stdout).toContain('check limit: REJECT: Too large.');
+  const rejected = await members.pq(`explain ${row.id} --home a`);
+  expect(rejected.stdout).toMatch(/^REJECT: The check limit objects/m);
+  expect(rejected.stdout).toContain('check limit: REJECT: Too large.');
+  const passed = await members.pq(`explain ${failed[1].id} --home a`);
+  expect(passed.stdout).not.toContain('objects');
+  for (const { stdout } of [rejected, passed]) expect(stdout).toMatch(/^Policy .*\), 1 check\.$/m);
   const metrics = await (await fetch(`${members.apiOf('a')}/metrics`)).text();
   expect(metrics).toMatch(/rules_fired_total{rule="limit".*} 1/);
   expect(metrics).toMatch(/rules_failed_total{rule="limit".*} 1/);
