@@ -202,7 +202,7 @@ test('the reasons begin with the check that has rejected a record, and name the 
     await page.goto(`${network.urls[0]}/#/decisions/${id}`);
   };
   await show(10);
-  await reads(page, '[data-section="reasons"]', 'its checks, for all kinds\tlimit');
+  await reads(page, '[data-section="reasons"]', 'checks in this policy\tlimit');
   expect(await page.innerText('[data-section="reasons"]')).not.toContain('objects');
   await show(11);
   await reads(page, '[data-section="reasons"] p:first-of-type', 'The check limit objects');

@@ -49,7 +49,7 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
       unknown ? 'unknown' : value === undefined ? 'missing' : String(Number(value.toPrecision(10))),
     ]),
     ...(policy === undefined ? [] : [[`policy ${policy.id.slice(0, 16)}`, periodText(policy)]]),
-    ...(policy?.checks ? [['its checks, for all kinds', policy.checks.join(', ')]] : []),
+    ...(policy?.checks ? [['checks in this policy', policy.checks.join(', ')]] : []),
   ];
   const objection = modules.find(({ verdict, rule, isCheck }) => verdict === 'REJECT' && (rule || isCheck));
   put(
