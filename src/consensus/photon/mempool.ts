@@ -197,13 +197,13 @@ export class Mempool {
   }
 
   /**
-   * Removes the proposals that have expired and are not open, and returns their ids. `waitingMs` is the time that counts for waiting
-   * proposals, `emittedMs` the time that counts for emitted ones.
+   * Removes the proposals that have expired and are not open, and returns their ids in the order of expiry. `waitingMs` is the time that
+   * counts for waiting proposals, `emittedMs` the time that counts for emitted ones.
    */
   lapse(waitingMs: number, emittedMs: number, isOpen: (id: Uint8Array) => boolean): ProposalId[] {
-    const lapsed: ProposalId[] = [];
+    const lapsed: { id: ProposalId; expiryMs: number }[] = [];
     // Thousands of proposals may be here, and this is called all the time.
-    if (Math.max(waitingMs, emittedMs) <= this.#firstExpiryMs) return lapsed;
+    if (Math.max(waitingMs, emittedMs) <= this.#firstExpiryMs) return [];
     this.#firstExpiryMs = Number.POSITIVE_INFINITY;
     for (const [places, timeMs] of [
       [this.#waiting.inTurns(), waitingMs],
@@ -212,12 +212,12 @@ export class Mempool {
       for (const place of places) {
         const id = this.#payloads[place]!.idOf(this.#positions[place]!);
         if (timeMs > this.#expiryAt(place) && !isOpen(id)) {
-          lapsed.push(id);
+          lapsed.push({ id, expiryMs: this.#expiryAt(place) });
           this.settle(id);
         } else this.#firstExpiryMs = Math.min(this.#firstExpiryMs, this.#expiryAt(place));
       }
     }
-    return lapsed;
+    return lapsed.sort((a, b) => a.expiryMs - b.expiryMs).map(({ id }) => id);
   }
 
   #hold(payload: Payload, i: number, client: number): number {

@@ -247,6 +247,16 @@ describe('running out', () => {
     expect(mempool.size).toBe(1);
   });
 
+  test('proposals lapse in the order of their expiry, whether they wait or were emitted', () => {
+    const payloads = [1000, 2000, 3000].map((expiryMs, i) => made(1, i + 1, expiryMs));
+    const mempool = filled();
+    fill(mempool, payloads[1]);
+    mempool.take(OWN_PAYLOAD_BYTES, ++round);
+    fill(mempool, payloads[2]);
+    fill(mempool, payloads[0]);
+    expect(mempool.lapse(3001, 3001, nothingOpen)).toEqual(payloads.flatMap((payload) => allIds(payload)));
+  });
+
   test('knows when the next that was emitted does', () => {
     const mempool = filled(sized(1, 1, 700), made(1, 1, 900));
     expect(mempool.nextExpiryMs).toBe(Number.POSITIVE_INFINITY);
