@@ -205,6 +205,6 @@ test('the reasons begin with the check that has rejected a record, and name the 
   await reads(page, '[data-section="reasons"]', 'checks in this policy\tlimit');
   expect(await page.innerText('[data-section="reasons"]')).not.toContain('objects');
   await show(11);
-  await reads(page, '[data-section="reasons"] p:first-of-type', 'The check limit objects');
+  await reads(page, '[data-section="reasons"] p:first-of-type', 'The check "limit" objects');
   await fits(page, 'check-reasons');
 });

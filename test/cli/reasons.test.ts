@@ -28,3 +28,11 @@ test("reasons name the thresholds for a model's score, and for modules with a we
   expect(firstLine({ p: 0.5 })).toBe(`ABSTAIN: P(reject) = 0.500. ${thresholds}`);
   expect(firstLine({ modules: [{ name: 'list', verdict: 'ABSTAIN', weight: 1 }] })).toContain(thresholds);
 });
+
+test('a rule that rejects despite a low score is named directly after that score', () => {
+  const rule = { name: 'embargo', verdict: 'REJECT', rule: 'country == "XX"' };
+  const [first, second] = shown({ verdict: 'REJECT', p: 0.01, modules: [rule] }).split('\n');
+  expect(first).toBe(firstLine({ verdict: 'REJECT', p: 0.01 }));
+  expect(second).toContain('The rule "embargo" objects');
+  expect(shown({ p: 0.01, modules: [{ ...rule, verdict: 'ABSTAIN' }] })).not.toContain('objects');
+});

@@ -54,7 +54,7 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   const objection = modules.find(({ verdict, rule, isCheck }) => verdict === 'REJECT' && (rule || isCheck));
   put(
     body,
-    html`${objection && html`<p><b>The ${objection.isCheck ? 'check' : 'rule'} <bdi>${visible(objection.name)}</bdi> objects, and no score outweighs that.</b></p>`}
+    html`${objection && html`<p><b>The ${objection.isCheck ? 'check' : 'rule'} "<bdi>${visible(objection.name)}</bdi>" objects, and no score outweighs that.</b></p>`}
     <p>${(p !== undefined || !forests) && `This validator ${p === undefined ? 'shows' : 'has'} ${scoreText(p)}.`} ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
     ${forests && forestsText(forests)}
     ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>

@@ -74,6 +74,9 @@ const scoreText = (p: number | undefined): string => (p === undefined ? 'no scor
 
 const rarityText = (rarity: number): string => String(Number(rarity.toPrecision(3)));
 
+const objectionText = (part: string, name: string): string =>
+  `The ${part} "${name}" objects, and no score outweighs that.`;
+
 export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   const { verdict, vote, p, approveBelow, rejectAbove, models = [], modules = [], fields = [], notes = [] } = reasons;
   const say = (line: string): void => terminal.line(harmless(line));
@@ -90,8 +93,10 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
           `The forests' mean rarity is ${rarityText(forests.rarity)}. ${limits(rarityText(forests.approveBelow), rarityText(forests.rejectAbove))}`,
         ]),
   ];
-  const check = modules.find(({ isCheck }) => isCheck);
-  say(`${verdict}: ${check ? `The check ${check.name} objects, and no score outweighs that.` : scores.join(' ')}`);
+  const objector = modules.find(({ verdict, rule, isCheck }) => verdict === 'REJECT' && (rule || isCheck));
+  say(`${verdict}: ${objector?.isCheck ? objectionText('check', objector.name) : scores.join(' ')}`);
+  // For a rule, the first line keeps its released form, because scripts may read it.
+  if (objector?.rule && (hasScore || forests)) say(objectionText('rule', objector.name));
   if (reasons.changed === true)
     say(`Its models or rules have changed since it voted ${vote}. These reasons are those of the present ones.`);
   if (vote === undefined && reasons.unrecorded !== true) say('No vote of this validator was counted for this record.');

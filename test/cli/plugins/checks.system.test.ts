@@ -30,7 +30,7 @@ test('a check is named in reasons and metrics, and a slow model settles no case 
   const [row] = rowsOf(readFileSync(join(members.folder, 'out.csv')));
   expect(row).toMatchObject({ decision: 'REJECTED', reason1: 'Too large.' });
   const rejected = await members.pq(`explain ${row.id} --home a`);
-  expect(rejected.stdout).toMatch(/^REJECT: The check limit objects/m);
+  expect(rejected.stdout).toMatch(/^REJECT: The check "limit" objects/m);
   expect(rejected.stdout).toContain('check limit: REJECT: Too large.');
   const passed = await members.pq(`explain ${failed[1].id} --home a`);
   expect(passed.stdout).not.toContain('objects');
