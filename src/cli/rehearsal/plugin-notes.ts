@@ -3,7 +3,7 @@
 import type { Agent } from '../../agent/agent.ts';
 import { isAsked, type ModuleSum } from '../../agent/modules.ts';
 import { modelsFor } from '../../agent/policy.ts';
-import { plural } from '../ui/format.ts';
+import { plural, shellWord } from '../ui/format.ts';
 
 /** Names those for a kind that no model or rule knows, because that kind may be misspelt. */
 export function unaskedNotes({ policy, readers }: Agent, kind: string): string[] {
@@ -21,9 +21,8 @@ export function unapprovedNotes({ policy }: Agent, kind: string): string[] {
   const asked = policy.modules.filter((module) => isAsked(module, kind));
   const hasOthers = modelsFor(policy, kind).length > 0 || policy.rules?.some(({ verdict }) => verdict === 'approve');
   if (hasOthers || asked.length === 0 || asked.some(({ isCheck }) => !isCheck)) return [];
-  return [
-    'Checks approve nothing, so the records that pass stay undecided. Give --member, or --rules with {otherwise: approve}.',
-  ];
+  const rules = shellWord(`{${JSON.stringify(kind)}: [{otherwise: approve}]}`);
+  return [`Checks approve nothing, so the records that pass stay undecided. Give --member, or --rules ${rules}.`];
 }
 
 /** One remark for each that has failed. `lines`: the line of each record. */

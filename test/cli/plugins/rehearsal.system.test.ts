@@ -13,7 +13,8 @@ const THRESHOLDS = '{ approveBelow: 0.02, rejectAbove: 0.03 }';
 
 async function rehearse(code, flags = '', files = {}) {
   const folder = folderWith({ 'own.ts': `export default ({ agent }) => {\n${code}\n};`, 'rows.csv': ORDERS, ...files });
-  const ended = await runPq(folder, `rehearse rows.csv --plugin own.ts --out out.csv ${flags}`.trim());
+  const words = Array.isArray(flags) ? flags : flags.split(' ').filter(Boolean);
+  const ended = await runPq(folder, [...'rehearse rows.csv --plugin own.ts --out out.csv'.split(' '), ...words]);
   const rows = ended.code === 0 ? rowsOf(readFileSync(join(folder, 'out.csv'))) : [];
   return { ...ended, decisions: rows.map(({ decision }) => decision) };
 }
@@ -68,6 +69,13 @@ test('a rehearsal says that checks alone approve nothing, and that it has not lo
   const files = { 'a.yaml': 'rules: {}\nplugins: [own.ts, other.ts]' };
   const { stderr } = await rehearse("agent.addCheck('all', () => true, ['order']);", '--rules a.yaml', files);
   expect(stderr).toMatch(/does not load the plugins.*Checks approve nothing/s);
+});
+
+test('the rules that a rehearsal suggests for checks alone approve the records that pass', async () => {
+  const code = "agent.addCheck('limit', ({ data }) => data.amount < 99, ['order']);";
+  const [, rules] = /--rules '(.*)'/.exec((await rehearse(code)).stderr);
+  const { decisions } = await rehearse(code, ['--rules', rules]);
+  expect(decisions).toEqual(['APPROVED', 'REJECTED', 'APPROVED']);
 });
 
 test('a rehearsal has at most 128 calls of a check under way', async () => {
