@@ -2,7 +2,10 @@
 import { Agent, openVerifier, startNode } from 'photon-quasar';
 
 const agent = new Agent();
-agent.addModule('limit', ({ data }) => ({ verdict: Number(data.amount) > 10_000 ? 'reject' : 'approve', weight: 1 }));
+agent.addModule('limit', ({ data: { amount } }) => ({
+  verdict: typeof amount === 'number' && amount <= 10_000 ? 'approve' : 'reject',
+  weight: 1,
+}));
 const node = await startNode({ agent });
 const { id, decision, act } = await node.propose({ kind: 'order', data: { amount: 50 } });
 console.log(decision, act);
