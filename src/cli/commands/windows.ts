@@ -39,7 +39,7 @@ export function addWindowsCommand(program: Command): void {
       process.exitCode = await withSurroundings((around) => importTable(file, options, around));
     });
   addTargetOptions(windows.command('show'), 'review')
-    .description('show the windows of these fields; each window ends up to 1/32 of its length after --at')
+    .description('show the windows of these fields; each window ends at most 1/32 of its length after --at')
     .argument('<field=value...>', 'such as customer=4711')
     .option(...KIND)
     .option('--at <time>', 'the time of that record, as ISO 8601; default: now')
