@@ -5,7 +5,7 @@ import { verdictBy } from '../../src/agent/thresholds.ts';
 import { explainedOf } from '../../src/node/drive/described.ts';
 import { askedCode, judgesOf, law, SEVERITY } from './law.ts';
 import { FAULT_NAMES } from './own-code.ts';
-import { BAD_PAYEE, MODEL_TYPES, STOPPING_RULES } from './policies.ts';
+import { BAD_PAYEE, LISTS, MODEL_TYPES, STOPPING_RULES } from './policies.ts';
 import { Validator, verdictsOf } from './validator.ts';
 
 const NOTHING = { models: [], code: [], rules: [], forests: undefined };
@@ -34,6 +34,17 @@ test('the drawn labels set weights, let a model drift, and let the shared model 
     { hasDrifted: true },
   ]);
   expect(agent.isSharing('order')).toBe(true);
+});
+
+test.for([
+  { cause: 'worst', combine: 'worst', each: [undefined, undefined] },
+  { cause: 'two lists', combine: undefined, each: LISTS },
+])('with $cause, the reasons give the score of the model that has rejected', async ({ combine, each }) => {
+  const models = ['x', 'w'].map((field, i) => ({ type: 'simple', field, each: each[i] }));
+  const validator = await Validator.of({ ...BARE, models, combine });
+  const scores = { x: 4.6, w: -7.3 };
+  const [vote] = await validator.vote([{ ...scores, items: [scores], refunds: [scores] }]);
+  expect(await validator.reasonsOf(vote)).toMatchObject({ verdict: 'reject', p: expect.closeTo(0.99, 3) });
 });
 
 test('the drawn forests approve, hold and reject', async () => {

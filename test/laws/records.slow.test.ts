@@ -1,6 +1,6 @@
 /** The laws about changes that the sender of a record can make. */
 import { askedCode, judgesOf, law } from './law.ts';
-import { FIELDS, isOwn, LISTS, without } from './policies.ts';
+import { FIELDS, isOwn, LISTS, STOPPING_RULES, without } from './policies.ts';
 import { Validator } from './validator.ts';
 
 /** `changesOf` gives a record's variants as `{ data, exception }`. None may be approved, unless the record is. */
@@ -32,12 +32,25 @@ function spellingsOf(value) {
   return [...hidden, ...inHex, `${value}`, value.toFixed(2), value.toFixed(2).replace('.', ',')];
 }
 
+function variantsOf(record, name) {
+  const respelt = spellingsOf(record[name]).map((value) => ({ ...record, [name]: value }));
+  return [...respelt, { ...without(record, name), [name.toUpperCase()]: record[name] }];
+}
+
+// In a drawn policy, another part often stops the record too. That would hide a rule that misses it.
+law('law 2: no spelling of a value avoids the rule that stops it', [], (drawn, holds) => {
+  const rules = [STOPPING_RULES[drawn.turn % STOPPING_RULES.length], { otherwise: 'approve' }];
+  const policy = { ...drawn.policy, rules, models: [], code: [], forests: undefined, labels: undefined };
+  return neverHelps({ ...drawn, policy }, holds, (record) =>
+    fieldsRead(policy, record).flatMap((name) => variantsOf(record, name).map((data) => ({ name, data }))),
+  );
+});
+
 law('law 2: another spelling of a value, or an unreadable one, never helps', ['own code'], (drawn, holds) => {
   const { policy, turn } = drawn;
   return neverHelps(drawn, holds, (record, i) =>
     fieldsRead(policy, record).map((name) => {
-      const variants = spellingsOf(record[name]).map((value) => ({ ...record, [name]: value }));
-      variants.push({ ...without(record, name), [name.toUpperCase()]: record[name] });
+      const variants = variantsOf(record, name);
       const isExcepted = isReadByCode(policy, name) || (!policy.combine && readersOf(policy, name).some(isOwn));
       return { name, data: variants[(turn + i) % variants.length], exception: isExcepted && 'own code' };
     }),
