@@ -15,6 +15,20 @@ export const WINDOW_MUTANTS: readonly Mutant[] = [
     tests: ['member/windows/restart'],
   },
   {
+    name: 'a rejected record that is seen after its decision uses up a limit',
+    file: 'member/windows/kind-windows.ts',
+    from: 'if (decided === undefined) return false;',
+    to: 'return false;',
+    tests: ['member/windows/late-sighting'],
+  },
+  {
+    name: 'an undecided record uses up no limit',
+    file: 'member/windows/kind-windows.ts',
+    from: 'if (decided === undefined) return false;',
+    to: 'if (decided === undefined) return this.counter.approvedPlaces.length > 0;',
+    tests: ['member/windows/late-sighting'],
+  },
+  {
     name: 'pages: a borrowed page reaches a file',
     file: 'member/windows/pages/entry-table.ts',
     from: "if (this.stateOf(page) !== 'own') return true;",

@@ -135,14 +135,12 @@ export class ArchiveReader {
 
   /** The decision on a proposal. It is final if its commit is at most {@link finalCommit}. */
   byId(id: Uint8Array): ArchivedDecision | undefined {
-    const { ids } = this.#archive.indexes;
-    const among = (places: readonly Place[]): ArchivedDecision | undefined =>
-      places
-        .values()
-        .map((place) => this.at(place))
-        .find((found) => found !== undefined && equalBytes(found.decided.id, id));
-    // Most calls are about a new decision, which is found without the files of the index.
-    return among(placesOf(ids.findWaiting(prefixOf(id)), id)) ?? among(this.#places(ids, id));
+    return this.recentById(id) ?? this.#withId(this.#places(this.#archive.indexes.ids, id), id);
+  }
+
+  /** As {@link byId}, among the newest decisions. It is quick, because it reads no file of the index. */
+  recentById(id: Uint8Array): ArchivedDecision | undefined {
+    return this.#withId(placesOf(this.#archive.indexes.ids.findWaiting(prefixOf(id)), id), id);
   }
 
   /** The decisions on the records with a key, final or not, the newest first. `keyHash`: see `recordKey`. */
@@ -312,6 +310,14 @@ export class ArchiveReader {
 
   #places(index: HashIndex, hash: Uint8Array): Place[] {
     return this.#archive.using(index, () => placesOf(index.find(prefixOf(hash)), hash));
+  }
+
+  #withId(places: readonly Place[], id: Uint8Array): ArchivedDecision | undefined {
+    for (const place of places) {
+      const found = this.at(place);
+      if (found !== undefined && equalBytes(found.decided.id, id)) return found;
+    }
+    return undefined;
   }
 
   *#withKey(places: readonly Place[], keyHash: Uint8Array): Generator<ArchivedDecision, undefined> {

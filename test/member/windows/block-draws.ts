@@ -148,7 +148,7 @@ export class Member {
       kernels,
       rules: {},
       book: this.book,
-      archive: { mayHaveKey: () => false },
+      archive: { mayHaveKey: () => false, recentById: () => undefined },
       readers: () => this.readers,
       clock: { systemMs: () => this.nowMs },
       time: { earliestMs: () => this.nowMs },
