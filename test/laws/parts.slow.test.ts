@@ -39,12 +39,15 @@ test('the drawn labels set weights, let a model drift, and let the shared model 
 test.for([
   { cause: 'worst', combine: 'worst', each: [undefined, undefined] },
   { cause: 'two lists', combine: undefined, each: LISTS },
-])('with $cause, the reasons give the score of the model that has rejected', async ({ combine, each }) => {
-  const models = ['x', 'w'].map((field, i) => ({ type: 'simple', field, each: each[i] }));
+])('with $cause, the reasons give the rejecting score, although another is higher', async ({ combine, each }) => {
+  const models = [
+    { type: 'simple', field: 'a', each: each[0], thresholds: { approveBelow: 0.005, rejectAbove: 0.01 } },
+    { type: 'simple', field: 'x', each: each[1] },
+  ];
   const validator = await Validator.of({ ...BARE, models, combine });
-  const scores = { x: 4.6, w: -7.3 };
+  const scores = { a: Math.log(0.02 / 0.98), x: Math.log(0.1 / 0.9) };
   const [vote] = await validator.vote([{ ...scores, items: [scores], refunds: [scores] }]);
-  expect(await validator.reasonsOf(vote)).toMatchObject({ verdict: 'reject', p: expect.closeTo(0.99, 3) });
+  expect(await validator.reasonsOf(vote)).toMatchObject({ verdict: 'reject', p: expect.closeTo(0.02, 3) });
 });
 
 test('the drawn forests approve, hold and reject', async () => {
