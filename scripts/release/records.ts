@@ -8,6 +8,7 @@ export const TABLE_CARDS = ['T', 815, '2.5', 'U ', 'V W', '00816', '+15550199'];
 const time = '2024-06-03T08:50:00Z';
 const payment = (card: string, shop: string, amount = 100) => ({ kind: 'card', data: { card, shop, amount, time } });
 const order = (amount: number, items: number) => ({ kind: 'order', data: { amount, items } });
+const refund = (amount: number, days: number) => ({ kind: 'refund', data: { amount, days } });
 
 function block(length: number, amountAt: (index: number) => number) {
   const transaction = (_: unknown, i: number) => ({
@@ -39,6 +40,10 @@ export const CASES: Readonly<Record<string, Case>> = {
   'plugin-module': { record: order(100, 11), decision: 'REJECTED' },
   // The default thresholds would approve its score of 0.18.
   'plugin-thresholds': { record: order(450, 1), decision: 'REJECTED' },
+  'combine-approved': { record: refund(10, 1), decision: 'APPROVED' },
+  // One model objects. The pooled score of both would approve.
+  'combine-worst': { record: refund(10, 90), decision: 'REJECTED' },
+  'plugin-check': { record: refund(0, 1), decision: 'REJECTED' },
   // It exceeds 64 KiB.
   large: { record: block(150, (i) => i), decision: 'APPROVED' },
   'large-item': { record: block(20, (i) => (i === 12 ? 1500 : i)), decision: 'REJECTED' },

@@ -1,9 +1,11 @@
-models: [home:card.json, home:block.json, home:order.json]
+models: [home:card.json, home:block.json, home:order.json, home:refund-amount.json, home:refund-age.json]
+combine: {refund: worst}
 plugins: [home:limits]
 windows: [home:windows.json]
 schemas:
   block: home:block.schema.json
   order: home:order.schema.json
+  refund: home:refund.schema.json
   card: home:card.schema.json
   masked.transfer: home:transfer.schema.json
 masks:

@@ -8,5 +8,6 @@ const plugin: Plugin = ({ agent }) => {
     ({ data }) => ({ verdict: Number(data.items) <= MAX_ITEMS ? 'abstain' : 'reject', weight: 10 }),
     ['order'],
   );
+  agent.addCheck('paid', ({ data }) => Number(data.amount) > 0 || 'Nothing was paid.', ['refund']);
 };
 export default plugin;
