@@ -18,7 +18,7 @@ export const SIMULATED_FOREST_MUTANTS: readonly SimulatedMutant[] = [
   },
   {
     name: 'forests: a guarded forest is left out, so that its records are approved',
-    file: 'agent/vote.ts',
+    file: 'agent/vote/ballot.ts',
     from: 'poolVerdicts(Math.max(own, scaled), sum);',
     to: 'poolVerdicts(Math.max(own, firm), sum);',
     scenario: 'forests-sleeper',

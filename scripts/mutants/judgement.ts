@@ -62,7 +62,7 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   // Models that are late or fail
   {
     name: 'modules approve in place of a model that failed',
-    file: 'agent/vote.ts',
+    file: 'agent/vote/ballot.ts',
     from: 'ballot.verdict === VERDICT.REJECT ?',
     to: 'ballot.verdict !== VERDICT.ABSTAIN ?',
     tests: ['agent/failures'],

@@ -4,9 +4,9 @@ import { PqError } from '../errors.ts';
 import { cannotJudgeText, WHOLE_RECORD } from '../records/fields.ts';
 import { ANY_KIND, type ProposalData } from '../records/proposals.ts';
 import { isAbsent } from '../records/values.ts';
-import { kindLost } from './jury.ts';
 import type { Model } from './model.ts';
 import { leafAt, leavesOf } from './reasons/leaves.ts';
+import { kindLost } from './vote/jury.ts';
 
 /** Number of recent records of each kind. */
 export const TRIAL_RECORDS = 100;

@@ -1,6 +1,6 @@
 /** Explains this validator's vote on a decided record. */
 
-import type { Explanation } from '../agent/explanation.ts';
+import type { Explanation } from '../agent/reasons/explanation.ts';
 import { REFERENCE_RECORDS, References } from '../agent/reasons/reference.ts';
 import { SAMPLE_LABELS_KIND } from '../app/labels-format.ts';
 import type { JsonRecord } from '../app/record-format.ts';

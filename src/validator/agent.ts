@@ -1,8 +1,8 @@
 import { type AgentStats, Agent as BaseAgent, type OwnVerdict } from '../agent/agent.ts';
 import { exampleOr } from '../agent/example-file.ts';
-import type { Explanation } from '../agent/explanation.ts';
 import type { Model } from '../agent/model.ts';
 import type { OpenModelOptions } from '../agent/model-file.ts';
+import type { Explanation } from '../agent/reasons/explanation.ts';
 import { REFERENCE_RECORDS, type Reference, References } from '../agent/reasons/reference.ts';
 import { type FeedbackRecord, shouldReject } from '../agent/training/labelled-records.ts';
 import { UntrainedModel } from '../agent/untrained-model.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Jury } from '../../src/agent/jury.ts';
 import type { Model } from '../../src/agent/model.ts';
 import { EnsembleModel } from '../../src/agent/pooling/ensemble-model.ts';
 import { doesSharedHelp, SharedOrOwn } from '../../src/agent/pooling/shared-or-own.ts';
+import { Jury } from '../../src/agent/vote/jury.ts';
 import { budgetOf } from './budget.ts';
 import { transaction } from './fixtures.ts';
 

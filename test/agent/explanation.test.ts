@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { explain } from '../../src/agent/explanation.ts';
+import { explain } from '../../src/agent/reasons/explanation.ts';
 
 test.each([
   [{ problem: 'The module stock failed.' }, false],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ForestBuilder } from '../../src/agent/forest/builder.ts';
-import { Jury } from '../../src/agent/jury.ts';
+import { Jury } from '../../src/agent/vote/jury.ts';
 
 test('a jury that is behind drops its oldest large lessons, and no small one', async () => {
   const scored = [];

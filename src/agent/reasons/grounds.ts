@@ -3,16 +3,17 @@
  * reference that they are measured against. Nothing here runs while a vote waits, except {@link Basis.detailsAt}.
  */
 
-import { entryFor } from '../../records/proposals.ts';
+import { entryFor, type ProposalData } from '../../records/proposals.ts';
 import type { RuleOutcome } from '../../records/rules/rulebook.ts';
 import type { WindowValue } from '../../records/windows/window-values.ts';
-import { NOT_ASKED, type Voice } from '../assessment.ts';
 import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
+import type { Model } from '../model.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
 import { modelsFor, type Policy } from '../policy.ts';
 import type { Thresholds } from '../thresholds.ts';
-import type { Answers, Vote } from '../vote.ts';
+import type { Answer } from '../vote/answers.ts';
+import { type Ballot, ballotOf } from '../vote/ballot.ts';
 
 /** One model's part in a vote. */
 export interface Score {
@@ -68,83 +69,81 @@ export interface Grounds extends Pick<Details, 'deciding' | 'lacking'> {
   readonly forests?: (PolicyForests & ForestFacts) | undefined;
 }
 
-/** The policy and the answers behind an opinion on a list of proposals. */
+/** The policy, the answers and the ballots behind an opinion on a list of proposals. */
 export class Basis {
   readonly policy: Policy;
-  readonly #answers: Answers;
-  readonly #vote: Pick<Vote, 'failed' | 'deciding'>;
-  readonly #kinds = new Map<string, string | undefined>();
+  readonly ballots: readonly Ballot[];
+  readonly #answers: readonly Answer[];
 
-  constructor(policy: Policy, answers: Answers, vote: Pick<Vote, 'failed' | 'deciding'>) {
+  constructor(policy: Policy, items: readonly ProposalData[], answers: readonly Answer[]) {
     this.policy = policy;
     this.#answers = answers;
-    this.#vote = vote;
+    this.ballots = answers.map((answer, i) =>
+      ballotOf(answer, policy.confidenceThreshold, entryFor(policy.thresholds, items[i]!.kind)),
+    );
   }
 
   /** The models that were asked about any of the proposals. */
-  get voices(): readonly Voice[] {
-    return this.#answers.assessment.voices ?? [];
+  get models(): ReadonlySet<Model> {
+    const all = new Set<Model>();
+    for (const { models } of this.#answers) for (const { model } of models.voices) all.add(model);
+    return all;
   }
 
   /** The score of the models alone; NaN if there is none. */
   pAt(place: number): number {
-    return this.#vote.deciding?.[place]?.score ?? this.#answers.assessment.p[place]!;
+    return this.ballots[place]!.by?.score ?? this.#answers[place]!.models.score;
   }
 
   /** Undefined unless a rule fired or failed. */
   rulesAt(place: number): RuleOutcome | undefined {
-    return this.#answers.sums[place]!.rules;
+    return this.#answers[place]!.sum.rules;
   }
 
   /** Names of the checks that failed. */
   failedChecksAt(place: number): string[] {
-    return this.#answers.sums[place]!.failed?.flatMap(({ name, isCheck }) => (isCheck ? name : [])) ?? [];
+    return this.#answers[place]!.sum.failed?.flatMap(({ name, isCheck }) => (isCheck ? name : [])) ?? [];
   }
 
   /** Undefined if the policy and {@link pAt} say all. */
   detailsAt(place: number, kind: string): Details | undefined {
-    const { assessment, sums } = this.#answers;
-    const { fired = [], rules, failed } = sums[place]!;
-    const voices = this.voices.filter(({ p }) => p[place] !== NOT_ASKED);
-    const isPlain = voices.length < 2 && (voices[0] ? modelKeyOf(voices[0].model) : '') === this.#onlyModelFor(kind);
-    const hasFailed = this.#vote.failed?.[place] === 1;
-    const forests = this.#answers.forests?.[place]?.facts;
-    const lacking = assessment.guards?.[place]?.lacking ?? [];
-    if (isPlain && fired.length + lacking.length === 0 && rules === undefined && !hasFailed)
-      return forests && { forests };
-    const scoreOf = ({ model, p, weight }: Voice): NonNullable<Details['scores']>[number] => {
-      const key = modelKeyOf(model);
-      const isOwn = this.policy.models.some((each) => each.key === key);
-      return { key, p: numberOr(p[place]!), weight, ...(!isOwn && { name: model.name, sha256: model.sha256 }) };
-    };
-    return {
-      ...(!isPlain && { scores: voices.map(scoreOf), ...this.#decidingAt(place) }),
-      ...(lacking.length > 0 && { lacking }),
-      ...(fired.length > 0 && { modules: fired }),
-      ...(rules && { rules }),
-      ...(forests && { forests }),
-      ...(hasFailed && { failed: true, ...(failed && { problem: failed[0]!.problem }) }),
-    };
+    return detailsOf(this.policy, kind, this.#answers[place]!, this.ballots[place]!);
   }
+}
 
-  #decidingAt(place: number): Pick<Details, 'thresholds' | 'deciding'> {
-    const mean = this.#vote.deciding?.[place];
-    if (mean === undefined) return { thresholds: this.#answers.assessment.thresholds?.[place] };
-    const isAll = mean.singles.length === this.voices.filter(({ p }) => p[place]! >= 0).length;
-    return {
-      thresholds: mean.thresholds,
-      ...(!isAll && { deciding: mean.singles.map(({ model }) => modelKeyOf(model)) }),
-    };
-  }
-
-  /** The key of the policy's only model for a kind. Empty if it has none, and undefined if it has several. */
-  #onlyModelFor(kind: string): string | undefined {
-    if (!this.#kinds.has(kind)) {
-      const [first, second] = modelsFor(this.policy, kind);
-      this.#kinds.set(kind, second === undefined ? (first?.key ?? '') : undefined);
-    }
-    return this.#kinds.get(kind);
-  }
+export function detailsOf(
+  policy: Policy,
+  kind: string,
+  { models, sum, forest }: Answer,
+  { by, hasFailed }: Ballot,
+): Details | undefined {
+  const { voices, guards } = models;
+  const { fired = [], rules, failed } = sum;
+  const own = modelsFor(policy, kind);
+  const isPlain = voices.length < 2 && own.length < 2 && (voices[0] && modelKeyOf(voices[0].model)) === own[0]?.key;
+  const forests = forest?.facts;
+  const lacking = guards?.lacking ?? [];
+  if (isPlain && fired.length + lacking.length === 0 && rules === undefined && !hasFailed)
+    return forests && { forests };
+  const scoreOf = ({
+    model,
+    p,
+    weight,
+  }: Answer['models']['voices'][number]): NonNullable<Details['scores']>[number] => {
+    const key = modelKeyOf(model);
+    const isOwn = policy.models.some((each) => each.key === key);
+    return { key, p: numberOr(p), weight, ...(!isOwn && { name: model.name, sha256: model.sha256 }) };
+  };
+  const isByAll = by === undefined || by.singles.length === voices.filter(({ p }) => p >= 0).length;
+  return {
+    ...(!isPlain && { scores: voices.map(scoreOf), thresholds: (by ?? models).thresholds }),
+    ...(!isPlain && !isByAll && { deciding: by.singles.map(({ model }) => modelKeyOf(model)) }),
+    ...(lacking.length > 0 && { lacking }),
+    ...(fired.length > 0 && { modules: fired }),
+    ...(rules && { rules }),
+    ...(forests && { forests }),
+    ...(hasFailed && { failed: true, ...(failed && { problem: failed[0]!.problem }) }),
+  };
 }
 
 /** `p`: see {@link Basis.pAt}. */

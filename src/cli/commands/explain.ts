@@ -1,6 +1,6 @@
 /** `pq explain`: the reasons for one validator's vote on a decided record. */
 import type { Command } from 'commander';
-import { EXPLANATION_MS } from '../../agent/explanation.ts';
+import { EXPLANATION_MS } from '../../agent/reasons/explanation.ts';
 import { toHex } from '../../bytes.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { type JsonReasons, showReasons } from '../ui/reasons.ts';

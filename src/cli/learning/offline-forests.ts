@@ -1,5 +1,4 @@
 /** The exchange of forests without a network: training, references and votes are those of real validators. */
-import { unknown } from '../../agent/assessment.ts';
 import { type Built, ForestBuilder } from '../../agent/forest/builder.ts';
 import { readerOf, valuesOf } from '../../agent/forest/columns.ts';
 import { readForest } from '../../agent/forest/format.ts';
@@ -7,12 +6,12 @@ import { Guard } from '../../agent/forest/guard.ts';
 import { ForestScorer } from '../../agent/forest/scorer.ts';
 import { Weigher } from '../../agent/forest/weigher.ts';
 import type { ForestRule } from '../../agent/forest-panel.ts';
-import { NO_MODULES } from '../../agent/modules.ts';
 import { logitByte, type Opinion, VERDICT } from '../../agent/opinion.ts';
 import { leastGoodFor, rarityOf, referenceOf } from '../../agent/pooling/rarity.ts';
 import { SCALED_THRESHOLD } from '../../agent/thresholds.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
-import { voteOn } from '../../agent/vote.ts';
+import { NO_ANSWER } from '../../agent/vote/answers.ts';
+import { voteOn } from '../../agent/vote/ballot.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import type { Row } from '../../records/fields.ts';
 import { UsageError } from '../exit.ts';
@@ -96,8 +95,8 @@ export class OfflineMember {
               false,
             ),
           );
-    const answers = { assessment: { p: unknown(items) }, sums: items.map(() => NO_MODULES), forests };
-    return voteOn(answers, SCALED_THRESHOLD, () => undefined);
+    const answers = items.map((_, row) => ({ ...NO_ANSWER, forest: forests[row] }));
+    return voteOn(answers, SCALED_THRESHOLD);
   }
 
   #rowsOf(items: Items): Row[] {

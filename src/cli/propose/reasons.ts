@@ -1,6 +1,6 @@
 /** The columns of `pq propose --reasons`: why a validator did not approve a row. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { EXPLANATION_MS } from '../../agent/explanation.ts';
+import { EXPLANATION_MS } from '../../agent/reasons/explanation.ts';
 import { MAX_SENTENCE_LENGTH } from '../../agent/reasons/reason-card.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { isPqError, type PqError } from '../../errors.ts';

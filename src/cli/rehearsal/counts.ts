@@ -1,6 +1,6 @@
 /** A rehearsal without labels: how often each rule fires, how the members vote, and what the network decides. */
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
-import { voteOn } from '../../agent/vote.ts';
+import { voteOn } from '../../agent/vote/ballot.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { percent, plural } from '../ui/format.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
@@ -35,7 +35,7 @@ export function countVotes(
 ): { readonly figures: Counts; readonly decisions: Uint8Array } {
   const { kind, isAnyKind, lines, answers } = judged;
   const opinions = members.map(({ agent }) =>
-    voteOn(answers.get(agent)!, agent.config.confidenceThreshold, () => agent.configuredThresholds(kind)),
+    voteOn(answers.get(agent)!, agent.config.confidenceThreshold, agent.configuredThresholds(kind)),
   );
   const decisions = decide(rule, committee, opinions);
   const refused = refusalsIn(judged);

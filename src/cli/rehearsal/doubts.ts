@@ -2,7 +2,7 @@
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { areaUnderCurve } from '../statistics.ts';
 import { percent, plural } from '../ui/format.ts';
-import type { Judged } from './answers.ts';
+import { type Judged, scoresOf } from './answers.ts';
 import type { Member } from './rehearsal.ts';
 
 /** A model with a lower AUC is so much worse than guessing that something is reversed. */
@@ -18,9 +18,9 @@ export function doubtsAbout(
   budget: AlarmBudget | null,
   earlier: Judged,
 ): string[] {
-  const { lines, isBad, answers } = judged;
+  const { lines, isBad } = judged;
   const doubts = members.flatMap(({ name, agent }) => {
-    const { p } = answers.get(agent)!.assessment;
+    const p = scoresOf(judged, agent);
     const scored = isBad.flatMap((positive, i) => (Number.isNaN(p[i]) ? [] : [{ positive, score: p[i]! }]));
     const auc = areaUnderCurve(scored) ?? Number.NaN;
     const unscored = `${name} gives no score for ${plural(lines.length - scored.length, 'record')}, first in line ${lines[p.findIndex(Number.isNaN)]}. It abstains on these beyond its budget: pq model score shows why.`;

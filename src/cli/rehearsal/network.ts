@@ -2,7 +2,8 @@
 import type { Agent } from '../../agent/agent.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import { type Opinion, VERDICT } from '../../agent/opinion.ts';
-import { type Answers, voteOn } from '../../agent/vote.ts';
+import type { Answer } from '../../agent/vote/answers.ts';
+import { voteOn } from '../../agent/vote/ballot.ts';
 import { PqError } from '../../errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { OPERATOR } from '../../records/budget.ts';
@@ -19,10 +20,10 @@ export interface Network {
 }
 
 /** Throws `MODEL_LATE`. */
-export async function answersOf(agent: Agent, items: readonly ProposalData[]): Promise<Answers> {
-  const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
-  if (answers === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
-  return answers;
+export async function ask(agent: Agent, items: readonly ProposalData[]): Promise<Answer[]> {
+  const asked = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
+  if (asked === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
+  return asked.answers;
 }
 
 /** Each member votes by its agent's thresholds. The first one sees `own`. Throws `MODEL_LATE`. */
@@ -34,8 +35,8 @@ export async function outcomeIn(
   const agents = network.members.map(({ agent }) => agent);
   const byAgent = new Map<Agent, Opinion>();
   for (const agent of new Set(agents)) {
-    const answers = await answersOf(agent, [agent === agents[0] ? own : foreign]);
-    const opinion = voteOn(answers, agent.config.confidenceThreshold, () => agent.configuredThresholds(own.kind));
+    const answers = await ask(agent, [agent === agents[0] ? own : foreign]);
+    const opinion = voteOn(answers, agent.config.confidenceThreshold, agent.configuredThresholds(own.kind));
     byAgent.set(agent, opinion);
   }
   const opinions = agents.map((agent) => byAgent.get(agent)!);

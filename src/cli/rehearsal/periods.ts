@@ -1,7 +1,4 @@
 /** Divides the records by time, so that thresholds are measured on records that came after those they were chosen on. */
-import type { Agent } from '../../agent/agent.ts';
-import { assessmentAt } from '../../agent/assessment.ts';
-import type { Answers } from '../../agent/vote.ts';
 import { dateText } from '../../tables/grid.ts';
 import { UsageError } from '../exit.ts';
 import type { Judged } from './answers.ts';
@@ -35,10 +32,7 @@ export function periodsOf(judged: Judged, { values, areDates }: NonNullable<Judg
 function partOf(judged: Judged, isIn: (index: number) => boolean): Judged {
   const { kind, isAnyKind, notes, lines, isBad, hasLabels, amounts } = judged;
   const keeps = (_: unknown, i: number): boolean => isIn(i);
-  const answers = Array.from(judged.answers, ([agent, { assessment, sums }]): [Agent, Answers] => {
-    const part = assessmentAt(lines.map((_, at) => ({ from: assessment, at })).filter(keeps));
-    return [agent, { assessment: part, sums: sums.filter(keeps) }];
-  });
+  const answers = Array.from(judged.answers, ([agent, all]) => [agent, all.filter(keeps)] as const);
   return {
     ...{ kind, isAnyKind, notes, lines: lines.filter(keeps), isBad: isBad.filter(keeps), answers: new Map(answers) },
     hasLabels,

@@ -10,11 +10,11 @@ import {
   outcomesOf,
   type Outcomes as Shares,
 } from '../../agent/training/alarm-budget.ts';
-import { voteOn } from '../../agent/vote.ts';
+import { voteOn } from '../../agent/vote/ballot.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { type Amounts, amountsOf } from './amounts.ts';
-import type { Judged } from './answers.ts';
+import { type Judged, scoresOf } from './answers.ts';
 import { decide, type Rule } from './count.ts';
 import { independentMembers } from './independence.ts';
 import type { Periods } from './periods.ts';
@@ -76,13 +76,11 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
   const { members, committee, rule, budget, periods } = plan;
   const earlier = periods?.earlier ?? judged;
   const thresholdsOf = ({ agent }: Member, chosen: AlarmBudget | null): Thresholds | undefined =>
-    chosen === null
-      ? agent.thresholdsFor(kind)
-      : chooseThresholds(earlier.answers.get(agent)!.assessment.p, earlier.isBad, chosen);
+    chosen === null ? agent.thresholdsFor(kind) : chooseThresholds(scoresOf(earlier, agent), earlier.isBad, chosen);
   const opinionsAt = (chosen: AlarmBudget | null): Opinion[] =>
     members.map((member) => {
       const thresholds = chosen === null ? member.agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
-      return voteOn(judged.answers.get(member.agent)!, member.agent.config.confidenceThreshold, () => thresholds);
+      return voteOn(judged.answers.get(member.agent)!, member.agent.config.confidenceThreshold, thresholds);
     });
   const outcomesAt = (chosen: AlarmBudget | null): Outcomes =>
     measure(decide(rule, committee, opinionsAt(chosen)), judged);

@@ -21,16 +21,16 @@ export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
 
 /** All members have the same rules. The figures are those of the first member, which proposes the records. */
 export function ruleFigures({ kind: judgedKind, lines, hasLabels, isBad, answers }: Judged): RuleFigures[] {
-  const [{ policy }, { sums }] = answers.entries().next().value!;
+  const [{ policy }, own] = answers.entries().next().value!;
   const rules = policy.rules?.flatMap(({ kind, ...rule }) => (kind === judgedKind ? rule : [])) ?? [];
   const checks = policy.modules
     .filter((module) => module.isCheck && isAsked(module, judgedKind))
     .map(({ name }) => ({ name, when: '', verdict: 'reject', isCheck: true }) as const);
   return [...rules, ...checks].map((rule) => {
     const isCheck = 'isCheck' in rule;
-    const labels = isBad.filter((_, i) => sums[i]!.rules?.[isCheck ? 'checks' : 'fired']?.includes(rule.name));
+    const labels = isBad.filter((_, i) => own[i]!.sum.rules?.[isCheck ? 'checks' : 'fired']?.includes(rule.name));
     const failures = lines.flatMap((line, i) => {
-      const failure = (isCheck ? sums[i] : sums[i]!.rules)?.failed?.find(({ name }) => name === rule.name);
+      const failure = (isCheck ? own[i]!.sum : own[i]!.sum.rules)?.failed?.find(({ name }) => name === rule.name);
       return failure === undefined ? [] : { line, problem: failure.problem };
     });
     const rightly = labels.filter((bad) => bad !== (rule.verdict === 'approve')).length;

@@ -1,6 +1,6 @@
 /** Proposals as models and modules see them. */
 
-import type { Explained } from '../../agent/explanation.ts';
+import type { Explained } from '../../agent/reasons/explanation.ts';
 import type { DescribedTransfer, ProposalDescription } from '../../app/application.ts';
 import { ROLLBACK_KIND } from '../../app/learning/learning-format.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';

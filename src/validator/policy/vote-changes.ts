@@ -1,7 +1,7 @@
 /** Tells how many recent records a new policy would judge otherwise. A retrained model or swapped classes show here at once. */
 import type { Agent } from '../../agent/agent.ts';
-import type { Explanation } from '../../agent/explanation.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
+import type { Explanation } from '../../agent/reasons/explanation.ts';
 import { errorText } from '../../records/budget.ts';
 import { fieldValue } from '../../records/fields.ts';
 import { judgedFieldsOf } from '../../records/kind-readers.ts';

@@ -12,7 +12,8 @@ import { NO_MODULES } from '../../../src/agent/modules.ts';
 import { logitByte, VERDICT } from '../../../src/agent/opinion.ts';
 import { meanRarity, rarityOf, referenceOf } from '../../../src/agent/pooling/rarity.ts';
 import { DEFAULT_ALARM_BUDGET as BUDGET } from '../../../src/agent/training/alarm-budget.ts';
-import { voteOn } from '../../../src/agent/vote.ts';
+import { NO_ANSWER } from '../../../src/agent/vote/answers.ts';
+import { voteOn } from '../../../src/agent/vote/ballot.ts';
 import { exchangeOffline, OfflineMember, voteOffline } from '../../../src/cli/learning/offline-forests.ts';
 import { POOLED_MARGIN } from '../../../src/protocol/constants.ts';
 import { Unusable } from '../../../src/records/values.ts';
@@ -224,8 +225,8 @@ describe('the rule of rarity', () => {
     const forests = Array.from({ length: size }, (_, i) => ({ isOwn: i === 0, guard: new Guard() }));
     const weigher = new Weigher({ ...BUDGET, alone, faulty: Math.floor((size - 1) / 3) }, forests);
     const vote = (rarities, { p = Number.NaN, sum = NO_MODULES, gap = 0 } = {}) => {
-      const assessment = { p: Float64Array.of(p), gaps: Uint8Array.of(gap) };
-      return voteOn({ assessment, sums: [sum], forests: [weigher.weigh(rarities, true)] }, 0.7, () => undefined);
+      const models = { ...NO_ANSWER.models, score: p, gap };
+      return voteOn([{ models, sum, forest: weigher.weigh(rarities, true) }], 0.7);
     };
     return { vote, verdict: (...given) => vote(...given).verdicts[0], guards: forests.map(({ guard }) => guard) };
   };

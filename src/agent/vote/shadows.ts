@@ -1,14 +1,15 @@
 /** Shadow models score records after the vote, and never vote. They show what a new model would change. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Budget } from '../records/budget.ts';
-import type { ProposalData } from '../records/proposals.ts';
+import type { Budget } from '../../records/budget.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import type { Model } from '../model.ts';
+import { ModuleSet } from '../modules.ts';
+import type { Opinion } from '../opinion.ts';
+import type { TrackedItem } from '../pooling/track-record.ts';
+import type { Thresholds } from '../thresholds.ts';
+import { answersOf } from './answers.ts';
+import { ballotOf } from './ballot.ts';
 import { Jury } from './jury.ts';
-import type { Model } from './model.ts';
-import { NO_MODULES } from './modules.ts';
-import type { Opinion } from './opinion.ts';
-import type { TrackedItem } from './pooling/track-record.ts';
-import type { Thresholds } from './thresholds.ts';
-import { voteOn } from './vote.ts';
 
 export const MAX_SHADOW_MODELS = 4;
 /** After a run, a shadow model rests for this multiple of the run's time. So it takes a tenth of one processor at most. */
@@ -65,16 +66,17 @@ export class Shadow {
     await nextTurn();
     const startedMs = performance.now();
     const own = places.map((i) => items[i]!);
-    const assessment = await this.#jury.assess(own, this.#host.budget());
+    const judges = { policy: {}, jury: this.#jury, modules: new ModuleSet(), panels: new Map() };
+    const answers = await answersOf(judges, own, this.#host.budget());
     const tookMs = performance.now() - startedMs;
     this.#freeMs = tookMs < FREE_RUN_MS ? 0 : performance.now() + REST_FACTOR * tookMs;
-    if (assessment === null) return this.#skip(own.length);
+    if (answers === null) return this.#skip(own.length);
     const { confidenceThreshold, thresholdsFor } = this.#host;
-    const thresholdsAt = (place: number): Thresholds | undefined =>
-      this.model.thresholds ?? thresholdsFor(own[place]!.kind);
-    const { verdicts } = voteOn({ assessment, sums: own.map(() => NO_MODULES) }, confidenceThreshold(), thresholdsAt);
+    const ballots = answers.map((answer, i) =>
+      ballotOf(answer, confidenceThreshold(), this.model.thresholds ?? thresholdsFor(own[i]!.kind)),
+    );
     this.#compared += own.length;
-    this.#disagreed += places.filter((place, i) => verdicts[i] !== opinion.verdicts[place]).length;
+    this.#disagreed += places.filter((place, i) => ballots[i]!.verdict !== opinion.verdicts[place]).length;
   }
 
   #skip(records: number): void {

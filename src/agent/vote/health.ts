@@ -1,4 +1,4 @@
-import { type Budget, errorText, type Failure, failureText } from '../records/budget.ts';
+import { type Budget, errorText, type Failure, failureText } from '../../records/budget.ts';
 import type { Jury } from './jury.ts';
 
 /** Times that a problem that comes and goes is reported at once. Clients can cause such problems, and must not be able to fill the log. */
