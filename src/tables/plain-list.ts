@@ -3,8 +3,8 @@ import { UsageError } from '../errors.ts';
 import { parseJson } from '../json.ts';
 import { holdsSites, type ListType } from '../records/rules/entry-list.ts';
 import { ipRangeOf } from '../records/rules/ip-ranges.ts';
-import type { ListPacker } from '../records/rules/list-packer.ts';
 import { SAMPLE_ROWS } from './grid.ts';
+import type { ListCells } from './list-cells.ts';
 import {
   BLOCKED_HOST,
   type Cutter,
@@ -18,7 +18,7 @@ import {
 
 export const JSON_ARRAY = /^\s*\[\s*(?:"|\d+\s*(?:,|\]\s*$))/;
 const JSON_VALUE = /"(?:[^"\\]|\\.)*"|[^\s,[\]]+/g;
-/** The reader of tables takes JSON objects, and refuses web pages. */
+/** The reader of tables takes JSON objects, and refuses XML and web pages. */
 const OBJECTS_OR_MARKUP = /^\s*(?:<|\{\s*"|\[\s*[{\]])/;
 /** Cells in which an export has lost the entry. */
 export const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
@@ -31,24 +31,27 @@ const SECOND_CELL = { names: /[\t;|]|[a-z],\S/, ids: /[\t;,]/ };
 /** Returns false, and adds nothing, for a table or a text without entries. Throws `CONFIG_LIST`, and `SyntaxError` for wrong JSON. */
 export function readPlainList(
   text: string,
-  packer: ListPacker,
+  cells: ListCells,
   isUsual: (cell: string) => boolean,
   column?: string,
 ): boolean {
+  const { packer, sign } = cells;
   const holds = packer.holds!;
   const { cutRemark } = packer;
   const isHeader = column === undefined ? isUsual : (cell: string): boolean => cell === column;
   if (column !== undefined && rowsOf(text, holds).next().value !== column) return false;
   const isJson = JSON_ARRAY.test(text);
   if (isJson) requireScalars(parseJson(text.trim()) as unknown[]);
-  else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader, cutRemark)) return false;
+  else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader, cutRemark, sign)) return false;
   const entriesIn = isJson ? jsonEntriesIn : lineReader(holds, isHeader, cutRemark);
   let number = 0;
   for (const line of linesOf(text)) {
     const place = `Line ${++number}`;
     const isPlain = !isJson && !QUOTED.test(cellOf(line));
-    for (const [i, entry] of entriesIn(line, place).entries())
-      packer.add(entry, i === 0 ? place : `${place} (entry ${i + 1})`, isPlain);
+    const pieces =
+      sign === undefined || isJson || /^"/.test(line) || commentOf(holds).test(line) ? [line] : line.split(sign);
+    for (const [i, entry] of pieces.flatMap((piece) => entriesIn(piece.trim(), place)).entries())
+      cells.add(entry, i === 0 ? place : `${place} (entry ${i + 1})`, isPlain);
   }
   return true;
 }
@@ -77,7 +80,13 @@ function jsonEntriesIn(line: string): unknown[] {
   return Array.from(line.matchAll(JSON_VALUE), ([value]) => (value.startsWith('"') ? parseJson(value) : value));
 }
 
-function isTable(text: string, holds: ListType, isHeader: (cell: string) => boolean, cut?: Cutter): boolean {
+function isTable(
+  text: string,
+  holds: ListType,
+  isHeader: (cell: string) => boolean,
+  cut?: Cutter,
+  sign?: string,
+): boolean {
   const bare = (row: string): string => (cut ? cutLine(row, cut) : withoutRemark(row));
   const rows = rowsOf(text, holds).take(SAMPLE_ROWS).map(bare).toArray();
   const hasHeader = (row: string): boolean =>
@@ -87,7 +96,8 @@ function isTable(text: string, holds: ListType, isHeader: (cell: string) => bool
   // shows a single column, unless it is the title above another header.
   if (holds === 'hosts' || holds === 'addresses' || hasHeader(rows[0]!))
     return rows.some((row) => CELLS.test(row) && hasHeader(row));
-  return 2 * rows.filter((row) => CELLS.test(withoutAside(row))).length > rows.length + Number(holds === 'urls');
+  const hasCells = (row: string): boolean => CELLS.test(withoutAside(sign ? row.replaceAll(sign, ' ') : row));
+  return 2 * rows.filter(hasCells).length > rows.length + Number(holds === 'urls');
 }
 
 function lineReader(
@@ -129,6 +139,6 @@ function sitesIn(line: string, holds: ListType, isCut: boolean): string[] {
 
 function wholeEntry(entry: string, secondCell: RegExp, place: string): string {
   if (entry === '' || !(secondCell.test(withoutAside(entry)) || LOST.test(entry))) return entry.replaceAll('\t', ' ');
-  const message = `${place} has a second cell or a spreadsheet's error. Write one entry in a line, and " # " before a remark. If the entry itself has a delimiter, put it in quotes.`;
+  const message = `${place} has a second cell or a spreadsheet's error. Write one entry in a line, and " # " before a remark. If the entry itself has a delimiter, put it in quotes. If a sign divides entries, name it in split.`;
   throw new UsageError('CONFIG_LIST', message);
 }
