@@ -59,6 +59,16 @@ test.each([
   });
 });
 
+test('a schema that only draft 7 reads is told to name that draft, and then works', async () => {
+  const document = { type: 'object', properties: { pair: { type: 'array', items: [{ type: 'string' }] } } };
+  const { message } = await schemaOf(document).catch((error) => error);
+  const named = await schemaOf({ ...document, ...JSON.parse(`{${/"\$schema": ".*"/.exec(message)}}`) });
+  expect(named.breachOf({ pair: ['a', 1] })).toBeUndefined();
+  expect(named.breachOf({ pair: [1] })).toContain('pair');
+  for (const part of [{ type: 'float' }, { prefixItems: [{}], maximun: 5 }])
+    await expect(withField(part)).rejects.toThrow('correct or remove');
+});
+
 test.each([[[]], [{}], [{ type: 'array' }], [{ $ref: '#' }]])('%j is no schema of records', async (document) => {
   await expect(schemaOf(document)).rejects.toMatchObject({ code: 'SCHEMA_INVALID' });
 });

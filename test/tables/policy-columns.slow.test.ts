@@ -52,6 +52,25 @@ test('a table needs exactly one column for the field of a veto', async () => {
   }
 });
 
+test('a table may lack an optional field of a veto, unless an undeclared column could be its misspelling', async () => {
+  const text = { type: 'string' };
+  const number = { type: 'number', minimum: 0 };
+  const properties = { time: text, card: text, payee: text, amount: number, tip: number };
+  const rows = ['A,1,X', 'B,1,Y'];
+  for (const additionalProperties of [false, true]) {
+    const { propose, rehearse } = await commands({ type: 'object', properties, additionalProperties });
+    expect(await propose('card,amount,ref', rows, '--key ref')).toMatchObject({ code: 0 });
+    for (const run of [propose, rehearse]) {
+      const { code, stderr } = await run('card,amount', ['A,1', 'B,1']);
+      expect(code, stderr).toBe(0);
+      expect(stderr).not.toMatch(/payee|tip/);
+      expect((await run('card,amount,paye', rows)).stderr).toContain('payee, which a veto');
+    }
+  }
+  const { rehearse } = await commands({ type: 'object', properties, required: ['payee'] });
+  expect((await rehearse('card,amount', ['A,1', 'B,1'])).stderr).toContain('payee, which a veto');
+});
+
 test('without a schema, commands that judge or import name the gaps, and every command refuses two different columns for a window', async () => {
   for (const [name, run] of Object.entries(await commands())) {
     expect((await run('card,amount,payee,amount', ['A,1,Y,900'])).stderr).toContain('differ in line 2');

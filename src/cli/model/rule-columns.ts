@@ -1,4 +1,5 @@
 /** Finds the columns and cells that rules and windows read, and that a table lacks. */
+import { type DeclaredFields, declaredAt } from '../../records/declared-fields.ts';
 import type { Field } from '../../records/fields.ts';
 import { plainText, valueAt } from '../../records/values.ts';
 import { listed } from '../../tables/problem.ts';
@@ -11,6 +12,23 @@ import { Occurrences } from './expected.ts';
 /** The fields on which a veto depends. `names`: as in `Rulebook.vetoes`. */
 export function vetoFields(fields: readonly Field[], names: ReadonlySet<unknown> | undefined): Field[] {
   return fields.filter(({ path }) => names?.has(path.split('.')[0]));
+}
+
+/**
+ * The fields that the table may lack, because the schema makes them optional. There are none if an undeclared column could be a
+ * misspelling. `used`: the columns with another purpose, such as the key.
+ */
+export function optionalPaths(
+  table: Table,
+  fields: readonly Field[],
+  declared: DeclaredFields | undefined,
+  used: readonly (string | undefined)[],
+): string[] {
+  const names = [...table.columns.map(({ name }) => name), ...table.asideNames];
+  if (declared === undefined || names.some((name) => !used.includes(name) && !declaredAt(declared, name))) return [];
+  const isOptional = (path: string): boolean =>
+    path.split('.').some((_, i, steps) => declared.get(steps.slice(0, i + 1).join('.'))?.isRequired === false);
+  return fields.map(({ path }) => path).filter((path) => declaredAt(declared, path) && isOptional(path));
 }
 
 function lackingPaths(table: Table, fields: readonly Field[], { allowMissing, label }: ColumnOptions): string[] {
