@@ -71,7 +71,7 @@ test('the commands of the two units make a validator that is ready', async () =>
   for (const name of ['pq', 'pq-signer']) mkdirSync(join(folder, name));
   for (const name of ['password', 'secret']) writeFileSync(join(folder, name), `a long ${name}\n`);
   const pq = (command: string) => {
-    const running = new Running(command.replace(/%[SEdt]/g, '.').split(' '), folder);
+    const running = new Running(command.replace(/%[SEt]|\$\{CREDENTIALS_DIRECTORY\}/g, '.').split(' '), folder);
     onTestFinished(() => running.stop('SIGKILL'));
     return running;
   };
