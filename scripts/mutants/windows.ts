@@ -10,7 +10,7 @@ export const WINDOW_MUTANTS: readonly Mutant[] = [
   {
     name: 'a restart forgets the undecided records that have their vote',
     file: 'node/drive/judge.ts',
-    from: 'this.#recalled.add(recalled);',
+    from: "await this.#counting.add({ payload, kinds, isOwn, occasion: 'recall' });",
     to: '',
     tests: ['member/windows/restart'],
   },

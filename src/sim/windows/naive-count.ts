@@ -30,9 +30,9 @@ export interface CountedRecord {
   readonly labels: Map<string, { readonly order: number; readonly reject: boolean }>;
 }
 
-/** Proposals with the same name are one record. A record without a key is told from an equal one by its salt. */
-export function nameOfRecord(record: JsonRecord, salt: Uint8Array): string {
-  return `${record.key === undefined ? toHex(salt) : ''}${recordText(record)}`;
+/** Proposals with the same name are one record. A record without a key is told from an equal one by its salt and its expiry. */
+export function nameOfRecord(record: JsonRecord, salt: Uint8Array, expiryMs: number): string {
+  return `${record.key === undefined ? `${toHex(salt)} ${expiryMs}` : ''}${recordText(record)}`;
 }
 
 export class NaiveCount {
@@ -45,7 +45,8 @@ export class NaiveCount {
     for (const decision of decisions) {
       const record = decision.record();
       if (record === undefined) continue;
-      const name = nameOfRecord(record, saltIn(decision.proposal()!.proposal));
+      const { proposal } = decision.proposal()!;
+      const name = nameOfRecord(record, saltIn(proposal), proposal.expiryMs);
       const first = { record, decidedMs: decision.entry.timeMs, proposer: decision.proposer, labels: new Map() };
       if (!this.records.has(name)) this.records.set(name, first);
       byId.set(toHex(decision.decided.id), this.records.get(name)!);

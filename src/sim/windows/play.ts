@@ -137,7 +137,7 @@ export class WindowPlay {
     const { world, callers } = this.#parts;
     const salt = card.key === undefined ? keptSalt : this.#salt();
     const options = { salt, expiryMs: callers.nextExpiryMs(), reconsider: true, timeout: 0 };
-    this.#rules.sent.set(nameOfRecord(card, salt), card);
+    this.#rules.sent.set(nameOfRecord(card, salt, options.expiryMs), card);
     void this.#call(world.streams.callers.pick(this.#members), ({ records }) => records.propose(card, options));
   }
 
@@ -155,7 +155,8 @@ export class WindowPlay {
       if (judged.length === 0) continue;
       const labels = Array.from({ length: 1 + random.below(5) }, () => {
         const decision = random.pick(judged);
-        const name = nameOfRecord(decision.record()!, saltIn(decision.proposal()!.proposal));
+        const { proposal } = decision.proposal()!;
+        const name = nameOfRecord(decision.record()!, saltIn(proposal), proposal.expiryMs);
         confirmed.delete(name);
         return { name, which: toHex(decision.decided.id), reject: random.chance(0.6) };
       }).filter(({ name }, i, all) => all.findIndex((other) => other.name === name) === i);

@@ -1,0 +1,68 @@
+/**
+ * Tells the records that must wait for their place in the agreed order. A **limit** is a window that a rule reads, and that counts the
+ * records of all members.
+ *
+ * Validators see simultaneous records in different orders. If each rejected only the one that it saw last, all could get a quorum. So only a
+ * record that is alone in the groups of its limits is judged at once. Any other waits until its block is committed, and does not count until
+ * then. At each commit, its records enter the flight in their order, and those that have waited get their values.
+ *
+ * Take the last two approved records of a group. One honest validator has approved both. If the one that it judged second had waited, it
+ * counted the other one and all earlier ones. If it was alone, the other one had been counted already, and so had all earlier ones.
+ *
+ * Two shortcuts are unsafe. One author's records are company too, because several members can carry the same ids in different orders. A group
+ * that is far from its limit must wait too, because an unseen large record can be ordered before the small ones.
+ */
+import type { Occasion } from '../../node/drive/counting-queue.ts';
+import type { Rulebook } from '../../records/rules/rulebook.ts';
+import type { Counter } from '../../records/windows/counter.ts';
+import type { Window } from '../../records/windows/window-set.ts';
+import type { InFlight } from './in-flight.ts';
+import { END } from './in-flight-groups.ts';
+
+export class Crowds {
+  readonly #counter: Counter;
+  readonly #inFlight: InFlight;
+  readonly #limits = new WeakMap<Rulebook, readonly number[]>();
+
+  constructor(counter: Counter, inFlight: InFlight) {
+    this.#counter = counter;
+    this.#inFlight = inFlight;
+  }
+
+  /** The places of the series that are limits by these rules. */
+  limitsIn(rulebook: Rulebook): readonly number[] {
+    const known = this.#limits.get(rulebook);
+    if (known !== undefined) return known;
+    const { set, places, series } = this.#counter;
+    const isRead = readBy(rulebook, set.kind);
+    const read = new Set(set.windows.flatMap((window, i) => (isRead(window) ? places[i]!.series : [])));
+    const limits = [...read].filter((place) => this.#counter.takes(place, false) && series[place]!.only !== 'rejected');
+    this.#limits.set(rulebook, limits);
+    return limits;
+  }
+
+  /** Notes the standing of a record that the windows have just seen. Returns true if it must wait. `wasKnown`: it was in flight before. */
+  settle(id: Uint8Array, wasKnown: boolean, occasion: Occasion, limits: readonly number[]): boolean {
+    const inFlight = this.#inFlight;
+    const { standings } = inFlight;
+    const slot = inFlight.withId(id);
+    // Another id stands for the record, or no window counts it.
+    if (slot === END) return wasKnown && occasion === 'early';
+    const isAlone = !wasKnown && inFlight.groups.isOldest(slot, limits);
+    if (occasion === 'hold' && !wasKnown) standings[slot] = isAlone ? 'held alone' : 'held';
+    if (occasion === 'commit') standings[slot] = 'settled';
+    if (occasion !== 'early') return false;
+    if (isAlone || standings[slot] === 'held alone') standings[slot] = 'settled';
+    if (standings[slot] === 'settled') return false;
+    // Until its commit, it must not count for records that may be ordered before it.
+    if (!wasKnown) inFlight.delete(slot);
+    return true;
+  }
+}
+
+/** Tells whether a rule reads a window, also through a computed field. */
+export function readBy(rulebook: Rulebook, kind: string): (window: Window) => boolean {
+  const rules = rulebook.rules.filter((rule) => rule.kind === kind);
+  const paths = new Set(rules.flatMap((rule) => rulebook.fieldsOf(rule).map(({ path }) => path)));
+  return ({ name }) => paths.has(name);
+}
