@@ -18,6 +18,7 @@ import { HISTORY_MUTANTS } from './mutants/history.ts';
 import { JUDGEMENT_MUTANTS } from './mutants/judgement.ts';
 import { LAW_MUTANTS } from './mutants/laws.ts';
 import { LEARNING_MUTANTS } from './mutants/learning.ts';
+import { LIMIT_MUTANTS } from './mutants/limits.ts';
 import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
 import { RECORD_MUTANTS } from './mutants/records.ts';
 import { REVIEW_MUTANTS } from './mutants/reviews.ts';
@@ -47,6 +48,7 @@ const MUTANTS = [
   ...REVIEW_MUTANTS,
   ...LAW_MUTANTS,
   ...WINDOW_MUTANTS,
+  ...LIMIT_MUTANTS,
 ];
 
 export interface Mutant extends Breakage {

@@ -4,6 +4,7 @@ import type { HistoryOptions } from '../node/history/history.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 import type { DamageSettings } from './damage.ts';
 import type { Move } from './liars/moves.ts';
+import type { History } from './limits/history.ts';
 import type { Stage } from './stage.ts';
 
 /** A range that values are drawn from. */
@@ -63,6 +64,8 @@ export interface Settings {
   readonly forests?: ForestScene;
   /** Clocks go wrong, while validators keep windows, reasons and a case. */
   readonly clocks?: ClockScene;
+  /** Cards pay against a limit, which real agents keep. */
+  readonly limits?: History;
   /** Payments and records are decided by pooled score. */
   readonly pooled: boolean;
   /** Number of Byzantine validators, which act together. They are the last ones of the committee, and have at most f of the stake. */

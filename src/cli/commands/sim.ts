@@ -26,6 +26,7 @@ interface SimCommandOptions {
   readonly first?: boolean;
   readonly trace?: boolean;
   readonly harm?: boolean;
+  readonly shrink?: boolean;
   readonly json?: JsonOption;
 }
 
@@ -46,6 +47,7 @@ export function addSimCommand(program: Command): void {
     .option('--first', 'stop at the first violation')
     .option('--trace', 'print what happens in a single run')
     .option('--harm', 'run each scenario that has liars once more without them, and compare')
+    .option('--shrink', 'name the few steps that a violation in the scenario limits needs')
     .option(...JSON_OPTION)
     .action(withExitCode(runSim));
 }
@@ -107,7 +109,7 @@ function list({ json }: SimCommandOptions): ExitCode {
 }
 
 /** The runs in order. Throws `USAGE_SCENARIO`. */
-function tasksOf({ seed, seeds, scenario, validators, harm }: SimCommandOptions): SimTask[] {
+function tasksOf({ seed, seeds, scenario, validators, harm, shrink }: SimCommandOptions): SimTask[] {
   const names = Object.keys(SCENARIOS);
   if (scenario !== undefined && scenario !== ALL && !names.includes(scenario)) {
     throw new UsageError('USAGE_SCENARIO', `No scenario is called '${scenario}': choose one of ${names.join(', ')}.`);
@@ -121,7 +123,13 @@ function tasksOf({ seed, seeds, scenario, validators, harm }: SimCommandOptions)
         : [scenario ?? (names[each % names.length] as string)];
     for (const name of chosen) {
       const size = validators === undefined ? {} : { validators };
-      tasks.push({ scenario: name, seed: each, ...size, ...(harm === true ? { harm } : {}) });
+      tasks.push({
+        scenario: name,
+        seed: each,
+        ...size,
+        ...(harm === true ? { harm } : {}),
+        ...(shrink && { shrink }),
+      });
     }
   }
   return tasks;

@@ -7,6 +7,7 @@ import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import type { NodeParts } from '../../member/host.ts';
 import { SMALL_LEAP_MS } from '../../node/time/time-watch.ts';
 import { parseWindowSet } from '../../records/windows/window-set.ts';
+import { NO_MODEL_COPIES } from '../edges/models.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { ClockScene } from '../settings.ts';
 import type { SimValidator } from '../validator.ts';
@@ -176,23 +177,14 @@ export class ClockPlay {
   }
 }
 
-/** A real agent gives the reasons. It has no model, so there are no copies to keep. */
+/** A real agent gives the reasons. */
 function partsOf({ disk }: SimValidator): Partial<NodeParts> {
   const agent = new Agent();
   agent.addModule('good', { verdict: 'approve', weight: 1 }, ['card', PAYMENT_DATA]);
   agent.addModule('unsure', { verdict: 'abstain', weight: 1 }, ['loan']);
-  const nothing = async (): Promise<undefined> => undefined;
-  const models = {
-    keep: nothing,
-    keepPlugin: nothing,
-    open: nothing,
-    renew: nothing,
-    close: nothing,
-    hasTooManyOpen: false,
-  };
   return {
     agent,
-    policies: { agent, disk: disk.policies, models },
+    policies: { agent, disk: disk.policies, models: NO_MODEL_COPIES },
     review: { loan: { withinMs: SPAN_MS, limit: 100 } },
   };
 }

@@ -21,7 +21,10 @@ export function listedBy({ finder }: NodeService, query: DecisionQuery): FinalOu
 }
 
 /** The part of an answer that all validators share. In the `lost` commits, validators differ in which votes have details. */
-function commonPartOf({ client: _, ...outcome }: FinalOutcome, lost: readonly WantedHistory[]): object {
+function commonPartOf(
+  { client: _, plain: __, plainKey: ___, ...outcome }: FinalOutcome,
+  lost: readonly WantedHistory[],
+): object {
   if (!lost.some(({ first, last }) => first <= outcome.commit && outcome.commit <= last)) return outcome;
   // Under pooled score, the entry itself has the confidence of each vote.
   const votes = outcome.votes?.map(({ model: _, confidence, ...vote }) =>
@@ -32,7 +35,7 @@ function commonPartOf({ client: _, ...outcome }: FinalOutcome, lost: readonly Wa
 
 /**
  * Checks the archives when the network is quiet. None may want anything. Each must have every decision that it keeps once, in order, and
- * prove the first and the last one. All must give the same answers, except for the names of their clients.
+ * prove the first and the last one. All must give the same answers, except for the names of their clients and their plain records.
  */
 export function checkArchives(invariants: Invariants, validators: readonly SimValidator[], settings: Settings): void {
   const answers = new Map<string, string>();

@@ -1,0 +1,96 @@
+/** The real agents, rules, windows and masks by which simulated members keep a limit. */
+import { Agent } from '../../agent/agent.ts';
+import { PAYMENT_DATA } from '../../app/payments-format.ts';
+import type { JsonRecord } from '../../app/record-format.ts';
+import { Mask } from '../../records/mask.ts';
+import { maskedSchemaOf } from '../../records/masked-schema.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import type { Rulebook } from '../../records/rules/rulebook.ts';
+import { type Schemas, schemaOf } from '../../records/schema.ts';
+import { parseWindowSet, type WindowSet } from '../../records/windows/window-set.ts';
+import { openRules } from '../../validator/policy/rules.ts';
+import type { Life } from '../life.ts';
+import type { Stage } from '../stage.ts';
+import { START_MS } from '../world.ts';
+import { type History, LIMIT, type Payment } from './history.ts';
+
+/** The virtual time of an opinion, and a budget that no real machine uses up. Milliseconds. */
+const JUDGING_MS = 1;
+const ENDLESS_MS = 3_600_000;
+
+export interface LimitPolicy {
+  readonly rulebook: Rulebook;
+  readonly windows: readonly WindowSet[];
+  readonly schemas: Schemas;
+}
+
+/** A member's files. Each variant states the same limit: 1 under another name, and 2 beside a further window. */
+export interface PolicyFiles {
+  readonly variant: number;
+  readonly blocked: readonly number[];
+}
+
+export const kindOf = ({ has }: History): string => (has.masks ? 'masked.card' : 'card');
+export const cardName = (card: number): string => `C${card}`;
+
+export function recordOf(history: History, { n, card, amount, atMs, needsPerson, key }: Payment): JsonRecord {
+  const time = new Date(START_MS + atMs).toISOString();
+  const data = { n, card: cardName(card), amount, manual: needsPerson ? 1 : 0, time };
+  return { kind: kindOf(history), ...(key !== 'none' && { key: `P${n}` }), data };
+}
+
+export async function schemasOf(history: History, member: number): Promise<Schemas> {
+  if (!history.has.masks) return new Map();
+  const [kind, number, text] = [kindOf(history), { type: 'number' }, { type: 'string' }];
+  const properties = { n: number, amount: number, manual: number, time: text, card: text };
+  const declared = Object.keys(properties);
+  const fields = { open: declared.slice(0, -1), shared: ['card'], exact: ['card'], key: 'shared' as const };
+  const mask = new Mask(kind, fields, Buffer.alloc(32, member), Buffer.alloc(32, 255), declared);
+  return new Map([[kind, await maskedSchemaOf(await schemaOf({ type: 'object', properties }), mask)]]);
+}
+
+/** Without `files`, it is the policy of a liar, who approves everything. */
+export async function policyOf(history: History, schemas: Schemas, files?: PolicyFiles): Promise<LimitPolicy> {
+  const { variant = 0, blocked = [] } = files ?? {};
+  const kind = kindOf(history);
+  const group = { by: 'card', over: `${history.overMs / 1000}s` };
+  const spent = variant === 1 ? 'spent_again' : 'spent';
+  const all = {
+    [spent]: { ...group, value: 'sum(amount)', only: 'approved' },
+    frauds: { ...group, value: 'reported' },
+    ...(variant === 2 && { tries: { ...group, value: 'count' } }),
+  };
+  const windows = [parseWindowSet({ kind, time: 'time', late: '2min', windows: all })];
+  const stopping = [`${spent} + amount > ${LIMIT}`, 'frauds > 0', 'card in blocked'];
+  const honest = [
+    ...stopping.map((when) => ({ when, verdict: history.verdict })),
+    { when: 'manual == 1', verdict: 'review' as const },
+  ];
+  const rules = { [kind]: [...(files ? honest : []), { otherwise: 'approve' as const }] };
+  const lists = { blocked: { entries: [999, ...blocked].map(cardName), holds: 'ids', match: 'exact' } } as const;
+  const { rulebook } = await openRules({ rules, lists }, {}, windows, schemas);
+  return { rulebook, windows, schemas };
+}
+
+/** It answers after a fixed virtual time, so a busy machine cannot change a run. */
+export class LimitAgent extends Agent {
+  readonly #stage: Stage;
+  readonly #life: Life;
+
+  constructor(stage: Stage, life: Life, { rulebook, windows, schemas }: LimitPolicy) {
+    super();
+    this.#stage = stage;
+    this.#life = life;
+    this.addModule('others', { verdict: 'approve', weight: 1 }, [PAYMENT_DATA, 'protocol/upgrade']);
+    this.useSchemas(schemas);
+    this.setWindows(windows);
+    this.useRules(rulebook);
+  }
+
+  override async opine(items: readonly ProposalData[], limitMs?: number, owner?: number): ReturnType<Agent['opine']> {
+    const opining = this.#stage.holdTimeFor(super.opine(items, limitMs, owner, ENDLESS_MS));
+    await new Promise<void>((done) => this.#stage.at(this.#stage.elapsedMs + JUDGING_MS, () => this.#life.do(done)));
+    const opinion = await opining;
+    return opinion && { ...opinion, workMs: 0 };
+  }
+}
