@@ -47,8 +47,8 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'law 4: a check can be outvoted',
     file: 'agent/check.ts',
-    from: "? 'veto' : 'reject'",
-    to: "? 'veto' : 'approve'",
+    from: "isRejected ? 'reject'",
+    to: "isRejected ? 'approve'",
     tests: ['laws/parts'],
   },
   {

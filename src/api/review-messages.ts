@@ -2,11 +2,21 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import type { ReviewCase } from '../client/review.ts';
-import { type Case_FindingSchema, Case_Source, type CaseSchema, Review_Answer } from './gen/pq/v1/pq_pb.ts';
+import {
+  Case_Cause_Type,
+  type Case_FindingSchema,
+  Case_Source,
+  type CaseSchema,
+  Review_Answer,
+} from './gen/pq/v1/pq_pb.ts';
 import { proposalOf } from './messages.ts';
 
-export function caseMessageOf({ finding, findings = [], ...outcome }: ReviewCase): MessageInitShape<typeof CaseSchema> {
+export function caseMessageOf(shown: ReviewCase): MessageInitShape<typeof CaseSchema> {
+  const { finding, findings = [], causes = [], sender = '', needsSender = false, ...outcome } = shown;
   return {
+    sender,
+    needsSender,
+    causes: causes.map((cause) => ({ ...cause, type: Case_Cause_Type[cause.type] })),
     proposal: proposalOf(outcome),
     ...(finding && { finding: findingOf(finding) }),
     findings: findings.map((each) => findingOf({ ...each, source: 'PERSON' })),

@@ -43,9 +43,31 @@ export interface RulingEvidence {
 /** `VOTE`: the first vote, or a veto of this member that `note` names. `MODEL`: the slow models. `VETO` and `DEADLINE` make every finding a rejection, as `OVERFLOW` does at a node of release 0.1.0-c. */
 export type FindingSource = 'VOTE' | 'MODEL' | 'PERSON' | 'VETO' | 'DEADLINE' | 'OVERFLOW';
 
+/** One reason why a case waits at this member. */
+export interface CaseCause {
+  /**
+   * `VETO`: nobody here can approve it. `REJECTION` and `REVIEW`: a rule or check rejects it, or asks for a person. `FAILURE`: a part could
+   * not judge it. `MODELS`: the models did not approve. `MEMBERS`: only other members have doubts.
+   */
+  readonly type: 'VETO' | 'REJECTION' | 'REVIEW' | 'FAILURE' | 'MODELS' | 'MEMBERS';
+  /** A sentence for people. */
+  readonly text: string;
+  /** The rule or check that rejects, or asks for a person. */
+  readonly name?: string;
+  /** Present if it is new since the vote. An approval must then name this id in `overrule`. */
+  readonly newId?: string;
+  /** True if it is known only from the vote. */
+  readonly isPast?: boolean;
+}
+
 /** A case at one node: the outcome of the undecided record, with its votes and its content. */
 export interface ReviewCase extends Outcome {
   readonly review: Review;
+  /** While the case is open: why it waits, the gravest cause first. */
+  readonly causes?: readonly CaseCause[];
+  /** While the case is open: the member that proposed the record, and whether `YES` needs its approval. */
+  readonly sender?: string;
+  readonly needsSender?: boolean;
   /** This node's finding while the case is open. */
   readonly finding?: Omit<GivenFinding, 'case'> & { readonly source: FindingSource };
   /** The findings that people have given on this record at this member, the oldest first. They stay after the case has ended. */
@@ -68,6 +90,8 @@ export interface GivenFinding {
 export interface AnswerReviewOptions {
   /** The person's reason, in at most 1000 bytes. Only this member keeps it. */
   readonly note?: string | undefined;
+  /** The `newId` of each cause that the person has read, and approves against. */
+  readonly overrule?: readonly string[] | undefined;
 }
 
 /** Options of {@link Reviewing.listReviews}. */
@@ -99,6 +123,6 @@ export interface Reviewing {
   listReviews(options?: ListReviewsOptions): Promise<ReviewPage>;
   /** The case of a record with its proofs, also after its end. Throws `PROPOSAL_ID`, `REVIEW_UNKNOWN`. */
   getReview(id: string): Promise<ReviewCase>;
-  /** Gives a person's finding in place of any earlier one, and keeps it as a label. Throws `REVIEW_ANSWER`, `REVIEW_NOTE` and `REVIEW_ENDED` too. */
+  /** Gives a person's finding in place of any earlier one, and keeps it as a label. Throws `REVIEW_ANSWER`, `REVIEW_NOTE`, `REVIEW_OBJECTION` and `REVIEW_ENDED` too. */
   answerReview(id: string, answer: ReviewAnswer, options?: AnswerReviewOptions): Promise<ReviewCase>;
 }

@@ -96,7 +96,7 @@ export function createFeatures(core: FeatureHost): Features {
     isPending: (id) => core.isPending(id),
     windowMs: () => core.consensus.committee.parameters.openMs,
   });
-  const reviews = createReviews(core, { owners, policies, screening, asJudged, isWithheld });
+  const reviews = createReviews(core, { owners, policies, screening, windows, asJudged, isWithheld });
   const voter = createReviewVoter(core, reviews, publisher);
   const shared = { owners, policies, windows, learning, forests, reviews, asJudged, isWithheld, masks, screening };
   return {

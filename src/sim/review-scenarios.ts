@@ -46,6 +46,16 @@ export const REVIEW_SCENARIOS: Readonly<Record<string, Scenario>> = {
       };
     },
   },
+  'reviews-lists': {
+    about:
+      'as reviews, while lists change and checks fail; people overrule some objections, and an approval may need its sender',
+    settings: (random) => ({
+      ...reviewing(random, { records: 8, withinMs: 13_000, isScreened: true, needsSender: random.chance(0.5) }),
+      hostileMs: 11_000,
+      pooled: false,
+      faults: { ...CALM.faults, restarts: 1, partitions: 1, lastMs: [100, 900] },
+    }),
+  },
   'reviews-full': {
     about: "a lying member fills its share of the queue of reviews, and then copies the others' records",
     settings: (random) => reviewing(random, { liar: 'fills', limit: 8 }),

@@ -104,6 +104,9 @@ export interface ReviewSettings {
   readonly records: number;
   readonly withinMs: number;
   readonly limit: number;
+  /** Members have lists and checks, which change and fail. */
+  readonly isScreened?: boolean;
+  readonly needsSender?: boolean;
   /** The last member lies in reviews and to the follower. `fills`: it also fills its share of the queue. */
   readonly liar: 'none' | 'votes' | 'fills';
   /** A member gets the keys of the last process. */

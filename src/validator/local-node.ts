@@ -204,8 +204,8 @@ export class LocalNode implements OwnNode {
     return this.#service.reviews.show(id, true);
   }
 
-  answerReview(id: string, answer: ReviewAnswer, { note }: AnswerReviewOptions = {}): Promise<ReviewCase> {
-    return this.#service.reviews.answer(id, answer, '', note);
+  answerReview(id: string, answer: ReviewAnswer, options: AnswerReviewOptions = {}): Promise<ReviewCase> {
+    return this.#service.reviews.answer(id, answer, '', options);
   }
 
   syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {

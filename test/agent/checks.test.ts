@@ -22,6 +22,8 @@ test.for([
   ['Too large.', 'reject'],
   ['', 'reject'],
   ['true', 'reject'],
+  [{ review: 'Resembles X.' }, 'abstain'],
+  [{ review: true }, 'failed'],
   [1, 'failed'],
   [undefined, 'failed'],
   [null, 'failed'],
@@ -42,6 +44,16 @@ test('a check that passes approves nothing, and the start warns if nothing else 
   expect(await verdictOf(agent)).toBe('abstain');
   expect(ruleWarnings(agent.policy)).toEqual([expect.stringContaining('approves records of kind order')]);
   expect(ruleWarnings({ ...agent.policy, models: [{ kind: 'order' }] })).toEqual([]);
+});
+
+test('a check that asks for a person yields to every rejection of a check or rule', async () => {
+  const agent = newAgent();
+  agent.addCheck('names', () => ({ review: 'Resembles X.' }), ['order', 'loan']);
+  agent.addCheck('limit', () => false, ['loan']);
+  expect(await verdictOf(agent, { kind: 'loan', data: {} })).toBe('reject');
+  expect(await agent.explain(ORDER)).toMatchObject({ modules: [{ name: 'names', reason: 'Resembles X.' }] });
+  agent.useRules((await openRules({ rules: { order: [{ when: 'amount > 1', verdict: 'reject' }] } })).rulebook);
+  expect(await verdictOf(agent)).toBe('reject');
 });
 
 test('a check that never answers keeps its record from approval', async () => {

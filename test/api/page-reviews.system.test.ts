@@ -5,6 +5,7 @@ import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { addClient } from '../../src/node/access/clients-file.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
+import { LARGE, listing, screenedNetwork } from '../member/review/screened-network.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { findChromium } from '../verify/chromium.ts';
 
@@ -207,4 +208,45 @@ test('the reasons begin with the check that has rejected a record, and name the 
   await show(11);
   await reads(page, '[data-section="reasons"] p:first-of-type', 'The check "limit" objects');
   await fits(page, 'check-reasons');
+});
+
+test('a failed check, a new objection and a new veto stand above the buttons, and a person overrules on purpose', async ({
+  skip,
+}) => {
+  const page = await browse(skip);
+  await page.setViewportSize({ width: 1280, height: 720 });
+  const net = await screenedNetwork({ terms: { sender: true } });
+  const vetoed = await net.open('Alder', 9000);
+  net.check = ({ payee }) => payee !== 'Cedar' || Promise.reject(new Error('<b>index is rebuilding'));
+  const failed = await net.open('Cedar');
+  await net.useRules([0], [LARGE, { ...listing('Alder', 'veto'), reason: 'The payee is frozen.' }]);
+  const shot = (name) => SHOTS && page.screenshot({ path: join(SHOTS, `${name}.png`) });
+  const showsFirst = async (text, name) => {
+    await reads(page, '.causes li:first-child', text);
+    const cause = await page.locator('.causes').boundingBox();
+    const button = await page.locator('button[value="APPROVE"]').boundingBox();
+    expect(cause.y + cause.height).toBeLessThan(Math.min(720, button.y));
+    await shot(name);
+  };
+  await page.goto(`${net.network.urls[0]}/#/reviews`);
+  await reads(page, '.rows tbody tr', 'forbids the record');
+  await reads(page, '.rows tbody tr', 'payment from node-1');
+  await shot('causes-queue');
+  await page.goto(`${net.network.urls[0]}/#/decisions/${vetoed}`);
+  await showsFirst("Veto: This member's rule listed forbids the record. The payee is frozen.", 'causes-veto');
+  expect(await page.isDisabled('button[value="APPROVE"]')).toBe(true);
+  await page.goto(`${net.network.urls[0]}/#/decisions/${failed}`);
+  await showsFirst('<b>index is rebuilding', 'causes-failed');
+
+  net.check = () => 'Listed.';
+  expect(await page.isVisible('button[value="OVERRULE"]')).toBe(false);
+  await page.dblclick('button[value="APPROVE"]');
+  await reads(page, '#route [role="alert"]', 'new since the vote. The check "names" rejects it: Listed.');
+  await showsFirst('New since the vote', 'causes-objection');
+  expect((await net.shown(0, failed)).finding).toBeUndefined();
+  await page.click('button[value="OVERRULE"]');
+  await reads(page, '.finding', 'Approve by a person');
+  await page.goto(`${net.network.urls[0]}/#/reviews?all`);
+  await reads(page, '.rows tbody tr', 'Listed.');
+  await fits(page, 'causes');
 });

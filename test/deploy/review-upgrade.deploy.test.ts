@@ -108,3 +108,57 @@ test('validators of release 0.1.0-c are upgraded one by one, rule on cases toget
   expect(await Promise.all(runs.map((run) => run.code()))).toEqual(runs.map(() => 0));
   expect(runs.map(({ output }) => output).join()).not.toMatch(/signed two blocks|EQUIVOCATION/);
 }, 600_000);
+
+test('cases that are open during the upgrade from 0.8.0 end by the present lists, and both releases agree on the rulings', async ({
+  skip,
+}) => {
+  const old = releasedProgram('82788192', skip);
+  const folder = temporaryDirectory();
+  const write = (name, text) => writeFileSync(join(folder, name), text);
+  const rules = (listed) => [
+    { when: 'amount > 100', verdict: 'review' },
+    { when: `payee == "${listed}"`, verdict: 'reject' },
+  ];
+  write('loan.json', JSON.stringify(MODEL));
+  write('before.json', JSON.stringify({ rules: { loan: rules('Nobody') } }));
+  write('after.json', JSON.stringify({ rules: { loan: rules('Birch') } }));
+  write('check.mjs', "export default ({ agent }) => agent.addCheck('names', async () => true, ['loan']);");
+  const ports = await freePorts(2 * NODES.length);
+  const urlOf = (i) => `http://127.0.0.1:${ports[NODES.length + i]}`;
+  const nodes = [];
+  const start = async (i, program?) => {
+    await nodes[i]?.stop();
+    const peers = NODES.filter((other) => other !== i).flatMap((other) => ['--peer', `127.0.0.1:${ports[other]}`]);
+    const place = ['--validators', '4', '--node', `${i + 1}`, '--home', `home-${i}`, '--port', `${ports[i]}`, ...peers];
+    const policy = ['--model', 'loan.json', '--plugin', 'check.mjs', '--rules', program ? 'before.json' : 'after.json'];
+    const work = ['--api', new URL(urlOf(i)).port, '--review', '{loan: {}}', '--open-ms', '8000', '--quiet'];
+    const run = new Running(['node', ...place, ...policy, ...work], folder, program);
+    onTestFinished(() => run.stop('SIGKILL'));
+    nodes[i] = run;
+    await expect.poll(async () => (await fetch(`${urlOf(i)}/readyz`)).status, POLL).toBe(200);
+  };
+  await Promise.all(NODES.map((i) => start(i, old)));
+  const genesis = JSON.parse(readFileSync(join(folder, 'home-0/genesis.json'), 'utf8'));
+  const clients = await Promise.all(NODES.map((i) => connect(urlOf(i), { genesis })));
+  for (const client of clients) await expect.poll(() => client.listReviews(), POLL).toMatchObject({ kinds: ['loan'] });
+  const open = async (payee) => (await clients[0].propose({ kind: 'loan', data: { risk: -1, amount: 500, payee } })).id;
+  const [clean, byOld, listed] = [await open('Gum'), await open('Elm'), await open('Birch')];
+  for (const client of clients) await expect.poll(() => client.listReviews(), POLL).toMatchObject({ open: 3 });
+  const everywhere = (id, expected) =>
+    Promise.all(clients.map((client) => expect.poll(() => client.get(id), POLL).toMatchObject(expected)));
+  for (const id of [clean, byOld, listed]) for (const i of [0, 1]) await clients[i].answerReview(id, 'APPROVE');
+
+  await start(0);
+  await start(1);
+  await expect.poll(() => clients[0].listReviews(), POLL).toMatchObject({ open: 3, unanswered: 1 });
+  await clients[2].answerReview(listed, 'APPROVE');
+  await clients[2].answerReview(byOld, 'APPROVE');
+  await everywhere(byOld, { act: 'YES', verified: true });
+  await start(2);
+  await expect.poll(() => clients[2].answerReview(clean, 'APPROVE'), POLL).toBeDefined();
+  await everywhere(clean, { act: 'YES', verified: true });
+  await everywhere(listed, { act: 'NOT_YET' });
+  await expect(clients[0].answerReview(listed, 'APPROVE')).rejects.toMatchObject({ code: 'REVIEW_OBJECTION' });
+  for (const i of [0, 1, 3]) await clients[i].answerReview(listed, 'REJECT');
+  await everywhere(listed, { act: 'NO', verified: true });
+}, 600_000);

@@ -3,8 +3,8 @@
 import { ask } from '../api.js';
 import { html, put } from '../markup.js';
 import { recordLink } from './names.js';
-import { timeText } from './parts.js';
-import { findingText } from './review.js';
+import { timeText, visible } from './parts.js';
+import { causeList, findingText } from './review.js';
 
 /**
  * `ListReviewsResponse` of the API's schema as JSON.
@@ -37,12 +37,13 @@ function queueOf({ cases = [], next, open = 0, unanswered = 0, kinds = [], waiti
     return html`<header class="head"><h1>Reviews</h1>
       <p>This validator reviews nothing. Give it the setting <code>review</code>, or run <code>pq testnet start --review</code>.</p></header>`;
   }
-  const rows = cases.map(
-    ({ proposal, finding }) => html`<tr><td>due ${timeText(proposal.review?.deadline)}</td>
-      <td>${recordLink(proposal)}${proposal.review?.earlier && ' (reconsidered)'}</td>
-      <td>${proposal.kind}</td><td>${findingText(finding, false)}</td></tr>`,
-  );
-  const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Record</th><th>Kind</th><th>This validator says</th></tr></thead>
+  const rows = cases.map((open) => {
+    const { proposal, finding, sender = '' } = open;
+    return html`<tr><td>due ${timeText(proposal.review?.deadline)}</td>
+      <td>${recordLink(proposal)}${proposal.review?.earlier && ' (reconsidered)'}${causeList(open)}</td>
+      <td>${proposal.kind} from <bdi>${visible(sender)}</bdi></td><td>${findingText(finding, false)}</td></tr>`;
+  });
+  const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Record, and why it waits</th><th>Kind and sender</th><th>This validator says</th></tr></thead>
     <tbody>${rows}</tbody></table>`;
   const all = isUnanswered ? '' : 'all&';
   return html`<header class="head"><h1>Reviews</h1>

@@ -28,7 +28,10 @@ export function ruleFigures({ kind: judgedKind, lines, hasLabels, isBad, answers
     .map(({ name }) => ({ name, when: '', verdict: 'reject', isCheck: true }) as const);
   return [...rules, ...checks].map((rule) => {
     const isCheck = 'isCheck' in rule;
-    const labels = isBad.filter((_, i) => own[i]!.sum.rules?.[isCheck ? 'checks' : 'fired']?.includes(rule.name));
+    const isIn = (list: 'checks' | 'asking' | 'fired', i: number): boolean =>
+      own[i]!.sum.rules?.[list]?.includes(rule.name) === true;
+    const labels = isBad.filter((_, i) => (isCheck ? isIn('checks', i) || isIn('asking', i) : isIn('fired', i)));
+    const onlyAsks = isCheck && labels.length > 0 && !lines.some((_, i) => isIn('checks', i));
     const failures = lines.flatMap((line, i) => {
       const failure = (isCheck ? own[i]!.sum : own[i]!.sum.rules)?.failed?.find(({ name }) => name === rule.name);
       return failure === undefined ? [] : { line, problem: failure.problem };
@@ -36,6 +39,7 @@ export function ruleFigures({ kind: judgedKind, lines, hasLabels, isBad, answers
     const rightly = labels.filter((bad) => bad !== (rule.verdict === 'approve')).length;
     return {
       ...rule,
+      ...(onlyAsks && { verdict: 'review' as const }),
       fired: labels.length,
       ...(hasLabels && { rightly }),
       failed: failures.length,

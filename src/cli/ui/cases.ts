@@ -1,6 +1,6 @@
 /** The cases of undecided records, for people. */
 import { isMaskedKind, needsMask, withoutBox } from '../../app/masked-format.ts';
-import type { FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../client/review.ts';
+import type { CaseCause, FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../client/review.ts';
 import { answerLines, timeOf } from './answer.ts';
 import { recordLine } from './record.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
@@ -29,7 +29,10 @@ export function showQueue(
   for (const each of cases) {
     say(each.id);
     say(`  ${nameOf(each)}  ${shorten(dataOf(each), MAX_LISTED_LENGTH)}`);
-    say(`  due ${timeOf(each.review.deadlineMs)}, finding: ${findingOf(each)}`);
+    for (const cause of each.causes ?? []) say(`  ${causeText(cause)}`);
+    say(
+      `  due ${timeOf(each.review.deadlineMs)}, ${each.sender ? `sent by ${each.sender}, ` : ''}finding: ${findingOf(each)}`,
+    );
     if (each.review.earlier !== undefined)
       say(`  reconsidered: the ruling ${each.review.earlier} has rejected it before`);
   }
@@ -44,6 +47,8 @@ export function showCase(terminal: Terminal, shown: ReviewCase): void {
   const say = (name: string, text: string): void => terminal.line(`${name.padEnd(9)} ${harmless(text)}`);
   say('case', `${review.case ?? id}  ${review.state}`);
   if ((review.case ?? id) !== id) say('id', id);
+  for (const cause of shown.causes ?? []) say('cause', causeText(cause));
+  if (shown.sender) say('sender', `${shown.sender}${shown.needsSender ? ', whose approval it needs' : ''}`);
   say('record', `${nameOf(shown)}, ${shown.accepted ? 'approved' : 'left undecided'} at ${timeOf(shown.decidedMs)}`);
   say('data', recordLine(dataOf(shown)));
   const cast = votes.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', ');
@@ -54,6 +59,11 @@ export function showCase(terminal: Terminal, shown: ReviewCase): void {
   }
   for (const given of findings) say('given', givenText(given, review.case));
   for (const [name, text] of answerLines(shown)) if (name !== 'review' || review.retryMs !== undefined) say(name, text);
+}
+
+function causeText({ text, newId, isPast }: CaseCause): string {
+  if (newId !== undefined) return `New objection ${newId}: ${text}`;
+  return isPast ? `At the vote: ${text}` : text;
 }
 
 function givenText({ answer, by, atMs, note, case: on }: GivenFinding, present: string | undefined): string {

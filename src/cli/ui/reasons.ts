@@ -129,8 +129,9 @@ function verdictText({
   rule,
   isCheck,
 }: NonNullable<JsonReasons['modules']>[number]): string {
-  if (rule) return `rule ${name} (${rule}): ${verdict === 'ABSTAIN' ? 'REVIEW' : verdict}`;
-  return isCheck ? `check ${name}: ${verdict}` : `module ${name}: ${verdict} with weight ${weight}`;
+  const said = verdict === 'ABSTAIN' ? 'REVIEW' : verdict;
+  if (rule) return `rule ${name} (${rule}): ${said}`;
+  return isCheck ? `check ${name}: ${said}` : `module ${name}: ${verdict} with weight ${weight}`;
 }
 
 /** A policy covers all kinds, so the text leaves out the models and modules that had no say in this record. */

@@ -2,7 +2,7 @@
 import type { GivenFinding, ReviewCase, ReviewPage } from '../review.ts';
 import { type JsonProposal, outcomeOf } from './json-outcome.ts';
 
-export interface JsonCase {
+export interface JsonCase extends Pick<ReviewCase, 'causes' | 'sender' | 'needsSender'> {
   readonly proposal: JsonProposal;
   readonly finding?: JsonFinding;
   readonly findings?: readonly (JsonFinding & Pick<GivenFinding, 'case'>)[];
@@ -18,9 +18,12 @@ export interface JsonReviewPage extends Partial<Omit<ReviewPage, 'cases'>> {
 }
 
 /** `outcome`: that of the case's proposal, if the caller has checked it. */
-export function caseOf({ proposal, finding, findings }: JsonCase, outcome = outcomeOf(proposal)): ReviewCase {
+export function caseOf(said: JsonCase, outcome = outcomeOf(said.proposal)): ReviewCase {
+  const { finding, findings, causes, sender, needsSender } = said;
   return {
     ...outcome,
+    ...(causes && { causes, sender }),
+    ...(needsSender && { needsSender }),
     ...(finding && { finding: { ...findingOf(finding), source: finding.source } }),
     ...(findings && { findings: findings.map((each) => ({ ...findingOf(each), case: each.case })) }),
   } as ReviewCase;

@@ -66,7 +66,9 @@ export function stopOf(outcome: RuleOutcome | undefined, isOwn: boolean): Stop |
   const verdict = outcome?.verdict;
   if (verdict === undefined || verdict === 'approve') return undefined;
   if (verdict !== 'veto' && !isOwn) return undefined;
-  const { fired, checks } = outcome!;
+  const { fired, checks, asking } = outcome!;
+  if (asking !== undefined && verdict === 'review')
+    return { verdict, cause: `These checks ask for a person: ${asking.join(', ')}.` };
   if (checks === undefined || verdict === 'veto')
     return { verdict, cause: `These rules have fired: ${fired.join(', ')}.` };
   return { verdict, cause: `These checks have rejected it: ${checks.join(', ')}.`, advice: CHECK_ADVICE };

@@ -40,7 +40,8 @@ export class RuleReports {
       for (const name of basis.failedChecksAt(by.place)) failed.set(name, (failed.get(name) ?? 0) + 1);
       const outcome = basis.rulesAt(by.place);
       if (outcome === undefined) continue;
-      for (const name of outcome.fired.concat(outcome.checks ?? [])) fired.set(name, (fired.get(name) ?? 0) + 1);
+      for (const name of outcome.fired.concat(outcome.checks ?? [], outcome.asking ?? []))
+        fired.set(name, (fired.get(name) ?? 0) + 1);
       for (const { name } of outcome.failed ?? []) failed.set(name, (failed.get(name) ?? 0) + 1);
     }
     for (const [name, count] of fired) this.#parts.metrics.count('rules_fired_total', [name], count);

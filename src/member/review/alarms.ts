@@ -1,11 +1,11 @@
-/** Tells the operator of cases that got no review. */
+/** Tells the operator of cases that got no review, or need another one. */
 import type { Clock } from '../../node/clock.ts';
 import { ALARM_EVERY_MS } from './limits.ts';
 
-export type MissedCause = 'deadline' | 'overflow';
+export type AlarmCause = 'deadline' | 'overflow' | 'objection' | 'sender';
 export type Alarm = { readonly code: string; readonly message: string; readonly data: { readonly cases: number } };
 
-const ALARMS: Readonly<Record<MissedCause, { readonly code: string; readonly message: string }>> = {
+const ALARMS: Readonly<Record<AlarmCause, { readonly code: string; readonly message: string }>> = {
   deadline: {
     code: 'REVIEW_OVERDUE',
     message:
@@ -16,30 +16,40 @@ const ALARMS: Readonly<Record<MissedCause, { readonly code: string; readonly mes
     message:
       "A member's share of the queue of reviews is full, so its undecided records get no case until they are sent again. Answer open cases, or raise `limit`.",
   },
+  objection: {
+    code: 'REVIEW_OBJECTED',
+    message:
+      'This member had approved open cases to which its policy now objects. They wait for a person again: see pq review list --unanswered.',
+  },
+  sender: {
+    code: 'REVIEW_SENDER_SKIPPED',
+    message:
+      'A member has proposed to approve the case of another sender, so a record may get YES against its sender. Every member needs `sender: true`.',
+  },
 };
 
 /** Raises the first alarm of a cause at once, and joins later ones. */
 export class ReviewAlarms {
   /** Cases since the start of the node. */
-  readonly missed: Record<MissedCause, number> = { deadline: 0, overflow: 0 };
+  readonly counts: Record<AlarmCause, number> = { deadline: 0, overflow: 0, objection: 0, sender: 0 };
   readonly #clock: Clock;
   readonly #raise: (alarm: Alarm) => void;
   /** The cases that wait for the next alarm, for each cause that has had one lately. */
-  readonly #waiting = new Map<MissedCause, number>();
+  readonly #waiting = new Map<AlarmCause, number>();
 
   constructor(clock: Clock, raise: (alarm: Alarm) => void) {
     this.#clock = clock;
     this.#raise = raise;
   }
 
-  count(cause: MissedCause): void {
-    this.missed[cause] += 1;
+  count(cause: AlarmCause): void {
+    this.counts[cause] += 1;
     const waiting = this.#waiting.get(cause);
     if (waiting === undefined) this.#tell(cause, 1);
     else this.#waiting.set(cause, waiting + 1);
   }
 
-  #tell(cause: MissedCause, cases: number): void {
+  #tell(cause: AlarmCause, cases: number): void {
     this.#waiting.delete(cause);
     if (cases === 0) return;
     this.#waiting.set(cause, 0);

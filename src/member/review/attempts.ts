@@ -12,7 +12,7 @@ import type { NodeTime } from '../../node/time/timekeeper.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import { weightOf } from '../../protocol/record-weight.ts';
 import type { Proposal } from '../../protocol/types.ts';
-import { awaitsRuling, type Case } from './case-book.ts';
+import { awaitsRuling, type Case, senderOf } from './case-book.ts';
 import { AGREED_PAUSES, LOOK_MS, MAX_ATTEMPT, PAUSES, PROPOSALS_PER_LOOK, TURN_MS } from './limits.ts';
 import type { Reviews } from './reviews.ts';
 import type { RulingsParts } from './rulings.ts';
@@ -54,10 +54,10 @@ export class Attempts {
     this.#ofCases.set(open, { number: 0, atMs: this.#parts.clock.now() + delayMs });
   }
 
-  /** Brings the next attempt on a case forward to this node's turn. */
-  hasten(open: Case): void {
+  /** Brings the next attempt on a case forward. Default: to this node's turn. */
+  hasten(open: Case, delayMs = this.#turnMs(open)): void {
     const { number, atMs } = this.#ofCases.get(open)!;
-    this.#ofCases.set(open, { number, atMs: Math.min(atMs, this.#parts.clock.now() + this.#turnMs(open)) });
+    this.#ofCases.set(open, { number, atMs: Math.min(atMs, this.#parts.clock.now() + delayMs) });
   }
 
   /** Makes the attempts that are due. Returns the milliseconds until the next one. */
@@ -68,6 +68,7 @@ export class Attempts {
     const { beginning, book } = reviews;
     const nowMs = this.#parts.clock.now();
     const { canRule } = beginning;
+    const { listeners } = reviews.notices;
     const proposals: Proposal[] = [];
     let extraWeight = 0;
     let waitMs = AGREED_PAUSES.mostMs;
@@ -93,10 +94,11 @@ export class Attempts {
       const answer = leftMs <= 0 || open.unruled !== undefined ? 'reject' : reviews.findingOn(open)?.answer;
       if (!canRule || (answer === undefined && !open.isClaiming)) continue;
       const attempt = this.#ofCases.get(open)!;
+      if (answer === 'approve' && !open.isClaiming && !this.#canApprove(open, attempt, listeners)) continue;
       const next = isDue(attempt, leftMs <= 0 || open.isClaiming || open.isVetoed ? AGREED_PAUSES : PAUSES);
       if (next === undefined) continue;
       this.#ofCases.set(open, next);
-      const made = open.isClaiming ? this.#claimOf(open, time.passedMs()) : this.#rulingsOn(open, answer!, attempt);
+      const made = this.#proposalsOn(open, answer, attempt, time);
       proposals.push(...made);
       extraWeight += made.reduce((sum, { body }) => sum + weightOf(body.length) - 1, 0);
     }
@@ -113,6 +115,24 @@ export class Attempts {
     return (
       LOOK_MS + ((Number.parseInt(id.slice(0, 4), 16) + this.#self) % this.#parts.consensus.committee.size) * TURN_MS
     );
+  }
+
+  /** False while the sender is away, or the checks must be asked first. The attempt then stays due. */
+  #canApprove(open: Case, { atMs }: Attempt, listeners: ReadonlySet<string>): boolean {
+    if (this.#reviews.awaitsSender(open) && !listeners.has(senderOf(open))) return false;
+    return atMs > this.#parts.clock.now() || this.#reviews.objections.refresh(open, 'idle');
+  }
+
+  #proposalsOn(open: Case, answer: Answer | undefined, attempt: Attempt, time: NodeTime): Proposal[] {
+    if (open.isClaiming) return this.#claimOf(open, time.passedMs());
+    if (answer === 'approve' && this.#reviews.awaitsSender(open)) {
+      this.#reviews.notices.tell('ready', open.id);
+      return [];
+    }
+    // The other members could carry this ruling alone, so the sender's own vote would come too late.
+    const isLastWord = answer === 'approve' && this.#reviews.book.termsOf(open.kind)!.needsSender;
+    if (isLastWord && this.#reviews.findingOn(open, true)?.answer !== 'approve') return [];
+    return this.#rulingsOn(open, answer!, attempt);
   }
 
   /** A rejection is proposed for every undecided id of the record at once. */

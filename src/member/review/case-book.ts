@@ -17,6 +17,8 @@ export interface Finding {
   readonly by?: string;
   readonly atMs?: number;
   readonly note?: string;
+  /** The ids of the objections that a person's approval covers. Releases up to 0.8.0 did not note them. */
+  readonly seen?: readonly string[];
 }
 
 /** The case of one record, as it is stored. Ids and hashes are hex. Call {@link CaseBook.save} after a change. */
@@ -33,6 +35,8 @@ export interface Case {
   readonly openedMs: number;
   /** The member in whose share of the queue it is. */
   readonly proposer: string;
+  /** The member that proposed the record, if that is another one. */
+  readonly sender?: string;
   /** The ruling that ended the previous case of the record. */
   readonly earlier?: string | undefined;
   /** The commit time of the record's first undecided proposal, if people may have answered before this case opened. */
@@ -69,6 +73,8 @@ export interface Note {
 export interface Terms {
   readonly withinMs: number;
   readonly limit: number;
+  /** Only the sender of a record proposes its approving ruling. */
+  readonly needsSender?: boolean | undefined;
 }
 
 export interface Head {
@@ -222,6 +228,10 @@ export class CaseBook {
     deleteFrom(this.#byKey, keyHash, each);
     if (this.#byText.get(textHash) === each) this.#byText.delete(textHash);
   }
+}
+
+export function senderOf({ sender, proposer }: Case): string {
+  return sender ?? proposer;
 }
 
 /** True until a ruling has answered a case. */

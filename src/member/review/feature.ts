@@ -1,16 +1,19 @@
 import { fromHex, toHex } from '../../bytes.ts';
 import type { Screening } from '../../node/admission/screening.ts';
+import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { Feature } from '../../node/feature.ts';
 import { REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import { withWindows } from '../../records/windows/window-values.ts';
 import type { FeatureHost } from '../host.ts';
 import type { Owners } from '../owners/owners.ts';
 import type { Stop } from '../policies/outvoted-rules.ts';
 import type { Policies } from '../policies/policies.ts';
 import { isKeptForPerson } from '../policies/vote-reasons.ts';
 import type { IsWithheld } from '../policies/withheld-records.ts';
-import type { AsJudged } from '../windows/windows.ts';
+import type { AsJudged, Windows } from '../windows/windows.ts';
 import type { Case } from './case-book.ts';
 import { CaseVetoes } from './case-vetoes.ts';
+import type { Judged } from './causes.ts';
 import { Reviews } from './reviews.ts';
 import { type ReviewVoter, ReviewVotes } from './votes.ts';
 
@@ -18,13 +21,14 @@ interface OtherFeatures {
   readonly owners: Owners;
   readonly policies: Policies | undefined;
   readonly screening: Screening;
+  readonly windows: Pick<Windows, 'setOf' | 'lackingIn' | 'updated'>;
   readonly asJudged: AsJudged;
   readonly isWithheld: IsWithheld;
 }
 
 export function createReviews(
   core: FeatureHost,
-  { owners, policies, screening, asJudged, isWithheld }: OtherFeatures,
+  { owners, policies, screening, windows, asJudged, isWithheld }: OtherFeatures,
 ): Reviews {
   const { kernels, store, agent, clock, log, handOver, identity, lastSigned, review = {} } = core.parts;
   const { reader: archive, keys } = core.archivist;
@@ -40,6 +44,16 @@ export function createReviews(
     handOver,
     ownKey: lastSigned.read() === null || lastSigned.isLogLost ? undefined : toHex(identity.signing.publicKey),
     asJudged,
+    asToday(decision, item) {
+      const record = agent.readers.one(item);
+      const set = windows.setOf(item.kind);
+      if (set === undefined || decision === undefined) return record;
+      // This lets the windows read the newest decisions.
+      windows.lackingIn(set);
+      return withWindows(record, set, windows.updated(decision, record, policies?.windowsAtVote(decision, set) ?? []));
+    },
+    isWithheld,
+    loggedVote: (decision) => policies && loggedVoteOn(decision, policies),
     time: clock,
     options: review,
     committeeOf: (epoch) => core.committeeOf(epoch),
@@ -65,6 +79,12 @@ export function createReviews(
     onFollowed: (record, by) => owners.pass(record, by),
     onAlarm: (alarm) => core.alarm(alarm),
   });
+}
+
+function loggedVoteOn({ decided, entry }: ArchivedDecision, { votes, periods }: Policies): Judged | undefined {
+  const vote = votes.near(decided.id, entry.commit);
+  const policy = vote && vote.details?.check === undefined && periods.find(vote.policy, entry.timeMs)?.policy;
+  return policy ? { verdict: vote.verdict, details: vote.details, rules: policy.rules ?? [] } : undefined;
 }
 
 /** The rule of this member that stops a case. A veto may have begun to fire while it was open. People may overrule the other rules. */
@@ -96,6 +116,7 @@ export function reviewsFeature(reviews: Reviews): Feature {
       if (event.type === 'executed') reviews.executed(event);
       if (event.type === 'epoch') reviews.epochBegan();
     },
+    onPolicy: () => reviews.policyChanged(),
     stop: () => reviews.stop(),
   };
 }

@@ -18,6 +18,7 @@ export interface PersonFinding {
   /** System time. Absent if release 0.1.0-c took the finding. */
   readonly atMs?: number | undefined;
   readonly note?: string | undefined;
+  readonly seen?: readonly string[] | undefined;
   /** The key of the earlier home that has handed it on. Empty if it came from a copy: a person may have replaced it since. */
   readonly via?: string;
   /** The number of findings on its record that were given later, but reached this home first. */
@@ -70,9 +71,9 @@ export function previousFindingsIn(
 /** The finding of a case in the form of the log, if a person gave it. */
 export function findingIn(open: Case): PersonFinding | undefined {
   if (open.finding?.source !== 'PERSON') return undefined;
-  const { answer, by = '', atMs, note } = open.finding;
+  const { answer, by = '', atMs, note, seen } = open.finding;
   const { id, keyHash, earlier } = open;
-  return { record: recordName(open), keyHash, case: id, earlier, answer, by, atMs, note };
+  return { record: recordName(open), keyHash, case: id, earlier, answer, by, atMs, note, seen };
 }
 
 export class FindingLog {

@@ -48,3 +48,24 @@ export const MAX_MODEL_CALLS = 4;
 export const MODEL_TIMEOUT_MS = 60_000;
 export const MODEL_ATTEMPTS = 3;
 export const MODEL_PAUSE_MS = 10_000;
+
+/**
+ * Cases that checks and models judge again at once, and the pause before the next one. A `person` waits for the answer, or a `ruling` does,
+ * or only this member's next attempt. So a member asks 50 times a second at most, apart from one call for each approval of a person.
+ */
+export const ASKS = {
+  person: { atOnce: 8, pauseMs: 0 },
+  ruling: { atOnce: 4, pauseMs: 20 },
+  idle: { atOnce: 1, pauseMs: 200 },
+} as const;
+/** Such an answer counts for one voting window, but at least this long. The next attempt at a ruling must find it. */
+export const MIN_FRESH_MS = 3000;
+/** An answer of this age still counts after a person has approved at another member. */
+export const JUST_ASKED_MS = 250;
+/** Time until a failure that stops an approval is tried again. */
+export const ASK_AGAIN_MS = 30_000;
+/** Cases on which one look computes changed rules. */
+export const RULES_PER_LOOK = 64;
+/** The length of an objection's id, and the ids that one approval keeps. */
+export const OBJECTION_ID_BYTES = 6;
+export const MAX_SEEN = 2048;

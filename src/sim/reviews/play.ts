@@ -16,10 +16,13 @@ import type { SimWorld } from '../world.ts';
 import { Follower } from './follower.ts';
 import { LyingMember } from './lying-member.ts';
 import { queueAt } from './queue.ts';
+import { PAYEES, ScreeningPlay } from './screening.ts';
 
 /** Milliseconds between two visits of people to a queue, and between two looks at something that must happen first. */
 const VISIT_MS = 120;
 const LOOK_MS = 50;
+/** Where lists change, people answer this share of their usual cases, so that findings grow old. */
+const SLOW_DESK = 0.25;
 /** The first votes that records get, by member: a approves, r rejects, - abstains, and ? does either of a and - each time. */
 const VOTES = ['----', '----', 'aa--', 'aa--', '-aa-', 'a-r-', '???-', '????', 'aaaa', 'rrrr'];
 
@@ -39,6 +42,7 @@ export class ReviewPlay {
   readonly #members: SimValidator[];
   readonly #liar: LyingMember | undefined;
   readonly #follower: Follower;
+  readonly #screening: ScreeningPlay | undefined;
   /** Clients that have no last answer yet. */
   #waiting = 0;
   #serial = 0;
@@ -52,6 +56,7 @@ export class ReviewPlay {
     this.#liar = lying && new LyingMember(world, lying, () => parts.callers.nextExpiryMs());
     this.rules = new ReviewRules(world, invariants, lying?.index);
     this.#follower = new Follower(world, invariants, this.#members, lying?.index);
+    this.#screening = settings.isScreened ? new ScreeningPlay(parts) : undefined;
     answers.onAnswer = (call, outcome) => this.rules.answered(call, outcome);
   }
 
@@ -74,6 +79,11 @@ export class ReviewPlay {
   describeWaiting(): unknown {
     const open = this.honest.map((member) => queueAt(member)?.cases.map(({ id, finding }) => [id, finding]));
     return { clients: this.#waiting, open, followed: this.#follower.rows.length };
+  }
+
+  /** Await it before the virtual clock runs. */
+  prepare(): Promise<void> | undefined {
+    return this.#screening?.prepare(this.#members);
   }
 
   /** Call it before the validators start. The users come when reviews have begun. */
@@ -113,7 +123,9 @@ export class ReviewPlay {
   #loan(votes: string, truth: Loan['data']['truth']): Loan {
     // A process with new keys has the models of the member that it replaces.
     const ofAll = votes + votes[this.#settings.newKeys?.member ?? 0]!;
-    return { kind: 'loan', key: `loan ${++this.#serial}`, data: { votes: ofAll, truth, serial: this.#serial } };
+    const payee = this.#screening && { payee: this.#parts.world.streams.callers.pick(PAYEES) };
+    const data = { votes: ofAll, truth, serial: ++this.#serial, ...payee };
+    return { kind: 'loan', key: `loan ${this.#serial}`, data };
   }
 
   #sendRival({ key }: Loan, votes: string, delayMs: number): void {
@@ -164,11 +176,13 @@ export class ReviewPlay {
       for (const shown of queueAt(this.#members[member]!)?.cases ?? []) {
         const loan = shown.record as Loan;
         this.rules.shown(member, shown);
-        if (loan.data.truth === 'ignored' || !random.chance(shown.finding?.source === 'PERSON' ? 0.1 : 0.6)) continue;
+        const chance = (shown.finding?.source === 'PERSON' ? 0.1 : 0.6) * (this.#screening ? SLOW_DESK : 1);
+        if (loan.data.truth === 'ignored' || !random.chance(chance)) continue;
         const answer = (loan.data.truth === 'good') !== random.chance(0.1) ? 'APPROVE' : 'REJECT';
         const given = this.rules.giving(member, shown, answer);
         world.counters.findings += 1;
-        node.service.reviews.answer(shown.id, answer, 'desk').then(
+        const overrule = answer === 'APPROVE' ? this.#screening?.approving(member, shown) : undefined;
+        node.service.reviews.answer(shown.id, answer, 'desk', { overrule }).then(
           () => life.ended || given.acknowledge(),
           () => life.ended || given.withdraw(),
         );

@@ -2,7 +2,7 @@
 
 import { type JsonRecord, RULING_KIND, recordText } from '../../app/record-format.ts';
 import { readRuling } from '../../app/ruling-format.ts';
-import { toHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../bytes.ts';
 import { AnswerVerifier } from '../../client/http/answer-verifier.ts';
 import { FollowingVerifier } from '../../client/http/following-verifier.ts';
 import type { Outcome } from '../../client/outcome.ts';
@@ -40,6 +40,8 @@ interface Decided {
   readonly entry: ArchiveEntry;
   readonly ruling: 'approve' | 'reject' | undefined;
   readonly isCarriedOut: boolean;
+  /** The member that proposed the loan under the id that is decided or ruled on. */
+  readonly sender: number;
 }
 
 export class ReviewRules {
@@ -112,14 +114,14 @@ export class ReviewRules {
       if (name.startsWith(`${member} `)) for (const given of all) given.isLost = true;
   }
 
-  /** Checks an open case. A person's finding holds; only after a ruling, or the loss of the home, may the case be unanswered. */
-  shown(member: number, { id, record, review, finding }: ReviewCase): void {
+  /** Checks an open case. A person's finding holds; only after a ruling, a new objection or the loss of the home may the case be unanswered. */
+  shown(member: number, { id, record, review, finding, causes = [] }: ReviewCase): void {
     const all = this.#findingsOf(member, nameOf(record!, id));
     const lastAt = all.findLastIndex(({ acknowledgedMs }) => acknowledgedMs !== undefined);
     if (lastAt < 0 || finding?.source === 'VETO' || finding?.source === 'DEADLINE') return;
     const holds = all.slice(lastAt).some(({ answer, earlier, isLost }) => {
       return finding === undefined
-        ? isLost || earlier !== review.earlier
+        ? isLost || earlier !== review.earlier || (answer === 'APPROVE' && causes.some(({ newId }) => newId))
         : finding.source === 'PERSON' && finding.answer === answer;
     });
     if (!holds) this.#invariants.fail('SIM_FINDING_LOST', { member, record, given: all[lastAt]!.answer, finding });
@@ -176,12 +178,13 @@ export class ReviewRules {
         );
       }).length;
     let isRuledGood = false;
-    for (const { id, entry, ruling, isCarriedOut } of story) {
+    for (const { id, entry, ruling, isCarriedOut, sender } of story) {
       const fail = (code: string): void => this.#invariants.fail(code, { id, record: loan, ruling });
       const isLate = entry.timeMs >= first.timeMs + settings.review!.withinMs;
       if (ruling === 'reject' && isCarriedOut && !isLate && countWith('r', 'REJECT') === 0) fail('SIM_RULING_BASELESS');
       const needed = committee.quorum - (committee.size - members.length);
       if (ruling === 'approve' && isCarriedOut && countWith('a?', 'APPROVE') < needed) fail('SIM_RULING_BASELESS');
+      if (ruling === 'approve' && settings.review!.needsSender && entry.proposer !== sender) fail('SIM_SENDER_SKIPPED');
       for (const member of ruling === 'reject' || isRuledGood ? [] : members) {
         const ballot = entry.ballots[member]!;
         if (ballot !== 0 && verdictOfBallot(ballot) === 'APPROVE' && this.#hasRejected(member, name, entry))
@@ -240,6 +243,8 @@ function decidedIn({ archive }: NodeService): Decided[] {
     const ruling = record?.kind === RULING_KIND ? readRuling(record) : undefined;
     const of = ruling?.of ?? id;
     const loan = loans.get(of);
-    return loan === undefined ? [] : { id, name: nameOf(loan, of), loan, entry, ruling: ruling?.answer, isCarriedOut };
+    if (loan === undefined) return [];
+    const sender = archive.byId(fromHex(of))!.entry.proposer;
+    return { id, name: nameOf(loan, of), loan, entry, ruling: ruling?.answer, isCarriedOut, sender };
   });
 }

@@ -76,7 +76,7 @@ describe("people's findings", () => {
     const net = await honestNetwork();
     const { id } = await net.call(0, loan('k'));
     await net.wait(net.reviews(0).answer(id, 'APPROVE', 'ann'));
-    const given = await net.wait(net.reviews(0).answer(id, 'REJECT', 'bob', 'Forged payslip'));
+    const given = await net.wait(net.reviews(0).answer(id, 'REJECT', 'bob', { note: 'Forged payslip' }));
     expect(given.finding).toEqual({
       answer: 'REJECT',
       source: 'PERSON',
@@ -84,7 +84,7 @@ describe("people's findings", () => {
       atMs: expect.any(Number),
       note: 'Forged payslip',
     });
-    await expect(net.reviews(0).answer(id, 'REJECT', 'bob', 'é'.repeat(501))).rejects.toMatchObject({
+    await expect(net.reviews(0).answer(id, 'REJECT', 'bob', { note: 'é'.repeat(501) })).rejects.toMatchObject({
       code: 'REVIEW_NOTE',
     });
     await net.answer(id, 'REJECT', [1, 2]);

@@ -1,5 +1,6 @@
 /** Simulated validators that review loans. Validator 3 lies: it votes on rulings as `lie` says, unless that is undefined, and proposes anything. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { moduleOfCheck } from '../../../src/agent/check.ts';
 import { opinionOf } from '../../../src/agent/opinion.ts';
 import { RULING_KIND, recordProposal } from '../../../src/app/record-format.ts';
 import { fromHex, toHex, utf8 } from '../../../src/bytes.ts';
@@ -19,8 +20,8 @@ export function loan(key, votes = '----', slow = '----') {
   return { kind: 'loan', ...(key && { key }), data: { votes, slow } };
 }
 
-/** `terms(i)`: the terms of validator i at each start; null if it has no setting. */
-export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 1, begins = true } = {}) {
+/** `terms(i)`: the terms of validator i at each start; null if it has no setting. `check(i, data)`: its check. */
+export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 1, begins = true, check } = {}) {
   const net = { lie: '-', judged: [], logs: [[], [], [], []], lines: [[], [], [], []], events: [] };
   const partsOf = (index, { agent, application, clock, log }) => {
     const models = (field, ms) => async (items) => {
@@ -37,6 +38,16 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
       agent: {
         ...agent,
         opine: models('votes', 2),
+        functionsFor: () =>
+          check
+            ? [
+                {
+                  name: 'names',
+                  isCheck: true,
+                  module: moduleOfCheck('names', ({ data }) => check(index, data), ['loan']),
+                },
+              ]
+            : [],
         modelId: () => new Uint8Array(32).fill(index + 1),
         noteLabel: (_item, reject, _isHeldOut, isFinding) => net.labels.push([index, reject, isFinding]),
       },

@@ -1,0 +1,133 @@
+/** How often open cases are judged again, and who proposes their rulings. The clock is virtual, so counts and times are exact. */
+import { expect, test } from 'vitest';
+import { ASKS } from '../../../src/member/review/limits.ts';
+import { loan, reviewNetwork } from './network.ts';
+
+const CASES = 150;
+
+async function honestNetwork(options) {
+  const net = await reviewNetwork(options);
+  net.lie = undefined;
+  return net;
+}
+
+/** The proposers of all decided attempts at a ruling on a case. */
+const proposersOn = (net, id) =>
+  [...net.archive().after({ commit: 0, position: 0 })].flatMap((each) =>
+    each.record()?.data.of === id ? each.proposer : [],
+  );
+
+test('many open cases with old votes are judged again at a bounded rate, and all get their rulings', async () => {
+  const net = await honestNetwork({ terms: () => ({ models: undefined }), check: () => true });
+  const ids = await net.submit(
+    0,
+    Array.from({ length: CASES }, () => net.proposalOf(loan(undefined, 'aa--'))),
+  );
+  await net.run(10_000);
+  expect(net.reviews(0).list().open).toBe(CASES);
+  const askedOf = (i) => net.judged.filter(({ index, kind }) => index === i && kind === 'loan').length;
+  const mostIn = async (seconds) => {
+    let most = 0;
+    for (let second = 0; second < seconds; second++) {
+      const before = askedOf(0);
+      await net.run(1_000);
+      most = Math.max(most, askedOf(0) - before);
+    }
+    return most;
+  };
+  await net.restart(0);
+  // No person has answered, so only the attempts of two members make this one ask.
+  expect(await mostIn(4)).toBeLessThanOrEqual((2 * 1000) / ASKS.idle.pauseMs);
+  const answers = Promise.all(ids.map((id) => net.reviews(2).answer(id, 'APPROVE', 'desk')));
+  expect(await mostIn(8)).toBe(1000 / ASKS.ruling.pauseMs);
+  await answers;
+  expect(net.reviews(0).list().open).toBe(0);
+  expect(net.rulings().filter(({ answer }) => answer === 'approve')).toHaveLength(CASES);
+});
+
+test('the first attempt at a ruling succeeds, although the other approvals are minutes old', async () => {
+  const net = await honestNetwork({ check: () => true });
+  const id = await net.propose(0, loan());
+  await net.answer(id, 'APPROVE', [0, 1]);
+  await net.run(60_000);
+  const before = proposersOn(net, id).length;
+  await net.answer(id, 'APPROVE', [2]);
+  await net.run(700);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
+  expect(proposersOn(net, id)).toHaveLength(before + 1);
+});
+
+test('members whose checks are slow abstain, and then propose the ruling themselves', async () => {
+  const check = () => new Promise((resolve) => net.world.clock.after(450, () => resolve(true)));
+  const net = await honestNetwork({ check });
+  const id = await net.propose(0, loan());
+  await net.answer(id, 'APPROVE', [0, 1]);
+  await net.run(60_000);
+  await net.answer(id, 'APPROVE', [2]);
+  await net.run(1_500);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
+});
+
+test('an approval that a failed check has stopped counts again when the check works', async () => {
+  let isDown = false;
+  const net = await honestNetwork({ check: (i) => (isDown && i === 0 ? Promise.reject(new Error('Down')) : true) });
+  const id = await net.propose(0, loan());
+  await net.answer(id, 'APPROVE', [0, 1]);
+  await net.run(200_000);
+  isDown = true;
+  await net.answer(id, 'APPROVE', [2]);
+  await net.run(200_000);
+  expect(await net.get(id)).toMatchObject({ act: 'NOT_YET' });
+  isDown = false;
+  await net.run(35_000);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
+});
+
+test("only the sender proposes to approve, at once after another member's finding, also if it was away", async () => {
+  const net = await honestNetwork({ terms: () => ({ needsSender: true }) });
+  const [id, later] = [await net.propose(1, loan(undefined, 'aa--')), await net.propose(1, loan(undefined, '-a--'))];
+  await net.run(200_000);
+  await net.answer(id, 'APPROVE', [2]);
+  await net.run(800);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
+  net.validators[1].crash('power');
+  await net.answer(later, 'APPROVE', [0, 2, 3]);
+  await net.run(60_000);
+  expect(await net.get(later)).toMatchObject({ act: 'NOT_YET' });
+  await net.wait(net.validators[1].start());
+  await net.run(5_000);
+  expect(await net.get(later)).toMatchObject({ act: 'YES' });
+  expect(new Set([id, later].flatMap((each) => proposersOn(net, each)))).toEqual(
+    new Set([(await net.get(id)).proposer]),
+  );
+});
+
+test('the log warns if a member without `sender: true` proposes to approve', async () => {
+  const net = await honestNetwork({ terms: (i) => ({ needsSender: i !== 2 }) });
+  await net.answer(await net.propose(1, loan()), 'APPROVE', [2]);
+  await net.run(4_000);
+  expect(net.logs[1]).toContain('REVIEW_SENDER_SKIPPED');
+});
+
+test.for([
+  ['a second old', 1_000, (net, id) => net.answer(id, 'APPROVE', [2])],
+  ['a minute old', 60_000, (net) => net.wait(net.validators[2].start())],
+])(
+  'an answer of a check that is %s does not help a ruling that another member proposes',
+  async ([age, ms, propose]) => {
+    let isListed = false;
+    const net = await honestNetwork({ check: (i) => i > 0 || !isListed });
+    const id = await net.propose(0, loan());
+    if (age === 'a minute old') {
+      await net.answer(id, 'APPROVE', [2]);
+      net.validators[2].crash('kill');
+    }
+    await net.answer(id, 'APPROVE', [0, 1]);
+    await net.run(ms);
+    isListed = true;
+    await propose(net, id);
+    await net.run(5_000);
+    expect(await net.get(id)).toMatchObject({ act: 'NOT_YET' });
+    expect(net.reviews(0).list({ unanswered: true }).cases).toMatchObject([{ causes: [{ type: 'REJECTION' }] }]);
+  },
+);
