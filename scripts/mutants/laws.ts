@@ -24,6 +24,20 @@ export const LAW_MUTANTS: readonly Mutant[] = [
     tests: ['laws/records'],
   },
   {
+    name: 'law 2: another spelling of an id approves, and has a window of its own',
+    file: 'records/rules/hex-spellings.ts',
+    from: 'distance <= this.place.tolerance',
+    to: 'true',
+    tests: ['laws/records'],
+  },
+  {
+    name: 'law 2: a list misses the hex spelling of a decimal entry',
+    file: 'records/rules/entry-list.ts',
+    from: 'otherBasesOf(id).some(',
+    to: 'otherBasesOf(id).slice(2).some(',
+    tests: ['laws/records'],
+  },
+  {
     name: 'law 2: capitals make another hex text',
     file: 'records/rules/comparisons.ts',
     from: 'return sameHex(left, right);',

@@ -103,7 +103,11 @@ const OPEN = {
   refunds: LIST,
 };
 const WINDOWS = {
-  windows: { spent: { by: 'customer', over: '1h', value: 'sum(amount)' } },
+  windows: {
+    spent: { by: 'customer', over: '1h', value: 'sum(amount)' },
+    spentOn: { by: 'payee', over: '1h', value: 'sum(amount)' },
+    spentVia: { by: 'channel', over: '1h', value: 'sum(amount)' },
+  },
   fields: { gross: 'amount * 1.2' },
 };
 
@@ -115,7 +119,7 @@ export function settingsOf({ kind, rules, schema, thresholds, confidenceThreshol
   const reads = (name) => rules.some(({ when }) => when?.includes(name));
   return {
     rules: rules.length === 0 ? {} : { [kind]: rules },
-    ...(reads('blocked') && { lists: { blocked: { entries: ['barred'], holds: 'ids' } } }),
+    ...(reads('blocked') && { lists: { blocked: { entries: ['barred', '3'], holds: 'ids' } } }),
     ...((reads('spent') || reads('gross')) && {
       windows: [fileOf({ kind, ...WINDOWS, ...(!reads('spent') && { windows: undefined }) })],
     }),

@@ -81,6 +81,7 @@ const FIRES = {
   'amount > 1000': ({ amount }) => amount > 1000,
   'amount > 4000': ({ amount }) => amount > 4000,
   [`payee == "${BAD_PAYEE}"`]: ({ payee }) => payee === BAD_PAYEE,
+  'channel in blocked': ({ channel }) => channel === 3,
   'channel == 3': ({ channel }) => channel === 3,
   'customer in blocked': ({ customer }) => customer === 'barred',
   'has(tip) && tip > 10': ({ tip }) => tip > 10,

@@ -20,12 +20,19 @@ export const STOPPING_RULES = [
   { when: `payee == "${BAD_PAYEE}"`, verdict: 'reject' },
   { when: 'channel == 3', verdict: 'reject' },
   { when: 'customer in blocked', verdict: 'reject' },
+  { when: 'channel in blocked', verdict: 'reject' },
   { when: 'has(tip) && tip > 10', verdict: 'reject' },
   { when: 'items.exists(i, i.x > 4)', verdict: 'reject' },
   { when: 'spent > 2000', verdict: 'reject' },
   { when: 'gross > 1000', verdict: 'review' },
 ];
-const APPROVING_RULES = [{ when: 'amount < 100', verdict: 'approve' }, { otherwise: 'approve' }];
+/** Each names an id by which a window groups. That id has used up most of the limit, and another spelling would begin at nothing. */
+export const NAMING_RULES = [
+  { when: 'payee == "0x77ef" && spentOn + amount <= 3500', verdict: 'approve' },
+  { when: 'channel in [2, 4] && spentVia + amount <= 3500', verdict: 'approve' },
+  { when: 'channel >= 2 && channel < 9 && spentVia + amount <= 3500', verdict: 'approve' },
+];
+const APPROVING_RULES = [...NAMING_RULES, { when: 'amount < 100', verdict: 'approve' }, { otherwise: 'approve' }];
 
 /** `usual` is `times` as likely as all the others together. */
 const mostly = (times, usual, ...others) =>

@@ -1,6 +1,6 @@
 /** The laws about changes that the sender of a record can make. */
 import { askedCode, judgesOf, law } from './law.ts';
-import { FIELDS, isOwn, LISTS, STOPPING_RULES, without } from './policies.ts';
+import { FIELDS, isOwn, LISTS, NAMING_RULES, STOPPING_RULES, without } from './policies.ts';
 import { Validator } from './validator.ts';
 
 /** `changesOf` gives a record's variants as `{ data, exception }`. None may be approved, unless the record is. */
@@ -16,7 +16,7 @@ async function neverHelps({ policy, records }, holds, changesOf) {
 /** The fields of a record that the policy reads. */
 function fieldsRead(policy, record) {
   const others = [askedCode(policy).length > 0 && 'amount', policy.forests && 'rare', policy.labels];
-  const ofRules = policy.rules.flatMap(({ when = '' }) => when.replace(/spent|gross/, 'customer amount').split(/\W/));
+  const ofRules = policy.rules.flatMap(({ when = '' }) => when.replace(/spent\b|gross/, 'customer amount').split(/\W/));
   const read = [...judgesOf(policy).map(({ field, each }) => each ?? field), ...others, ...ofRules];
   return Object.keys(record).filter((name) => read.includes(name));
 }
@@ -37,13 +37,21 @@ function variantsOf(record, name) {
   return [...respelt, { ...without(record, name), [name.toUpperCase()]: record[name] }];
 }
 
-// In a drawn policy, another part often stops the record too. That would hide a rule that misses it.
-law('law 2: no spelling of a value avoids the rule that stops it', [], (drawn, holds) => {
-  const rules = [STOPPING_RULES[drawn.turn % STOPPING_RULES.length], { otherwise: 'approve' }];
+/** In a drawn policy, another part often stops the record too. That would hide a rule that misses it. */
+function noSpellingHelps(drawn, holds, rules) {
   const policy = { ...drawn.policy, rules, models: [], code: [], forests: undefined, labels: undefined };
   return neverHelps({ ...drawn, policy }, holds, (record) =>
     fieldsRead(policy, record).flatMap((name) => variantsOf(record, name).map((data) => ({ name, data }))),
   );
+}
+
+law('law 2: no spelling of a value avoids the rule that stops it', [], (drawn, holds) =>
+  noSpellingHelps(drawn, holds, [STOPPING_RULES[drawn.turn % STOPPING_RULES.length], { otherwise: 'approve' }]),
+);
+
+law('law 2: no spelling of an id that a rule approves avoids its window or its list', [], (drawn, holds) => {
+  const listing = { when: 'channel in blocked', verdict: 'reject' };
+  return noSpellingHelps(drawn, holds, [NAMING_RULES[drawn.turn % NAMING_RULES.length], listing]);
 });
 
 law('law 2: another spelling of a value, or an unreadable one, never helps', ['own code'], (drawn, holds) => {

@@ -71,7 +71,7 @@ export class Validator {
     });
   }
 
-  /** One customer has a history. Drawn records are not counted, because the laws hold the windows fixed. */
+  /** One customer, payee and channel have a history. Drawn records are not counted, because the laws hold the windows fixed. */
   #see(proposals, items) {
     const { readers, policy } = this.agent;
     const [set] = policy.windows;
@@ -79,7 +79,7 @@ export class Validator {
     const sightOf = ({ nowMs }, isKept) => ({ nowMs, seenMs: nowMs, isOwn: false, isKept });
     const member = once([policy.windows, policy.schemas, this.path], () => {
       const started = new Member(this.path).start(readers.policy);
-      const earlier = this.#masked({ customer: 'busy', amount: 3000 });
+      const earlier = this.#masked({ customer: 'busy', payee: '0x77ef', channel: 2, amount: 3000 });
       const read = readers.of(this.kind).withoutSchema().of(earlier);
       started.windows.seeAll([proposalOf(earlier)], [read], sightOf(started, true));
       return started;
