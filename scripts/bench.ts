@@ -13,6 +13,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   finality: { measures: 'where the time of a lone proposal goes' },
   history: { measures: 'lookups and restarts with a large archive' },
   ledger: { measures: 'the rate and latency of an application with certified states' },
+  limits: { measures: 'the rate and latency with rules on windows, also against another build' },
   network: { measures: 'latency and costs at fixed rates, also over a distance and with one down' },
   pace: { measures: 'this build against another one' },
   programs: { measures: 'the rates at which programs get decisions' },
