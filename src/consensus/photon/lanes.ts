@@ -67,7 +67,7 @@ export interface UnvotedBlock {
   /** Set when the block enters the DAG: since when this node's models judge it, when they had finished, and their time at work. */
   judging: {
     readonly digest: BlockDigest;
-    readonly sinceMs: number;
+    sinceMs: number;
     endMs: number | null;
     workMs?: number | undefined;
   } | null;
@@ -76,6 +76,8 @@ export interface UnvotedBlock {
    * from their next block on, so distance and slow rounds do not count as a delay.
    */
   readonly awaited: Map<AuthorIndex, { readonly round: number; dueMs: number | null }>;
+  /** No vote is awaited from a block of an earlier round. Null while voters may wait for the block's commit. */
+  awaitedFromRound: number | null;
   /** The stake with delayed votes, and since when no quorum is possible without it. */
   delayedStake: number;
   dueMs: number | null;
@@ -155,6 +157,7 @@ export class Lanes {
       sentMs: this.#conditions.nowMs,
       judging: null,
       awaited: new Map(),
+      awaitedFromRound: 0,
       delayedStake: 0,
       dueMs: null,
       parts,
@@ -184,7 +187,7 @@ export class Lanes {
     }
     const linkedRound = header.parents.find((parent) => parent.author === self)?.round ?? 0;
     for (const block of this.#blocks.values()) {
-      if (block.voters.has(author)) continue;
+      if (block.voters.has(author) || block.awaitedFromRound === null || ref.round < block.awaitedFromRound) continue;
       const awaited = block.awaited.get(author);
       if (awaited === undefined && linkedRound >= block.round)
         block.awaited.set(author, { round: ref.round, dueMs: null });
@@ -193,6 +196,19 @@ export class Lanes {
       block.delayedStake += stake;
       if (block.delayedStake > committee.total - needed) block.dueMs ??= nowMs;
     }
+  }
+
+  /** Voters may wait for the commit of the own block of this round. That time says nothing about their models. */
+  mayWait(round: number): void {
+    const block = this.#blocks.get(round);
+    if (block !== undefined) block.awaitedFromRound = null;
+  }
+
+  /** The own block of `round` is committed, by the blocks up to `highestRound`. `hasWaited`: this node's models judge it only now. */
+  committed(round: number, { highestRound, hasWaited }: { highestRound: number; hasWaited: boolean }): void {
+    const block = this.#blocks.get(round);
+    if (block?.awaitedFromRound === null) block.awaitedFromRound = highestRound + 1;
+    if (block?.judging && hasWaited) block.judging.sinceMs = this.#conditions.nowMs;
   }
 
   /** This node's models have finished with a block. */

@@ -120,3 +120,18 @@ test('records of very many kinds all reach a block', () => {
   }
   expect(mempool.size).toBe(0);
 });
+
+test.for([
+  ['is no delay of the models, if they may wait for its commit', true],
+  ['is a delay of the models otherwise', false],
+])('the time until a block is committed %s', ([, mayWait]) => {
+  const { mempool, add, at, next, vote, delay } = setUp();
+  add('card', 100);
+  next();
+  if (mayWait) mempool.lanes.mayWait(1);
+  delay([1, 2, 3]);
+  at(900);
+  mempool.lanes.committed(1, { highestRound: 2, hasWaited: true });
+  vote();
+  expect(next().length > 1).toBe(mayWait);
+});
