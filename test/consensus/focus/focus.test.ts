@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { DecidedIds } from '../../../src/consensus/focus/decided-ids.ts';
 import { Focus } from '../../../src/consensus/focus/focus.ts';
 import { OpenProposals } from '../../../src/consensus/focus/open-proposals.ts';
 import type { OrderedCommit } from '../../../src/consensus/prism/prism.ts';
@@ -72,6 +73,38 @@ const approve = (ref: Ref, round: number, author: number, confidence = 9000) =>
 const reject = (ref: Ref, round: number, author: number, confidence = 9000) =>
   block(round, author, [], [{ ...makeVote(ref, [true]), confidence }]);
 const abstain = (ref: Ref, round: number, author: number) => block(round, author, [], [makeVote(ref, [], [true])]);
+
+describe('a decision is never replaced', () => {
+  const approvals = (ref) => [0, 1, 2].map((author) => approve(ref, 2, author));
+
+  test('a fault that opens a decided proposal again ends in an error, and not in a second decision', () => {
+    const bench = new Bench();
+    const proposal = proposalOf();
+    const first = block(1, 0, [proposal]);
+    expect(named(bench.commit(3, 0, first, ...approvals(first.ref)))).toEqual(['APPROVED QUORUM']);
+    const has = vi.spyOn(DecidedIds.prototype, 'has').mockReturnValueOnce(false);
+    onTestFinished(() => has.mockRestore());
+    const again = block(3, 1, [proposal]);
+    const rejections = [0, 1, 2].map((author) => reject(again.ref, 4, author));
+    expect(() => bench.commit(5, 0, again, ...rejections)).toThrow(
+      expect.objectContaining({ code: 'DECISION_REPLACED' }),
+    );
+  });
+
+  test('a snapshot that would lead to a second decision is refused', () => {
+    const bench = new Bench();
+    const target = block(1, 0, [proposalOf()]);
+    bench.commit(2, 0, target);
+    const state = bench.focus.capture();
+    bench.commit(3, 0, ...approvals(target.ref));
+    const { open, ballots } = state;
+    const twice = { open: [...open, ...open], ballots: Uint16Array.of(...ballots, ...ballots) };
+    for (const changed of [{ remembered: bench.focus.capture().remembered }, twice])
+      expect(() => new Bench().focus.restore({ ...state, ...changed }, START, () => undefined)).toThrow(
+        expect.objectContaining({ code: 'SNAPSHOT_FOCUS', message: expect.stringContaining('is open') }),
+      );
+  });
+});
 
 describe('opening', () => {
   test('a quorum of explicit approvals approves; less does not', () => {

@@ -235,6 +235,26 @@ describe('the waiting room', () => {
   });
 });
 
+describe('a commit is never replaced', () => {
+  const rounds = makeFullRounds(kernels, committee, 4);
+  const replaced = expect.objectContaining({ code: 'COMMIT_REPLACED' });
+
+  test('an arena that orders a block for the second time causes an error', () => {
+    const dag = dagOf(rounds.flat());
+    const [first] = dag.linearize(dag.slot(2, 0)[0]);
+    dag.kernel.linearize = () => [first.handle];
+    expect(() => dag.linearize(dag.slot(3, 0)[0])).toThrow(replaced);
+  });
+
+  test('a leader from before the newest committed one causes an error', () => {
+    const dag = dagOf(rounds.flat());
+    dag.linearize(dag.slot(3, 0)[0]);
+    dag.collect(3, 0);
+    expect(dag.linearize(dag.slot(3, 1)[0])).toHaveLength(1);
+    expect(() => dag.linearize(dag.slot(2, 1)[0])).toThrow(replaced);
+  });
+});
+
 describe('garbage collection', () => {
   const rounds = makeFullRounds(kernels, committee, GC_DEPTH_ROUNDS + 4);
 
