@@ -35,7 +35,7 @@ export interface Feature {
 }
 
 /** The list of features, and the calls whose place or result matters to the core. */
-export interface FeatureHooks extends Required<Pick<JudgeParts, 'windows' | 'policies'>> {
+export interface FeatureHooks extends Pick<JudgeParts, 'windows' | 'policies'> {
   readonly all: readonly Feature[];
   readonly screening: Screening;
   readonly owners: {

@@ -20,6 +20,7 @@ import { Agent } from '../../src/validator/agent.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
 import { Member } from '../member/windows/block-draws.ts';
 import { ManualClock } from '../node/manual-clock.ts';
+import { JUDGE_WITHOUT_GUARDS } from '../node/without-guards.ts';
 import { agentOf, once } from './agent.ts';
 
 const kernels = loadKernels();
@@ -57,16 +58,17 @@ export class Validator {
     });
     this.policies.notePolicy();
     this.judge = new Judge({
+      ...JUDGE_WITHOUT_GUARDS,
       clock,
       agent,
       application,
-      reading: path === 'twin' ? undefined : this.reading,
+      ...(path !== 'twin' && { reading: this.reading }),
       problemOf: () => fail(new Error('A drawn record is invalid.')),
       deadlineMs: () => agent.config.timeoutPhase,
       windowMs: () => 4 * agent.config.timeoutPhase,
       pooledKinds: new Set(),
       policies: this.policies,
-      windows: agent.policy.windows && { see: (...block) => this.#see(...block), untilKnown: () => undefined },
+      windows: { ...JUDGE_WITHOUT_GUARDS.windows, see: (proposals, items) => this.#see(proposals, items) },
       onFailure: fail,
     });
   }
@@ -74,7 +76,8 @@ export class Validator {
   /** One customer, payee and channel have a history. Drawn records are not counted, because the laws hold the windows fixed. */
   #see(proposals, items) {
     const { readers, policy } = this.agent;
-    const [set] = policy.windows;
+    const [set] = policy.windows ?? [];
+    if (set === undefined) return [];
     if (set.windows.length === 0) return items.map(({ kind }) => (kind === set.kind ? { set, values: [] } : undefined));
     const sightOf = ({ nowMs }, isKept) => ({ nowMs, seenMs: nowMs, isOwn: false, isKept });
     const member = once([policy.windows, policy.schemas, this.path], () => {

@@ -9,7 +9,7 @@ export interface SealerParts {
   /** Null: this node has no record (it follows, or its record is lost) and never signs. */
   readonly lastSigned: Pick<LastSigned, 'write'> | null;
   readonly signer: Pick<BlockSigner, 'sign' | 'stop'>;
-  readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
+  readonly metrics: Pick<NodeMetrics, 'startTimer'>;
   readonly onSealed: (digest: BlockDigest, signature: Uint8Array) => void;
   /** Called once; nothing is signed afterwards. */
   readonly onFailed: (error: unknown) => void;
@@ -81,14 +81,14 @@ export class Sealer {
       });
     }
     const { round, author, digest } = block.ref;
-    const endSync = metrics?.startTimer('disk_sync_seconds');
+    const endSync = metrics.startTimer('disk_sync_seconds');
     await lastSigned.write({ epoch: block.header.epoch, round, author, digest, bytes: block.bytes }, record);
-    endSync?.();
+    endSync();
     this.#requireRunning();
     mark(() => ({ point: 'durable', digest }));
-    const endSigning = metrics?.startTimer('signing_seconds');
+    const endSigning = metrics.startTimer('signing_seconds');
     const signature = await signer.sign(block);
-    endSigning?.();
+    endSigning();
     mark(() => ({ point: 'signed', digest }));
     return signature;
   }

@@ -16,6 +16,7 @@ import { type ClientName, LOCAL_CLIENT } from '../../../src/qzmq/shares.ts';
 import { submitList } from '../../../src/service/submit-queue.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { temporaryStore } from '../temporary.ts';
+import { ADMISSION_WITHOUT_GUARDS } from '../without-guards.ts';
 
 const kernels = loadKernels();
 const MAX_EXPIRY_MS = 60_000;
@@ -40,6 +41,7 @@ async function setUp(parts: Partial<AdmissionParts> = {}) {
   const posted: Posted[] = [];
   const { promise: firstPosted, resolve } = Promise.withResolvers<void>();
   const admission = new Admission({
+    ...ADMISSION_WITHOUT_GUARDS,
     kernels,
     clock,
     store,

@@ -24,6 +24,7 @@ import { PROTOCOL_DATA, type ProposalData } from '../../../src/records/proposals
 import { devnetGenesis } from '../../../src/validator/devnet.ts';
 import { makeProposals } from '../../support/chain.ts';
 import { ManualClock } from '../manual-clock.ts';
+import { JUDGE_WITHOUT_GUARDS } from '../without-guards.ts';
 
 const kernels = loadKernels();
 const AUTHOR = 1;
@@ -47,8 +48,9 @@ function setUp({
     return approvalOf(items);
   };
   const judge = new Judge({
+    ...JUDGE_WITHOUT_GUARDS,
     clock: wallClock(),
-    agent: { opine: opine ?? approve, isIdle, ruleFor },
+    agent: { opine: opine ?? approve, isIdle, ruleFor, readers: { read: (items) => items } },
     application: {
       describe: describe ?? (({ proposal }) => protocolData(PROTOCOL_DATA.OTHER, { body: toHex(proposal.body) })),
       areOpaque,

@@ -18,6 +18,7 @@ import { LastSigned } from '../../../src/store/last-signed.ts';
 import { createSignedRecord, openSignedRecord } from '../../../src/store/signed-record.ts';
 import { makeCommittee, ownFirst } from '../../support/chain.ts';
 import { temporaryDirectory, temporaryStore } from '../temporary.ts';
+import { NO_METRICS } from '../without-guards.ts';
 
 const kernels = loadKernels();
 const committee = makeCommittee(kernels);
@@ -79,6 +80,7 @@ async function setUp(file: 'there' | 'missing' = 'there') {
   };
   const lastSigned = new LastSigned(watched, await openSignedRecord(path));
   const sealer = new Sealer({
+    metrics: NO_METRICS,
     lastSigned: lastSigned.read() && lastSigned,
     signer,
     onSealed: (_digest, signature) => resolve(signature),

@@ -12,7 +12,7 @@ export interface NewestCommitteeParts {
   readonly current: () => Committee;
   readonly committeeOf: (epoch: number) => Committee | undefined;
   readonly verifySignature: VerifySignature;
-  readonly checkpoint?: TrustedCheckpoint | undefined;
+  readonly checkpoint: TrustedCheckpoint | undefined;
   /** Called with a committee that is later than the current one. */
   readonly onLater: (committee: Committee) => void;
 }

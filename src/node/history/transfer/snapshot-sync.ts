@@ -44,7 +44,7 @@ export interface SnapshotSyncParts extends InstallParts, Omit<DownloadParts, 've
   readonly epochs: Pick<Epochs, 'close' | 'link'>;
   readonly committeeOf: (epoch: number) => Committee | undefined;
   /** Offers of committees before it do not count. */
-  readonly checkpoint?: TrustedCheckpoint | undefined;
+  readonly checkpoint: TrustedCheckpoint | undefined;
   /** True while the archive copies decisions from the old commits, which an install would remove. */
   readonly isLogNeeded: () => boolean;
   readonly ownKey: Uint8Array;
