@@ -46,6 +46,8 @@ export interface Case {
   /** The next source of a finding. `first`: earlier findings and the first vote. `voting`: the voting models. `slow`: the slow ones. */
   ask: 'first' | 'voting' | 'slow' | undefined;
   finding: Finding | undefined;
+  /** The beginning of the id of the policy that has cast this member's vote. Releases up to 0.8.0 did not note it. */
+  votedBy?: string;
   isVetoed?: boolean;
   /** A ruling has approved the record, which has yet to claim its key. */
   isClaiming?: boolean;

@@ -52,6 +52,7 @@ export function createReviews(
       windows.lackingIn(set);
       return withWindows(record, set, windows.updated(decision, record, policies?.windowsAtVote(decision, set) ?? []));
     },
+    hasWindows: (kind) => windows.setOf(kind) !== undefined,
     isWithheld,
     loggedVote: (decision) => policies && loggedVoteOn(decision, policies),
     time: clock,

@@ -64,8 +64,10 @@ export const MIN_FRESH_MS = 3000;
 export const JUST_ASKED_MS = 250;
 /** Time until a failure that stops an approval is tried again. */
 export const ASK_AGAIN_MS = 30_000;
-/** Cases on which one look computes changed rules. */
-export const RULES_PER_LOOK = 64;
+/** Cases on which one look computes changed rules. This only keeps the queue up to date: a vote computes them itself. */
+export const RULES_PER_LOOK = 100;
+/** Time until the next look if nobody waits for it. A look passes all open cases. */
+export const IDLE_LOOK_MS = 1000;
 /** The length of an objection's id, and the ids that one approval keeps. */
 export const OBJECTION_ID_BYTES = 6;
 export const MAX_SEEN = 2048;

@@ -62,7 +62,7 @@ export class PacedQueue {
       while (waiting.length > 0 && this.hasRoom(lane))
         this.#begin(lane === 'person' ? waiting.shift()! : waiting.pop()!, lane);
       if (waiting.length === 0) continue;
-      const waitMs = this.#startedMs + ASKS[lane].pauseMs - this.#clock.now();
+      const waitMs = Math.max(0, this.#startedMs + ASKS[lane].pauseMs - this.#clock.now());
       if (this.#running < ASKS[lane].atOnce) this.#cancel = this.#clock.after(Math.ceil(waitMs), () => this.#run());
       return;
     }
