@@ -13,6 +13,7 @@ import { quantile } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { harmless } from '../src/cli/ui/terminal.ts';
 import { isPqError } from '../src/errors.ts';
+import { generatedRecords } from './quality/generated.ts';
 import { leakOf } from './quality/leak.ts';
 import { type Figures, measurementsOf, Split } from './quality/split.ts';
 import { accountRecords } from './robust/data.ts';
@@ -22,8 +23,8 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     json: { type: 'string' },
-    /** Part of a name such as `rare-intrusions uneven shared model`, or `leak`. */
-    filter: { type: 'string', default: '' },
+    /** Part of a name such as `rare-intrusions uneven shared model`, or `leak`. It may be given several times. */
+    filter: { type: 'string', multiple: true, default: [''] },
     /** A Python that has the package `lightgbm`. Without it, the rows with trees are left out. */
     lightgbm: { type: 'string' },
     quick: { type: 'boolean', default: false },
@@ -32,6 +33,7 @@ const { values: options, positionals } = parseArgs({
 
 const SEEDS = options.quick ? [0] : [0, 1, 2, 3, 4];
 const PUBLIC_TABLES = ['rare-intrusions.csv.gz', 'bank-marketing.csv.gz', 'german-credit.csv.gz'];
+const GENERATED_ROWS = 8000;
 const TABLE_ENDING = /\.(?:csv|tsv|ndjson|jsonl|xlsx|parquet)(?:\.gz)?$/;
 const folder = positionals[0] ?? fileURLToPath(new URL('../../shared/data', import.meta.url));
 const files = (existsSync(folder) ? readdirSync(folder) : []).filter((file) =>
@@ -46,15 +48,17 @@ if (files.length === 0)
   console.error(`${folder} has no tables: name a folder with labelled tables, as pq learn reads them.`);
 if (options.lightgbm === undefined) console.error('Add --lightgbm PYTHON to compare with trees.');
 
-const rows: { name: string; params: { splits: number }; unit: string; values: Figures }[] = [];
+const rows: { name: string; params: { splits: number }; unit: string; values: Figures; runs: Figures[] }[] = [];
 for (const file of files)
   await measureTable(file.replace(TABLE_ENDING, ''), () => readSplits(file)).catch((error: unknown) =>
     skip(file, error),
   );
-const accounts = positionals.length === 0 ? accountRecords() : undefined;
-if (accounts !== undefined) {
-  const columns = Object.keys(accounts[0]!.data).map((path) => ({ path, isText: false }));
-  await measureTable('accounts', async () => SEEDS.map((seed) => new Split(accounts, columns, seed)));
+const made =
+  positionals.length === 0 ? { accounts: accountRecords(), generated: generatedRecords(GENERATED_ROWS, 0) } : {};
+for (const [title, items] of Object.entries(made)) {
+  if (items === undefined) continue;
+  const columns = Object.entries(items[0]!.data).map(([path, value]) => ({ path, isText: typeof value === 'string' }));
+  await measureTable(title, async () => SEEDS.map((seed) => new Split(items, columns, seed)));
 }
 for (const epsilon of [undefined, 8]) {
   const name = `leak test, ${epsilon === undefined ? 'no privacy' : `epsilon ${epsilon}`}`;
@@ -70,6 +74,10 @@ if (rows.length === 0 && files.length > 0 && process.exitCode === undefined) {
 }
 if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify({ ...report([]), rows }, null, 2)}\n`);
 
+function isWanted(name: string): boolean {
+  return options.filter.some((part) => name.includes(part));
+}
+
 async function readSplits(file: string): Promise<Split[]> {
   const { task, columns } = await readTask(join(folder, file), { without: [], members: 4, liars: 0, rounds: 1 });
   return SEEDS.map((seed) => new Split([...task.members.flat(), ...task.heldOut], columns, seed));
@@ -78,7 +86,7 @@ async function readSplits(file: string): Promise<Split[]> {
 async function measureTable(title: string, read: () => Promise<Split[]>): Promise<void> {
   const measurements = Object.entries(measurementsOf(options.lightgbm))
     .map(([name, run]) => ({ name: `${title} ${name}`, run }))
-    .filter(({ name }) => name.includes(options.filter));
+    .filter(({ name }) => isWanted(name));
   if (measurements.length === 0) return;
   const splits = await read();
   for (const { name, run } of measurements)
@@ -86,7 +94,7 @@ async function measureTable(title: string, read: () => Promise<Split[]>): Promis
 }
 
 async function measure(name: string, run: (seed: number) => Promise<Figures>): Promise<void> {
-  if (!name.includes(options.filter)) return;
+  if (!isWanted(name)) return;
   process.stderr.write(`${harmless(name)}\n`);
   const runs: Figures[] = [];
   for (const seed of SEEDS) runs.push(await run(seed));
@@ -96,7 +104,7 @@ async function measure(name: string, run: (seed: number) => Promise<Figures>): P
       0.5,
     );
   const values = Object.fromEntries(Object.keys(runs[0]!).map((column) => [column, medianOf(column)]));
-  rows.push({ name, params: { splits: SEEDS.length }, unit: 'share of 0 to 1, round, or bytes', values });
+  rows.push({ name, params: { splits: SEEDS.length }, unit: 'share of 0 to 1, round, or bytes', values, runs });
 }
 
 /** A table that `pq learn` would refuse costs only its own rows. */

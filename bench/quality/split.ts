@@ -6,6 +6,7 @@ import type { Example } from '../../src/app/learning/evidence.ts';
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { tryBudget } from '../../src/cli/learning/budgets.ts';
 import { type Column, specOf } from '../../src/cli/learning/columns.ts';
+import { deepSpecOf } from '../../src/cli/learning/deep.ts';
 import { Evaluation, type Scored } from '../../src/cli/learning/evaluation.ts';
 import { dealtUnevenly, sourceReaderOf } from '../../src/cli/learning/families.ts';
 import { requirePrivateRows } from '../../src/cli/learning/labelled-file.ts';
@@ -43,6 +44,7 @@ export function measurementsOf(python: string | undefined): Record<string, (spli
     }),
     ...sharedMeasurements('shared model'),
     ...sharedMeasurements('shared network', LAYERS),
+    ...sharedMeasurements('deep model', 'deep'),
     'one liar': (split) => split.withLiar(),
     'one liar, epsilon 8': (split) => split.withLiar({ epsilon: 8 }),
     ...forestMeasurements(),
@@ -51,11 +53,12 @@ export function measurementsOf(python: string | undefined): Record<string, (spli
 
 function sharedMeasurements(
   name: string,
-  layers?: readonly number[],
+  layers?: SharedOptions['layers'],
 ): Record<string, (split: Split) => Promise<Figures>> {
   return {
     [`even ${name}`]: (split) => split.sharedModel('even', { layers }),
     [`uneven ${name}`]: (split) => split.sharedModel('uneven', { layers }),
+    [`even ${name}, 1 of 4 lies: negated mean`]: (split) => split.sharedModel('even', { layers, liars: 1 }),
     [`uneven ${name}, 1 of 4 lies: negated mean`]: (split) => split.sharedModel('uneven', { layers, liars: 1 }),
     [`uneven ${name}, 1 of 4 lies, published labels`]: (split) =>
       split.sharedModel('uneven', { layers, liars: 1, publishes: true }),
@@ -63,7 +66,7 @@ function sharedMeasurements(
 }
 
 interface SharedOptions {
-  readonly layers: readonly number[] | undefined;
+  readonly layers: readonly number[] | 'deep' | undefined;
   readonly liars?: number;
   readonly publishes?: boolean;
 }
@@ -105,7 +108,8 @@ export class Split {
 
   /** Four members. The rule allows for one liar even if there is none. A liar sends the negated mean of the honest gradients, and publishes flipped labels. */
   async sharedModel(dealing: Dealing, { layers, liars = 0, publishes }: SharedOptions): Promise<Figures> {
-    const spec = layers === undefined ? this.#spec : specOf(this.#train, this.#columns, layers);
+    const spec =
+      layers === 'deep' ? deepSpecOf(this.#train, this.#columns).spec : specOf(this.#train, this.#columns, layers);
     const members = this.members(dealing, MEMBERS - liars);
     const lying = Array.from({ length: liars }, () => this.#train.map((item) => ({ ...item, reject: !item.reject })));
     const published = publishes ? publishedBy([...members, ...lying], spec) : [];

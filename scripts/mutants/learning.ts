@@ -10,6 +10,13 @@ export const LEARNING_MUTANTS: readonly Mutant[] = [
     tests: ['member/learning/learner', 'validator/lone-learner.system'],
   },
   {
+    name: 'commits wait for local steps',
+    file: 'member/learning/learner.ts',
+    from: 'if (needsStep && mayStep)',
+    to: 'if (needsStep)',
+    tests: ['member/learning/local-steps'],
+  },
+  {
     name: 'hidden layers may grow until their gradients stop the chain',
     file: 'app/learning/model-spec.ts',
     from: 'MAX_LAYERED_WEIGHT = 2 ** 10',

@@ -75,6 +75,10 @@ export function addLearnCommand(program: Command): void {
       integer('members', 1, MAX_DEVNET_VALIDATORS),
       DEFAULT_MEMBERS,
     )
+    .option(
+      '--deep',
+      'learn a neural network that finds rules over several fields; --layers may set other layers than 16,8',
+    )
     .option('--layers <units>', 'learn a neural network with these hidden layers, such as 16 or 16,8', parseLayers)
     .option('--liars <n>', 'how many of them lie: less than a third', integer('liars', 0, MAX_DEVNET_VALIDATORS), 0)
     .option(
@@ -147,7 +151,9 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       const inForce = await run.inForce(signal);
       const inForceRound = inForce?.round ?? 0;
       // A state that the members have refused is not written if they have adopted a better one.
-      const { weights } = inForce !== null && rounds - inForceRound >= ADOPTION_ROUNDS ? inForce : learned.state;
+      // With local steps, the states between two adoptions are noisy.
+      const prefersInForce = rounds - inForceRound >= ADOPTION_ROUNDS || task.spec.steps !== undefined;
+      const { weights } = inForce !== null && prefersInForce ? inForce : learned.state;
       const evaluation = new Evaluation(loadKernels(), task.spec, task.heldOut);
       showAdoption(terminal, rounds, inForceRound, evaluation.auc(weights));
       const scored = evaluation.scores(weights);
@@ -196,7 +202,7 @@ function showAdoption(terminal: Terminal, rounds: number, inForceRound: number, 
 }
 
 function describeTable(terminal: Terminal, path: string, read: FileTask): void {
-  const { task, label, columns, unlabelled, notes, leftOut } = read;
+  const { task, label, columns, unlabelled, notes, leftOut, deepNotes } = read;
   const { members, heldOut, spec } = task;
   const all = [...members.flat(), ...heldOut];
   const rejected = all.filter(({ reject }) => reject).length;
@@ -219,6 +225,8 @@ function describeTable(terminal: Terminal, path: string, read: FileTask): void {
   ] as const)
     if (list !== '') terminal.line(harmless(`  ${kind.padEnd(9)}${list}`));
   if (spec.hidden !== undefined) terminal.line(`  layers   ${spec.hidden.join(' and ')} hidden units`);
+  if (spec.steps !== undefined) terminal.line(`  steps    ${spec.steps} at each member in a round`);
+  for (const note of deepNotes) terminal.line(terminal.paint('yellow', harmless(note)));
 }
 
 function describeMembers(terminal: Terminal, { members, liars, heldOut, privacy }: LearningTask): void {

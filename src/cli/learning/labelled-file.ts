@@ -22,6 +22,7 @@ import type { TableFlags } from '../table-options.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
 import { type Column, columnsOf, specOf } from './columns.ts';
+import { deepSpecOf } from './deep.ts';
 import { offlineMember } from './offline.ts';
 import type { LearningTask } from './task.ts';
 
@@ -41,6 +42,8 @@ export interface FileOptions extends TableFlags, WindowFlags {
   readonly by?: string;
   /** The units of the model's hidden layers. Default: it has none. */
   readonly layers?: readonly number[];
+  /** Chooses layers, local steps and finer bins. */
+  readonly deep?: boolean;
   readonly members: number;
   readonly liars: number;
   readonly rounds: number;
@@ -57,6 +60,8 @@ export interface FileTask {
   readonly notes: readonly string[];
   /** Warnings about rows that cannot be read. */
   readonly leftOut: readonly string[];
+  /** Lines about the parts of `--deep` that the model lacks. */
+  readonly deepNotes: readonly string[];
 }
 
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
@@ -95,16 +100,20 @@ export async function readTask(path: string, options: FileOptions): Promise<File
       : grouped(learning, options.by, options.members - options.liars);
   for (const [i, rows] of [...members, heldOut].entries())
     requireBoth(rows, i === members.length ? 'the held-out part' : `member ${i + 1}`);
+  const { layers, privacy } = options;
+  const { spec, notes: deepNotes } = options.deep
+    ? deepSpecOf(learning.map(itemOf), columns, { layers, isPrivate: privacy !== undefined })
+    : { spec: specOf(learning.map(itemOf), columns, layers), notes: [] };
   const task = {
-    spec: specOf(learning.map(itemOf), columns, options.layers),
+    spec,
     members: members.map((rows) => rows.map(itemOf)),
     liars: options.liars,
     heldOut: heldOut.map(itemOf),
     rounds: options.rounds,
-    privacy: options.privacy,
+    privacy,
   };
   if (task.privacy !== undefined) requirePrivateRows(task);
-  return { task, label, columns, unlabelled: records.length - withLabel.length, notes: tableNotes, leftOut };
+  return { task, label, columns, unlabelled: records.length - withLabel.length, notes: tableNotes, leftOut, deepNotes };
 }
 
 /** Undefined if the file serves only for its lists. Throws `USAGE_KIND`, `MASK_READ`, and the errors of the settings. */

@@ -53,16 +53,22 @@ export class CrashingStore {
   }
 }
 
-export function started(options: LearningOptions = {}, openMs = 2000, store = new CrashingStore(), rows = 20) {
+export function started(
+  options: LearningOptions = {},
+  openMs = 2000,
+  store = new CrashingStore(),
+  rows = 20,
+  { spec = SPEC, kernels: own = kernels } = {},
+) {
   const clock = new ManualClock();
-  const model = new SharedModel(kernels, SPEC);
+  const model = new SharedModel(kernels, spec);
   const models = [model];
   const sent: Uint8Array[] = [];
   const logged = [];
   const learner = new Learner({
     store,
     log: ({ code }) => logged.push(code),
-    kernels,
+    kernels: own,
     chainId: new Uint8Array(32),
     models: () => models,
     author: () => 0,
@@ -93,7 +99,7 @@ export function started(options: LearningOptions = {}, openMs = 2000, store = ne
     return sent.splice(0).map((bytes) => readLearning(decodeProposal(bytes))!);
   };
   /** Another round of gradients that others have sent. */
-  const { aggregator } = kernelsFor(kernels, SPEC, 1);
+  const { aggregator } = kernelsFor(kernels, spec, 1);
   const code = aggregator.encode(new Float32Array(model.head.state.weights.length).fill(0.01));
   const endRound = () => {
     model.takeGradient(1, model.head.hash, code);
