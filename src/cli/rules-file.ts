@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { VOTE_SETTINGS, type VoteSettings } from '../agent/config.ts';
 import type { RuleSettings } from '../validator/policy/rules.ts';
 import { filesNamedIn } from '../validator/setting-files.ts';
-import { parseSettings, picked, type Settings } from '../validator/settings.ts';
+import { parseSettings, picked, RULES_FILE_SETTINGS, type Settings } from '../validator/settings.ts';
 import { noteRules } from './devnet/testnet-layout.ts';
 import { UsageError } from './exit.ts';
 import { fromFile, fromYaml, withRulesFiles } from './operator/settings.ts';
@@ -15,6 +15,11 @@ export const RULES_OPTION = [
   'config.yaml, or another YAML file with the settings rules, lists, schemas and masks, or the rules themselves (docs/rules.md)',
 ] as const;
 
+function settingsIn(given: string): Settings {
+  const value = existsSync(given) ? given : fromYaml(given, '--rules', 'CONFIG_VALUE');
+  return parseSettings(withRulesFiles([{ name: 'rules', values: [value], source: '--rules' }]));
+}
+
 /**
  * The paths of its lists and schemas become absolute. Other settings and the secrets of masks are ignored. The flag `schema` serves
  * a mask whose schema the file lacks. Throws `CONFIG_…` and the system's errors.
@@ -23,13 +28,7 @@ export function readRulesFile(
   given: string,
   flags: { readonly kind?: string; readonly schema?: string } = {},
 ): RuleSettings & Pick<Settings, 'schemas' | 'masks'> {
-  const value = existsSync(given) ? given : fromYaml(given, '--rules', 'CONFIG_VALUE');
-  const {
-    rules = {},
-    lists = {},
-    schemas = {},
-    masks = {},
-  } = parseSettings(withRulesFiles([{ name: 'rules', values: [value], source: '--rules' }]));
+  const { rules = {}, lists = {}, schemas = {}, masks = {} } = settingsIn(given);
   const named = { lists: structuredClone(lists) };
   for (const { keys, path, holder } of filesNamedIn(named)) Reflect.set(holder, keys.at(-1)!, resolve(path));
   const files = Object.entries(schemas).map(([kind, file]) => [kind, resolve(file)]);
@@ -58,11 +57,7 @@ export function readTestnetRules(given: string): RuleSettings & VoteSettings {
 
 /** The thresholds and `combine` in the file of `--rules`, if it has any. Throws `CONFIG_…`, `THRESHOLDS_INVALID`. */
 export function readThresholds(given: string): VoteSettings {
-  const file = existsSync(given) ? fromFile(given) : {};
-  const names = VOTE_SETTINGS.filter((name) => file[name] !== undefined);
-  const textOf = (value: unknown): unknown => (typeof value === 'number' ? String(value) : value);
-  const settings = parseSettings(names.map((name) => ({ name, values: [textOf(file[name])], source: given })));
-  return picked(settings, ...names);
+  return picked(settingsIn(given), ...VOTE_SETTINGS);
 }
 
 /** A file of rules may come from another member, so it never loads code. `loaded`: the plugins of the command's flags. */
@@ -82,10 +77,11 @@ export function withTestnetRules<Flags extends object>(flags: Flags, file: strin
     });
   const read = readTestnetRules(file);
   noteRules(file, read);
-  const { rules, lists, thresholds, confidenceThreshold, combine } = read;
-  const texts = Object.entries({ rules, lists, thresholds, confidenceThreshold, combine }).map(([name, value]) => [
-    name,
-    value === undefined ? undefined : [JSON.stringify(value)],
-  ]);
+  // The network keeps the schemas and masks of its start, with secrets of its own.
+  const names = RULES_FILE_SETTINGS.filter((name) => name !== 'schemas' && name !== 'masks');
+  const texts = names.map((name) => {
+    const value = (read as Settings)[name];
+    return [name, value === undefined ? undefined : [JSON.stringify(value)]];
+  });
   return { ...flags, ...Object.fromEntries(texts) };
 }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { givenSettings, unsavedRetentionWarnings } from '../../src/cli/operator/settings.ts';
+import { givenSettings, unsavedRetentionWarnings, unusedRulesFileWarnings } from '../../src/cli/operator/settings.ts';
 import { SETTINGS_HELP } from '../../src/cli/operator/settings-help.ts';
 import { readRulesFile } from '../../src/cli/rules-file.ts';
 import { parseSettings, SETTING_NAMES } from '../../src/validator/settings.ts';
@@ -33,6 +33,25 @@ test('the lists and schemas of a file of rules count after options, and before c
     schemas: { card: 'card.json' },
   });
   expect(read({ rules: [file], lists: ['{blocked: [flag]}'] }).lists.blocked).toEqual(['flag']);
+});
+
+test('the thresholds of a file of rules count after options, and before config.yaml', () => {
+  const home = temporaryDirectory();
+  const of = (approveBelow) => JSON.stringify({ approveBelow, rejectAbove: 0.9 });
+  const file = join(home, 'rules.yaml');
+  writeFileSync(
+    join(home, 'config.yaml'),
+    `thresholds: {card: ${of(0.1)}, loan: ${of(0.1)}}\nconfidenceThreshold: 0.6`,
+  );
+  writeFileSync(file, `rules: {}\nthresholds: {card: ${of(0.2)}}\nconfidenceThreshold: 0.8\nmodels: [m.json]`);
+  const given = (options) => givenSettings(home, { rules: [file], ...options }, {});
+  expect(parseSettings(given())).toMatchObject({
+    thresholds: { card: { approveBelow: 0.2 }, loan: { approveBelow: 0.1 } },
+    confidenceThreshold: 0.8,
+  });
+  expect(parseSettings(given({ confidenceThreshold: ['0.9'] })).confidenceThreshold).toBe(0.9);
+  expect(unusedRulesFileWarnings(given())).toEqual([expect.stringContaining('does not take models')]);
+  expect(unusedRulesFileWarnings(given({ models: ['m.json'] }))).toEqual([]);
 });
 
 test('a missing file of rules is named', () => {

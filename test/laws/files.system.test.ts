@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connect } from '../../src/connect.ts';
+import { RULES_FILE_SETTINGS } from '../../src/validator/settings.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { folderWith } from '../cli/plugins/files.ts';
 import { Running } from '../cli/running.ts';
@@ -47,9 +48,10 @@ export default ({ agent }) => {
   return { texts: { 'own.mjs': plugin, 'home/config.yaml': JSON.stringify(config) }, flags: [...member, ...windows] };
 }
 
-async function startValidator(folder) {
+async function startValidator(folder, flags = []) {
   const [port, api] = await freePorts(2);
-  const node = new Running(`node --node 1 --validators 1 --home home --port ${port} --api ${api}`.split(' '), folder);
+  const words = `node --node 1 --validators 1 --home home --port ${port} --api ${api}`;
+  const node = new Running([...words.split(' '), ...flags], folder);
   onTestFinished(() => node.stop('SIGKILL'));
   const url = `http://localhost:${api}`;
   const isReady = () =>
@@ -95,3 +97,42 @@ test.for(fc.sample(fc.tuple(inFiles, records), { numRuns: POLICIES, unbiased: tr
     expect(reasons).toEqual({ ...reasons, verdict, p, approveBelow, rejectAbove, models });
   },
 );
+
+test('law 10: each setting in the file of --rules counts in a validator as in a rehearsal', async () => {
+  const drawn = {
+    kind: 'masked.order',
+    models: ['x', 'w'].map((field) => ({ type: 'simple', field })),
+    code: [],
+    rules: [{ when: 'customer in blocked', verdict: 'reject' }],
+    schema: 'optional',
+    combine: 'worst',
+    confidenceThreshold: 0.9,
+  };
+  const all = [
+    { x: -7.3, w: -7.3, customer: 'new' },
+    { x: -7.3, w: -7.3, customer: 'barred' },
+    { x: -7.3, w: 0.95, customer: 'new' },
+    { x: -2, w: -2, customer: 'new' },
+  ];
+  const thresholds = { approveBelow: 0.005, rejectAbove: 0.01 };
+  expect(Object.keys(settingsOf({ ...drawn, thresholds })).sort()).toEqual(RULES_FILE_SETTINGS.toSorted());
+  const files = drawn.models.map((model) => modelFileOf(model, drawn.kind));
+  // Thresholds take the place of confidenceThreshold, so each needs a run of its own.
+  for (const [more, expected] of [
+    [{}, ['approve', 'reject', 'abstain', 'abstain']],
+    [{ thresholds }, ['approve', 'reject', 'reject', 'reject']],
+  ]) {
+    const folder = folderWith({
+      'rules.yaml': JSON.stringify({ ...settingsOf({ ...drawn, ...more }), review: { loan: {} } }),
+      'rows.jsonl': all.map((data) => JSON.stringify(data)).join('\n'),
+    });
+    const words = `rehearse rows.jsonl --kind ${drawn.kind} --rules rules.yaml --out out.csv --member ${files}`;
+    expect(await runPq(folder, words)).toMatchObject({ code: 0 });
+    expect(verdictsIn(rowsOf(readFileSync(join(folder, 'out.csv')))), 'rehearsal').toEqual(expected);
+    const flags = ['--rules', 'rules.yaml', ...files.flatMap((file) => ['--model', file])];
+    const { node, decide } = await startValidator(folder, flags);
+    expect(verdictsIn(await decide(drawn.kind, all)), 'validator').toEqual(expected);
+    expect(node.output).toContain('--rules does not take review from rules.yaml');
+    await node.stop();
+  }
+});
