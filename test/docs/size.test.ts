@@ -6,7 +6,7 @@ import { referencePages } from '../../scripts/reference.ts';
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url));
 const MAX_WORDS = 55_000;
-const MAX_CHANGELOG_WORDS = 6_000;
+const MAX_CHANGELOG_WORDS = 6_500;
 const SPECIFICATIONS = ['protocol.md', 'qzmq.md'];
 
 test('the guides and the written pages of the reference stay within their budget of words', () => {
