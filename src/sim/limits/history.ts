@@ -61,11 +61,14 @@ export function drawHistory(random: SeededRandom, members: number): History {
   has.imports &&= !has.reloads && !has.masks && !has.lateReviews;
   const writer = new SceneWriter(random, members, has as History['has']);
   for (let scene = 0; scene < 2; scene++) writer.addScene(scene * CARDS + 1);
+  const verdict = has.reviews || random.chance(0.5) ? 'veto' : 'reject';
+  const farMs = random.pick([10, 40, 80]);
+  if (has.reviews && has.kills) writer.addRestartAfterRuling(2 * CARDS + 1, farMs);
   return {
     has: has as History['has'],
-    verdict: has.reviews || random.chance(0.5) ? 'veto' : 'reject',
+    verdict,
     overMs: has.lateReviews ? 120_000 : 86_400_000,
-    farMs: random.pick([10, 40, 80]),
+    farMs,
     steps: writer.steps.toSorted((a, b) => a.atMs - b.atMs),
   };
 }
@@ -87,7 +90,7 @@ class SceneWriter {
   addScene(firstCard: number): void {
     const random = this.#random;
     const has = this.#has;
-    const answerMs = has.lateReviews && firstCard === 1 ? 600_000 : 2000;
+    const answerMs = has.lateReviews && firstCard === 1 ? 900_000 : 2000;
     const cards = Array.from({ length: CARDS }, (_, i) => firstCard + i);
     for (const card of cards) this.#addPlot(card, answerMs);
     // Old buckets are deleted by commit time, which stands still without records.
@@ -97,6 +100,15 @@ class SceneWriter {
     // Clients go on sending while a fault ends.
     if (endMs > faultMs) for (const card of cards) this.#pay(endMs + random.between(-500, 500), card, 600);
     this.#startMs += Math.max(endMs, answerMs) + 2500;
+  }
+
+  /** All members die between a ruling and the moment in which its record takes its key. A random fault seldom meets that gap. */
+  addRestartAfterRuling(card: number, farMs: number): void {
+    const killMs = 1140 + farMs * this.#random.between(2, 5);
+    this.#add(0, { act: 'pay', payment: { ...this.#payment(0, card, 600), needsPerson: true }, member: 0 });
+    this.#add(1000, { act: 'approve', card });
+    this.#add(killMs, { act: 'kill', members: this.#members, forMs: 100 });
+    this.#pay(killMs + 110, card, 600);
   }
 
   /** `answerMs`: the time at which people answer the card's case. */
