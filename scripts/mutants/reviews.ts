@@ -280,6 +280,13 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
     tests: ['member/review/objections.system'],
   },
   {
+    name: 'reviews: a restart takes back the objection of a check',
+    file: 'member/review/objections.ts',
+    from: 'this.#parts.save(open);',
+    to: '',
+    tests: ['member/review/asking-again.system'],
+  },
+  {
     name: "reviews: a check's answer counts for ever",
     file: 'member/review/objections.ts',
     from: '!asked.isOutdated && clock.now() <= asked.atMs + this.#freshMs',

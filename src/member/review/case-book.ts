@@ -4,6 +4,7 @@ import { toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import { type Cursor, compareCursors } from '../../node/archive/segment.ts';
 import type { Store } from '../../store/store.ts';
+import type { Named } from './causes.ts';
 import { readValue, type StoredValues, writeValue } from './stored.ts';
 
 /** The format of the stored cases, notes and findings. Release 0.1.0-c wrote format 1, and did not name it. */
@@ -48,6 +49,8 @@ export interface Case {
   finding: Finding | undefined;
   /** The beginning of the id of the policy that has cast this member's vote. Releases up to 0.8.0 did not note it. */
   votedBy?: string;
+  /** The last answers of this member's checks, while one of them objects. Releases up to 0.8.0 ignore them. */
+  objections?: readonly Named[] | undefined;
   isVetoed?: boolean;
   /** A ruling has approved the record, which has yet to claim its key. */
   isClaiming?: boolean;

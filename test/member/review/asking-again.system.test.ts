@@ -83,6 +83,26 @@ test('an approval that a failed check has stopped counts again when the check wo
   expect(await net.get(id)).toMatchObject({ act: 'YES' });
 });
 
+test("a check's objection outlasts an outage and a restart, until that check answers otherwise", async () => {
+  const down = () => Promise.reject(new Error('Down'));
+  let answer = down;
+  const net = await honestNetwork({ check: (i) => i > 0 || answer() });
+  const id = await net.propose(0, loan());
+  await net.answer(id, 'APPROVE', [0]);
+  answer = () => 'Sanctioned.';
+  await expect(net.answer(id, 'APPROVE', [0])).rejects.toMatchObject({ code: 'REVIEW_OBJECTION' });
+  answer = down;
+  await net.answer(id, 'APPROVE', [1, 2]);
+  await net.run(5_000);
+  await net.restart(0);
+  await net.run(10_000);
+  expect(await net.get(id)).toMatchObject({ act: 'NOT_YET' });
+  await expect(net.answer(id, 'APPROVE', [0])).rejects.toThrow('Sanctioned.');
+  answer = () => true;
+  await net.run(35_000);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
+});
+
 test("only the sender proposes to approve, at once after another member's finding, also if it was away", async () => {
   const net = await honestNetwork({ terms: () => ({ needsSender: true }) });
   const [id, later] = [await net.propose(1, loan(undefined, 'aa--')), await net.propose(1, loan(undefined, '-a--'))];
