@@ -191,7 +191,7 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'reviews: an objection from the vote needs a second click',
     file: 'member/review/objections.ts',
-    from: 'return !objections.some((each) => each.id === id);',
+    from: 'return !objections.some((each) => isSame(each, now));',
     to: 'return true;',
     tests: ['member/review/objections.system'],
   },
@@ -298,6 +298,13 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
     file: 'member/review/attempts.ts',
     from: "answer === 'approve' && this.#reviews.awaitsSender(open)",
     to: 'false',
+    tests: ['member/review/asking-again.system'],
+  },
+  {
+    name: 'reviews: two rejections do not reject if the sender is needed',
+    file: 'member/review/case-tracker.ts',
+    from: '&& blocksApproval(attempt)',
+    to: '&& false',
     tests: ['member/review/asking-again.system'],
   },
   {

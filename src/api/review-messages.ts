@@ -24,7 +24,7 @@ export function caseMessageOf(shown: ReviewCase): MessageInitShape<typeof CaseSc
 }
 
 function findingOf(finding: NonNullable<ReviewCase['finding']>): MessageInitShape<typeof Case_FindingSchema> {
-  const { answer, source, atMs, ...texts } = finding;
+  const { answer, source, atMs, overruled = [], ...texts } = finding;
   const time = atMs === undefined ? {} : { time: timestampFromMs(atMs) };
-  return { ...texts, ...time, answer: Review_Answer[answer], source: Case_Source[source] };
+  return { ...texts, ...time, overruled: [...overruled], answer: Review_Answer[answer], source: Case_Source[source] };
 }

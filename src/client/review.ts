@@ -84,6 +84,8 @@ export interface GivenFinding {
   /** Milliseconds since 1970. Absent if a node of release 0.1.0-c took the finding. */
   readonly atMs?: number;
   readonly note?: string;
+  /** In `findings`: the texts of the new objections that this approval has overruled. */
+  readonly overruled?: readonly string[];
 }
 
 /** Options of {@link Reviewing.answerReview}. */

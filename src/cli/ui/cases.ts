@@ -57,7 +57,10 @@ export function showCase(terminal: Terminal, shown: ReviewCase): void {
     say('due', timeOf(review.deadlineMs));
     say('finding', findingOf(shown));
   }
-  for (const given of findings) say('given', givenText(given, review.case));
+  for (const given of findings) {
+    say('given', givenText(given, review.case));
+    for (const text of given.overruled ?? []) say('overruled', text);
+  }
   for (const [name, text] of answerLines(shown)) if (name !== 'review' || review.retryMs !== undefined) say(name, text);
 }
 

@@ -29,8 +29,14 @@ export function caseOf(said: JsonCase, outcome = outcomeOf(said.proposal)): Revi
   } as ReviewCase;
 }
 
-function findingOf({ answer, by = '', time, note }: JsonFinding): Omit<GivenFinding, 'case'> {
-  return { answer, by, ...(time && { atMs: Date.parse(time) }), ...(note && { note }) };
+function findingOf({ answer, by = '', time, note, overruled }: JsonFinding): Omit<GivenFinding, 'case'> {
+  return {
+    answer,
+    by,
+    ...(time && { atMs: Date.parse(time) }),
+    ...(note && { note }),
+    ...(overruled && { overruled }),
+  };
 }
 
 export function reviewPageOf({ cases = [], ...page }: JsonReviewPage): ReviewPage {

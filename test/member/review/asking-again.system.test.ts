@@ -122,6 +122,30 @@ test("only the sender proposes to approve, at once after another member's findin
   );
 });
 
+test.for([
+  ['NO', 'rrAA'],
+  ['NO', 'rrA'],
+  ['NOT_YET', 'rr'],
+  ['NOT_YET', 'rAAA'],
+])(
+  'with `sender: true`, a case says %s after the findings %s, of which the sender has the first',
+  async ([act, findings]) => {
+    const net = await honestNetwork({ terms: () => ({ needsSender: true }) });
+    const members = [...findings].map((_, i) => i);
+    for (const order of [members, members.toReversed()]) {
+      const id = await net.propose(0, loan());
+      for (const i of order) {
+        await net.run(20_000);
+        await net
+          .answer(id, findings[i] === 'r' ? 'REJECT' : 'APPROVE', [i])
+          .catch(({ code }) => expect(code).toBe('REVIEW_ENDED'));
+      }
+      await net.run(5_000);
+      expect(await net.get(id)).toMatchObject({ act });
+    }
+  },
+);
+
 test('the log warns if a member without `sender: true` proposes to approve', async () => {
   const net = await honestNetwork({ terms: (i) => ({ needsSender: i !== 2 }) });
   await net.answer(await net.propose(1, loan()), 'APPROVE', [2]);

@@ -65,7 +65,7 @@ test('a check that had failed is asked again, and only an approval that names it
   const [id, clean] = [await net.open('Cedar'), await net.open('Gum')];
   const failure = { type: 'FAILURE', text: expect.stringContaining('The service is down') };
   expect((await net.network.node(1).listReviews()).cases[0]).toMatchObject({ sender: 'node-1', causes: [failure] });
-  net.check = ({ payee }) => payee !== 'Cedar' || `Listed (request ${net.calls}).`;
+  net.check = ({ payee }) => payee !== 'Cedar' || 'Listed.';
   const client = await connect(net.network.urls[0], { genesis: net.network.genesis });
   for (const overrule of [undefined, undefined, ['0123456789ab']])
     await expect(client.answerReview(id, 'APPROVE', { overrule })).rejects.toMatchObject({
@@ -96,9 +96,15 @@ test('a check that had failed is asked again, and only an approval that names it
     new RegExp(`New objection ${told}: The check "names" rejects it.*At the vote: .*sent by node-1`, 's'),
   );
   await approve('--overrule', told);
+  const overruled = ['The check "names" rejects it: Listed.'];
+  expect(net.lines.findLast(({ code }) => code === 'REVIEW_FINDING').data).toMatchObject({ overruled });
   expect(await net.answer(2, id)).toBe('REVIEW_OBJECTION');
   expect(await net.overrule(2, id)).toBe('given');
   await expect.poll(() => net.act(id), SOON).toBe('YES');
+
+  expect((await runPq('.', ['review', 'show', id, '--api', net.network.urls[1]])).stdout).toContain(
+    `overruled ${overruled[0]}`,
+  );
 
   // The check passes the other payment now, which still waits for its people.
   expect((await net.shown(3, clean)).causes).toEqual([{ ...failure, isPast: true }]);
@@ -121,6 +127,26 @@ test('objections from the vote need no second click, also if a new rule has shif
   await expect.poll(() => net.act(id), SOON).toBe('YES');
 });
 
+test('a changed condition of a rule that asks for a person is no new objection, but another rule is', async () => {
+  const unnamed = { name: 'payment.2', when: 'amount > 6000', verdict: 'review', reason: 'Very large.' };
+  const net = await screenedNetwork({ rules: () => [LARGE, unnamed], hasChecks: false });
+  const id = await net.open('Elm', 9000);
+  expect(await net.answer(0, id)).toBe('given');
+  await net.useRules(
+    [0, 1],
+    [
+      { ...LARGE, when: 'amount > 7000' },
+      { ...unnamed, when: 'amount > 8000' },
+    ],
+  );
+  const { finding, causes } = await net.shown(0, id);
+  expect(finding).toMatchObject({ answer: 'APPROVE' });
+  expect(causes.map(({ newId, isPast }) => newId ?? isPast)).toEqual([undefined, undefined]);
+  expect(await net.answer(1, id)).toBe('given');
+  await net.useRules([2], [LARGE, { ...listing('Elm', 'review'), name: 'payment.2' }]);
+  expect(await net.answer(2, id)).toBe('REVIEW_OBJECTION');
+});
+
 test("a person's approval stops counting at each later objection, and no id overrules a veto", async () => {
   const net = await screenedNetwork();
   const id = await net.open('Alder', 9000);
@@ -141,9 +167,9 @@ test("a person's approval stops counting at each later objection, and no id over
 
 test('a check that gives another reason has a new objection, and one that hangs has failed', async () => {
   const net = await screenedNetwork();
-  net.check = (_, i) => i > 0 || 'The IBAN is wrong.';
+  net.check = (_, i) => i > 0 || 'SDN-1234, score 61%';
   const id = await net.open('Fir', 9000);
-  net.check = (_, i) => (i > 0 ? new Promise(() => {}) : 'The payee is listed.');
+  net.check = (_, i) => (i > 0 ? new Promise(() => {}) : 'SDN-9999, score 100%');
   const answers = [net.answer(1, id), net.answer(0, id)];
   expect(await Promise.all(answers)).toEqual(['REVIEW_OBJECTION', 'REVIEW_OBJECTION']);
   expect((await net.shown(1, id)).causes[0].text).toContain('needed more than 500 ms');
@@ -196,7 +222,7 @@ test('a check that asks for a person opens a case, and only a namesake that it f
   const [id, later] = [await net.open('Ilya'), await net.open('Ivan', 9000)];
   const text = 'The check "names" asks for a person: Resembles X (0.94).';
   expect((await net.shown(1, id)).causes).toEqual([{ type: 'REVIEW', name: 'names', text }]);
-  net.check = () => ({ review: 'Resembles X (0.95).' });
+  net.check = () => ({ review: 'Resembles X (0.94).' });
   expect(await net.answer(0, later)).toBe('REVIEW_OBJECTION');
   for (const i of [0, 1, 2]) expect(await net.answer(i, id)).toBe('given');
   await expect.poll(() => net.act(id), SOON).toBe('YES');

@@ -18,19 +18,19 @@ export async function screenedNetwork({ rules = () => [LARGE], terms = {}, hasCh
       new Map(),
       net.agents[0].policy.windows,
     );
-  const net = { agents: [], logs: [], calls: 0, check: (_data, _member) => true };
+  const net = { agents: [], logs: [], lines: [], check: (_data, _member) => true };
   const agent = (i) => {
     const made = new Agent();
     made.addModel(modelWith(-5));
-    const check = ({ data }) => {
-      net.calls += 1;
-      return net.check(data, i);
-    };
+    const check = ({ data }) => net.check(data, i);
     if (hasChecks) made.addCheck('names', check, ['payment']);
     net.agents[i] = made;
     return made;
   };
-  const log = ({ code }) => net.logs.push(code);
+  const log = (line) => {
+    net.logs.push(line.code);
+    net.lines.push(line);
+  };
   const review = { payment: terms };
   const network = await startTestNetwork({ consensus: 3, api: true, agent, review, log, ...options });
   onTestFinished(() => network.stop());
