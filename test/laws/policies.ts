@@ -1,5 +1,5 @@
 /**
- * This folder checks the laws of docs/reference/voting.md. This file draws policies and records as plain data. A new part that can touch a
+ * This folder checks the laws of docs/reference/laws.md. This file draws policies and records as plain data. A new part that can touch a
  * vote gets an entry here, and `validator.ts` builds it.
  *
  * Each model reads one field, which holds its log-odds. Independent scores would hardly ever meet at their thresholds, so the fields form
