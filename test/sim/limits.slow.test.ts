@@ -28,6 +28,10 @@ test.each([2, 3, 4, 5, 6, 7, 8, 9, 10])('the laws of limits hold in the history 
   expect((await scenario('limits', seed)).decisions.APPROVED).toBeGreaterThan(0);
 });
 
+test('a vote on a block whose record was not opened does not count when a later block opens that record', async () => {
+  expect((await scenario('limits', 926)).decisions.REJECTED).toBeGreaterThan(0);
+});
+
 test('of four payments of 330 that reach four members at once, three are paid', async () => {
   expect(await play(ALL.map((member) => pay(1500, member, { n: member, amount: 330 })))).toHaveLength(3);
 });
