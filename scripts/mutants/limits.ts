@@ -33,8 +33,8 @@ const UNDONE_CURES: readonly Breakage[] = [
   {
     name: 'limits: no record waits for its place in the order',
     file: 'member/windows/crowds.ts',
-    from: '!wasKnown && inFlight.groups.isOldest(slot, limits)',
-    to: '!wasKnown',
+    from: 'inFlight.groups.isOldest(slot, limits)',
+    to: 'true',
   },
   {
     name: 'limits: a reviewed record counts only when it takes its key',

@@ -12,6 +12,7 @@
  * Two shortcuts are unsafe. One author's records are company too, because several members can carry the same ids in different orders. A group
  * that is far from its limit must wait too, because an unseen large record can be ordered before the small ones.
  */
+import { BoundedMap } from '../../bounded-map.ts';
 import type { Occasion } from '../../node/drive/counting-queue.ts';
 import type { Rulebook } from '../../records/rules/rulebook.ts';
 import type { Counter } from '../../records/windows/counter.ts';
@@ -19,7 +20,11 @@ import type { Window } from '../../records/windows/window-set.ts';
 import type { InFlight } from './in-flight.ts';
 import { END } from './in-flight-groups.ts';
 
+const MAX_WAITING_GROUPS = 20_000;
+
 export class Crowds {
+  /** The groups of waiting records. These are company too, or a later record would overtake them and count against them. */
+  readonly #waiting = new BoundedMap<string, true>(MAX_WAITING_GROUPS);
   readonly #counter: Counter;
   readonly #inFlight: InFlight;
   readonly #limits = new WeakMap<Rulebook, readonly number[]>();
@@ -48,15 +53,25 @@ export class Crowds {
     const slot = inFlight.withId(id);
     // Another id stands for the record, or no window counts it.
     if (slot === END) return wasKnown && occasion === 'early';
-    const isAlone = !wasKnown && inFlight.groups.isOldest(slot, limits);
+    const groups = this.#waiting.size > 0 ? this.#groupsOf(slot, limits) : [];
+    if (occasion === 'commit') for (const group of groups) this.#waiting.delete(group);
+    const isAlone =
+      !wasKnown && inFlight.groups.isOldest(slot, limits) && !groups.some((each) => this.#waiting.has(each));
     if (occasion === 'hold' && !wasKnown) standings[slot] = isAlone ? 'held alone' : 'held';
     if (occasion === 'commit') standings[slot] = 'settled';
     if (occasion !== 'early') return false;
     if (isAlone || standings[slot] === 'held alone') standings[slot] = 'settled';
     if (standings[slot] === 'settled') return false;
     // Until its commit, it must not count for records that may be ordered before it.
-    if (!wasKnown) inFlight.delete(slot);
+    if (wasKnown) return true;
+    for (const group of this.#groupsOf(slot, limits)) this.#waiting.set(group, true);
+    inFlight.delete(slot);
     return true;
+  }
+
+  #groupsOf(slot: number, limits: readonly number[]): string[] {
+    const { groups } = this.#inFlight.rows.recordAt(slot);
+    return limits.flatMap((place) => groups[place] ?? []);
   }
 }
 

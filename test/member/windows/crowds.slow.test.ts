@@ -48,6 +48,15 @@ test('a record waits only if another one of its group is in flight, and counts f
   expect(see('early', card('4'))).toMatchObject({ values: [{ assumed: 600 }] });
 });
 
+test('a record does not overtake a waiting one with which it shares only another group', async () => {
+  const windows = { spent: SPENT, takings: { ...SPENT, by: 'amount' } };
+  const { see } = await start({ windows }, [LIMIT, { when: 'takings > 5000', verdict: 'reject' }]);
+  see('early', card('1', 'A', 10));
+  expect(see('early', card('2', 'A', 20)).isCrowded).toBe(true);
+  expect(see('early', card('3', 'B', 20)).isCrowded).toBe(true);
+  expect(see('commit', card('2', 'A', 20)).values[1]).toBe(0);
+});
+
 test('a second id of a record in flight waits, and does not count the first', async () => {
   const { see } = await start();
   see('early', card('1'));
