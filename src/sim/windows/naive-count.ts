@@ -30,14 +30,17 @@ export interface CountedRecord {
   readonly labels: Map<string, { readonly order: number; readonly reject: boolean }>;
 }
 
-/** Proposals with the same name are one record. A record without a key is told from an equal one by its salt and its expiry. */
-export function nameOfRecord(record: JsonRecord, salt: Uint8Array, expiryMs: number): string {
+/** Proposals with the same name are one record. A record without a key is told from an equal one by its salt and its expiry. Labels ignore the expiry. */
+export function nameOfRecord(record: JsonRecord, salt: Uint8Array, expiryMs = 0): string {
   return `${record.key === undefined ? `${toHex(salt)} ${expiryMs}` : ''}${recordText(record)}`;
 }
 
 export class NaiveCount {
   /** By {@link nameOfRecord}. */
   readonly records = new Map<string, CountedRecord>();
+
+  /** The first record of each name without an expiry, which has the labels. */
+  readonly labelled = new Map<string, CountedRecord>();
 
   /** `decisions`: all, the oldest first. */
   constructor(decisions: Iterable<ArchivedDecision>) {
@@ -49,7 +52,9 @@ export class NaiveCount {
       const name = nameOfRecord(record, saltIn(proposal), proposal.expiryMs);
       const first = { record, decidedMs: decision.entry.timeMs, proposer: decision.proposer, labels: new Map() };
       if (!this.records.has(name)) this.records.set(name, first);
-      byId.set(toHex(decision.decided.id), this.records.get(name)!);
+      const labelName = nameOfRecord(record, saltIn(proposal));
+      if (!this.labelled.has(labelName)) this.labelled.set(labelName, this.records.get(name)!);
+      byId.set(toHex(decision.decided.id), this.labelled.get(labelName)!);
       const { member = '', order = 0, labels = [] } = labelsIn(decision) ?? {};
       for (const { id, reject } of labels) {
         const given = byId.get(toHex(id))?.labels;

@@ -155,8 +155,7 @@ export class WindowPlay {
       if (judged.length === 0) continue;
       const labels = Array.from({ length: 1 + random.below(5) }, () => {
         const decision = random.pick(judged);
-        const { proposal } = decision.proposal()!;
-        const name = nameOfRecord(decision.record()!, saltIn(proposal), proposal.expiryMs);
+        const name = nameOfRecord(decision.record()!, saltIn(decision.proposal()!.proposal));
         confirmed.delete(name);
         return { name, which: toHex(decision.decided.id), reject: random.chance(0.6) };
       }).filter(({ name }, i, all) => all.findIndex((other) => other.name === name) === i);
@@ -187,8 +186,11 @@ export class WindowPlay {
     const signedWith = (signature: Uint8Array): Proposal =>
       recordProposal(world.kernels, labelsRecord(content, signature), new Uint8Array(SALT_BYTES), expiryMs);
     const digest = labelsDigest(world.committee.chainId, signedWith(new Uint8Array(0)), content);
+    const copied = random.pick(held);
+    const copy = { ...copied.proposal()!.proposal, expiryMs };
+    this.#rules.sent.set(nameOfRecord(copied.record()!, saltIn(copy), expiryMs), copied.record()!);
     const lies = [
-      { ...random.pick(held).proposal()!.proposal, expiryMs },
+      copy,
       signedWith(cheapSignature(world.kernels, world.seats[this.#liar.index]!.publicKey, digest, LABELS_CONTEXT)),
     ];
     void this.#call(this.#liar, ({ proposals }) => proposals.submit(lies.map((lie) => encodeProposal(lie))));

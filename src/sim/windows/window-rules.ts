@@ -50,7 +50,7 @@ export class WindowRules {
     for (const file of [CARDS, LOANS]) this.#compare(validator, member, count, file, () => false);
     for (const [publisher, labels] of this.confirmed) {
       for (const [record, reject] of labels) {
-        if (count.records.get(record)?.labels.get(publisher)?.reject === reject) continue;
+        if (count.labelled.get(record)?.labels.get(publisher)?.reject === reject) continue;
         this.#invariants.fail('SIM_LABEL_LOST', { validator: validator.index, publisher, record, reject });
       }
     }
