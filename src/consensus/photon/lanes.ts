@@ -198,7 +198,7 @@ export class Lanes {
     }
   }
 
-  /** Voters may wait for the commit of the own block of this round. That time says nothing about their models. */
+  /** Voters may wait until this node's block of `round` is committed. That wait is no delay of their models. */
   mayWait(round: number): void {
     const block = this.#blocks.get(round);
     if (block !== undefined) block.awaitedFromRound = null;

@@ -11,9 +11,9 @@ export class LimitLaws {
   readonly told = new Set<string>();
   /** Rows that all members had imported before the card's first payment. */
   readonly imported: Payment[] = [];
-  /** By card: the time from which its block or its report binds all members, and the first stated time that it does not cover. */
+  /** The blocked or reported cards. A stop binds all members from `fromMs` on, and covers stated times before `untilMs`. */
   readonly stopped = new Map<number, { readonly fromMs: number; readonly untilMs: number }>();
-  /** By payment: the time of the first approval by a person. */
+  /** The time at which a person first approved each payment. */
   readonly approvedMs = new Map<number, number>();
 
   /** The amount that counts against a card's limit, while all its payments lie in one window. */

@@ -53,9 +53,9 @@ export class LimitPlay {
   readonly #members: readonly SimValidator[];
   readonly #honest: readonly SimValidator[];
   readonly #payments = new Map<number, Payment>();
-  /** By card: the first id that has got `YES`. */
+  /** The first id of each card that has got `YES`. */
   readonly #firstPaid = new Map<number, Paid>();
-  /** By member: the policy in its files, its agent and its masks. */
+  /** Each member's policy on disk, its agent and its masks. */
   readonly #policies: LimitPolicy[] = [];
   readonly #agents: LimitAgent[] = [];
   readonly #schemas: Schemas[] = [];

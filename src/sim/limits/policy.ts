@@ -41,7 +41,9 @@ export function recordOf(history: History, { n, card, amount, atMs, needsPerson,
 
 export async function schemasOf(history: History, member: number): Promise<Schemas> {
   if (!history.has.masks) return new Map();
-  const [kind, number, text] = [kindOf(history), { type: 'number' }, { type: 'string' }];
+  const kind = kindOf(history);
+  const number = { type: 'number' };
+  const text = { type: 'string' };
   const properties = { n: number, amount: number, manual: number, time: text, card: text };
   const declared = Object.keys(properties);
   const fields = { open: declared.slice(0, -1), shared: ['card'], exact: ['card'], key: 'shared' as const };
