@@ -62,9 +62,9 @@ const UNDONE_CURES: readonly Breakage[] = [
   },
   {
     name: 'limits: a flight ends by its age during an outage',
-    file: 'member/windows/tracker.ts',
-    from: 'clock.now() > this.#behindMs + AFTER_OUTAGE_MS',
-    to: 'true',
+    file: 'member/windows/flight-ageing.ts',
+    from: 'expire(this.#reached.atMs,',
+    to: 'expire(nowMs,',
   },
 ];
 

@@ -40,6 +40,10 @@ test('of equal payments with an expiry and without a key, only the first is paid
   expect(await play([1500, 2000, 2500].map((atMs) => pay(atMs, 0, { n: 1, atMs: 1500, key: 'none' })))).toEqual(['P1']);
 });
 
+test('a payment stays in flight through an outage of over a minute that no member has noticed', async () => {
+  expect((await scenario('limits', 1857)).decisions.APPROVED).toBeGreaterThan(0);
+});
+
 const CASE = [pay(1500, 0, { n: 1, needsPerson: true }), { atMs: 3000, act: 'approve', card: 1 }];
 
 test('a payment that people have approved counts while all members restart before it takes its key', async () => {

@@ -20,6 +20,10 @@ export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts,
   readonly networkKeepMs?: number;
   /** True while this node owes a client the decision on a proposal. */
   readonly isPending?: (id: Uint8Array) => boolean;
+  /** The time of the newest commit that this node has executed, milliseconds. */
+  readonly commitMs: () => number;
+  /** Lets an idle network make a few commits. */
+  readonly makeRounds: () => void;
   readonly handOver?: Pick<HandOverState, 'lacks' | 'isOpen'> | undefined;
   readonly log: Log;
 }
