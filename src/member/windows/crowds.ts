@@ -70,8 +70,8 @@ export class Crowds {
   }
 
   #groupsOf(slot: number, limits: readonly number[]): string[] {
-    const { groups } = this.#inFlight.rows.recordAt(slot);
-    return limits.flatMap((place) => groups[place] ?? []);
+    const { rows } = this.#inFlight;
+    return limits.map((place) => rows.nameAt(slot, rows.places[place]!.group)).filter((name) => name !== undefined);
   }
 }
 

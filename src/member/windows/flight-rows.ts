@@ -84,7 +84,7 @@ export class FlightRows {
     const { series, sources } = this.#counter;
     return {
       statedMs: this.statedMsAt(slot),
-      groups: this.places.map(({ group }) => this.#nameAt(slot, group)),
+      groups: this.places.map(({ group }) => this.nameAt(slot, group)),
       numbers: this.places.map(({ numbers }, place) =>
         series[place]!.fields.map((_, i) => this.get(slot, numbers + i)),
       ),
@@ -133,7 +133,7 @@ export class FlightRows {
     if (name !== undefined) this.region.i32.set(wordsOf(name), at);
   }
 
-  #nameAt(slot: number, group: number): string | undefined {
+  nameAt(slot: number, group: number): string | undefined {
     const { i32, u8 } = this.region;
     const at = this.wordAt(slot, group);
     return i32[at + MEMBERSHIP.HAS_NAME] === 1 ? u8.toString('latin1', 4 * at, 4 * at + HASH_BYTES) : undefined;
