@@ -23,6 +23,7 @@ export interface FreshnessParts {
   readonly stake: () => { readonly connected: number; readonly quorum: number; readonly total: number };
   /** True while this node has a checkpoint, and has not executed its last commit. */
   readonly isBeforeCheckpoint: () => boolean;
+  readonly isTakingSnapshot: () => boolean;
   readonly isServing: () => boolean;
   /** Lets an idle network make a few commits. */
   readonly makeRounds: () => void;
@@ -31,6 +32,7 @@ export interface FreshnessParts {
 /** A statement that an answer makes. The last one says that the proposal with this expiry was never decided. */
 export type Claim =
   | 'this decision was made'
+  | 'this decision is deleted'
   | 'no decision has this id'
   | 'no other decision has this key'
   | 'this key is free'
@@ -57,7 +59,7 @@ export class Freshness {
    * warning for a list that may not be whole, while this node cannot change that.
    */
   require(claim: Claim): string | undefined {
-    const { archivist, stake, isBeforeCheckpoint } = this.#parts;
+    const { archivist, stake, isBeforeCheckpoint, isTakingSnapshot } = this.#parts;
     const { reader: archive, keys } = archivist;
     // Until the checkpoint is reached, old keys may have forged every commit of this node.
     if (isBeforeCheckpoint())
@@ -65,6 +67,10 @@ export class Freshness {
     switch (claim) {
       case 'this decision was made':
         return undefined;
+      case 'this decision is deleted':
+        archive.requireComplete();
+        // The state has the keys of a snapshot before the archive knows that it lacks their decisions.
+        return requireKnown(!isTakingSnapshot());
       case 'no decision has this id':
         archive.requireComplete();
         return requireKnown(this.isCurrent);

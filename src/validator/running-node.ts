@@ -109,6 +109,7 @@ export class RunningNode {
       },
       stopping: this.stopping,
       isBeforeCheckpoint: () => this.#isBeforeCheckpoint,
+      isTakingSnapshot: () => core.snapshotSync.progress !== null,
       isServing: () => this.#isServing,
       isSigning,
       status: () => this.status(),

@@ -5,6 +5,7 @@ import { COMMIT_BYTES, decodeCommit, encodeCommit } from '../../src/protocol/blo
 
 const CLAIMS = {
   decision: 'this decision was made',
+  deleted: 'this decision is deleted',
   id: 'no decision has this id',
   key: 'this key is free',
   newest: 'this is the newest decision under its key',
@@ -34,6 +35,7 @@ function doubted(flaw) {
     },
     consensus: () => ({ behind: flaw.isBehind, syncing: false, stranded: false }),
     stake: () => ({ connected: flaw.connected ?? 4, quorum: 3, total: 4 }),
+    isTakingSnapshot: () => flaw.isTakingSnapshot,
     isBeforeCheckpoint: () => flaw.isBeforeCheckpoint,
   });
   store.lastCommitIndex += 1;
@@ -52,7 +54,8 @@ test.each([
   [{ isBeforeCheckpoint: true }, Object.keys(CLAIMS)],
   [{ isBehind: true }, ['id', 'key', 'newest', 'list']],
   [{ startedMs: 2000 }, ['id', 'key', 'newest', 'list']],
-  [{ hasGap: true }, ['id', 'expired']],
+  [{ hasGap: true }, ['deleted', 'id', 'expired']],
+  [{ isTakingSnapshot: true }, ['deleted']],
   [{ isIndexing: true }, ['key']],
   [{ hasLostKeys: true }, ['newest']],
   [{ connected: 1 }, ['newest', 'list warns']],

@@ -1,9 +1,11 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { setTimeout as delay } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectQzmq } from '../../../src/client.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { consentDigest, UPGRADE_CONTEXT } from '../../../src/protocol/committee/upgrade.ts';
 import { GC_DEPTH_MS } from '../../../src/protocol/constants.ts';
+import { SnapshotFiles } from '../../../src/store/snapshot-files.ts';
 import { devnetIdentity } from '../../../src/validator/devnet.ts';
 import { sharedAttemptOf, stateRecordOf } from '../../../src/validator/replica/state-record.ts';
 import { makeUpgrade } from '../../support/upgrades.ts';
@@ -86,9 +88,10 @@ test('a lying member neither gets a false state certified nor stops the applicat
   expect(new Set(await Promise.all(answers))).toEqual(new Set(['NO', 'KEY_TAKEN']));
 });
 
-test('a replica whose node returns through a snapshot executes the blocks that it missed', async () => {
-  const forgetful = { retain: 10, snapshotEvery: 20 };
-  const { members, start } = await startMembers(4, () => forgetful);
+const forgetful = { retain: 10, snapshotEvery: 20 };
+
+/** Stops the last member, until the others have deleted the commits that it lacks. */
+async function leaveBehind(members) {
   const others = members.slice(0, 3);
   let last = await expectAgreement(members);
   await members[3].stop();
@@ -97,6 +100,26 @@ test('a replica whose node returns through a snapshot executes the blocks that i
   // The blocks of 60 rounds before the oldest commit stay too, and a round has up to four commits.
   for (const untilMs = Date.now() + 1.5 * GC_DEPTH_MS; Date.now() < untilMs; ) last = await accepted(members[0].node);
   while (oldest() < last.commit + 4 * 70) await accepted(members[0].node);
+}
+
+test('a replica whose data are newer than its node waits while a slow disk installs a snapshot', async () => {
+  const { members, start } = await startMembers(4, () => forgetful);
+  await leaveBehind(members);
+  const application = journal(members[0].application.blocks.slice(0, members[3].application.blocks.length + 2));
+  const { write } = SnapshotFiles.prototype;
+  const slow = vi.spyOn(SnapshotFiles.prototype, 'write').mockImplementation(function (...given) {
+    // A lookup waits for three seconds while its node is behind.
+    return delay(4000).then(() => write.apply(this, given));
+  });
+  onTestFinished(() => slow.mockRestore());
+  const { logs } = await start(3, { ...forgetful, application });
+  await expect.poll(() => logs.map(({ code }) => code), WAIT).toContain('SNAPSHOT_INSTALLED');
+  await expectAgreement(members);
+});
+
+test('a replica whose node returns through a snapshot executes the blocks that it missed', async () => {
+  const { members, start } = await startMembers(4, () => forgetful);
+  await leaveBehind(members);
   const { logs } = await start(3, forgetful);
   await expect.poll(() => logs.map(({ code }) => code), WAIT).toContain('SNAPSHOT_INSTALLED');
   await expectAgreement(members);
