@@ -25,6 +25,11 @@ test.each(SETTING_NAMES)('%s has the same value as flag, variable, file entry an
   expect(parseSettings(givenSettings(home, {}, {}))).toEqual(option);
 });
 
+test.each(['--peer', '--peers'])('a wrong value of %s is refused under that spelling', (flag) => {
+  const flags = addSettings(new Command()).parse([flag, 'localhost'], { from: 'user' }).opts();
+  expect(() => parseSettings(givenSettings(undefined, flags, {}))).toThrow(`${flag}: `);
+});
+
 test('no setting has a variable that Kubernetes sets for a service', () => {
   expect(SETTING_NAMES.map(variableOf).filter((name) => /_(?:PORT|SERVICE_HOST)$/.test(name))).toEqual([]);
 });

@@ -20,7 +20,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   testnet: { summary: 'run a development network in the background' },
   'testnet start': {
     example: '--model examples/loan.json',
-    usual: ['--reject', '--rules', '--windows', '--schema', '--review', '--first-port'],
+    usual: ['--reject', '--rules', '--windows', '--schema', '--plugin', '--review', '--first-port'],
   },
   'testnet init': { example: '--validators 7', usual: ['--first-port', '--pooled', '--force'] },
   'testnet stop': { example: '' },
