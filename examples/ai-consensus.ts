@@ -12,7 +12,7 @@ function createAgent(): Agent {
 }
 const agents = [createAgent(), createAgent(), createAgent(), createAgent()] as const;
 const [alice, bob] = agents;
-const network = await startTestNetwork({ sharedModels: [model], agent: (i) => agents[i]! });
+const network = await startTestNetwork({ consensus: 3, sharedModels: [model], agent: (i) => agents[i]! });
 
 // Propose a block. All agents abstain, so the network neither approves nor rejects it.
 const large = blockOf(9000, 2);

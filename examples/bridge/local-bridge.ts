@@ -28,6 +28,7 @@ export async function startBridge(source: LocalChain, target: LocalChain, option
   const payout = await target.deploy('Payout', [source.id, vault, accounts.map(({ address }) => address)], RESERVE);
   const route: Route = { sourceChainId: source.id, vault, targetChainId: target.id, payout };
   const network = await startTestNetwork({
+    consensus: 3,
     validators: MEMBERS,
     agent: (member) => guardAgent(route, chainNodes[member] ?? source.url),
     openMs: 2 * CHECK_MS,

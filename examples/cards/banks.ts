@@ -4,6 +4,7 @@ import { startTestNetwork } from 'photon-quasar/testing';
 
 // Each validator adds the windows to every payment as fields, and its rules read them. In a real network, both are in config.yaml.
 const network = await startTestNetwork({
+  consensus: 3,
   windows: [fileURLToPath(new URL('windows.json', import.meta.url))],
   rules: {
     card: [

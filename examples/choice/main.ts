@@ -18,7 +18,7 @@ function agentOf(member: number): Agent {
   return agent;
 }
 
-const network = await startTestNetwork({ agent: agentOf });
+const network = await startTestNetwork({ consensus: 3, agent: agentOf });
 console.log('Of air, sea and rail:', await choose(network, 'shipment-1', ['air', 'sea', 'rail']));
 console.log('Asked again:', await choose(network, 'shipment-1', ['air', 'sea', 'rail']));
 console.log('Of air and sea:', (await choose(network, 'shipment-2', ['air', 'sea'])) ?? 'no agreement');

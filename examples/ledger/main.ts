@@ -13,7 +13,7 @@ async function newMember(): Promise<{ agent: Agent; ledger: Ledger; replica: Rep
 }
 
 const members = await Promise.all(Array.from({ length: 4 }, newMember));
-const network = await startTestNetwork({ api: true, agent: (i) => members[i]!.agent });
+const network = await startTestNetwork({ consensus: 3, api: true, agent: (i) => members[i]!.agent });
 const running = Promise.all(members.map(({ replica }, i) => replica.run(network.node(i))));
 const client = await connect(network.urls, { genesis: network.genesis });
 const { ledger } = members[0]!;

@@ -13,7 +13,7 @@ const folder = mkdtempSync(join(tmpdir(), 'pq-gate-'));
 const files = join(folder, 'files');
 mkdirSync(files);
 const { rules } = parse(readFileSync(here('rules.yaml'), 'utf8'));
-const network = await startTestNetwork({ api: true, openMs: 10_000, rules });
+const network = await startTestNetwork({ consensus: 3, api: true, openMs: 10_000, rules });
 writeFileSync(join(folder, 'genesis.json'), JSON.stringify(network.genesis));
 const server = [process.execPath, here('node_modules/.bin/mcp-server-filesystem'), files];
 const args = [here('gate.ts'), join(folder, 'genesis.json'), network.urls[0]!, ...server];

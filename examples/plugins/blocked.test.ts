@@ -36,6 +36,7 @@ test('no blocked customer gets YES while Redis is missing, empty, slow or killed
     t.after(() => service?.close?.());
   }
   const network = await startTestNetwork({
+    consensus: 3,
     agent: (index) => agents[index]!,
     rules: { order: [{ when: 'amount < 100', verdict: 'approve' }] },
     review: { order: { models: [model] } },
