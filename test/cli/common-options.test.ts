@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { givenSettings, unsavedRetentionWarnings, unusedRulesFileWarnings } from '../../src/cli/operator/settings.ts';
+import { givenSettings, rulesFileWarnings, unsavedRetentionWarnings } from '../../src/cli/operator/settings.ts';
 import { SETTINGS_HELP } from '../../src/cli/operator/settings-help.ts';
 import { readRulesFile } from '../../src/cli/rules-file.ts';
 import { parseSettings, SETTING_NAMES } from '../../src/validator/settings.ts';
@@ -50,8 +50,26 @@ test('the thresholds of a file of rules count after options, and before config.y
     confidenceThreshold: 0.8,
   });
   expect(parseSettings(given({ confidenceThreshold: ['0.9'] })).confidenceThreshold).toBe(0.9);
-  expect(unusedRulesFileWarnings(given())).toEqual([expect.stringContaining('does not take models')]);
-  expect(unusedRulesFileWarnings(given({ models: ['m.json'] }))).toEqual([]);
+  expect(rulesFileWarnings(given(), home)).toEqual([expect.stringContaining('does not take models')]);
+  expect(rulesFileWarnings(given({ models: ['m.json'] }), home)).toEqual([]);
+});
+
+const VETO = '{when: payee == "X", verdict: veto}';
+
+test.each([
+  ['plugins: [a.mjs]', 'rules: {}\nplugins: [b.mjs]', ['does not take plugins']],
+  ['plugins: [a.mjs]', 'rules: {}\nplugins: [a.mjs]', []],
+  [`rules: {pay: [${VETO}]}`, 'rules: {pay: [{otherwise: approve}]}', ['lacks 1 of them']],
+  [`rules: {pay: [${VETO}]}`, `rules: {loan: [${VETO}]}`, ['lacks 1 of them']],
+  [`rules: {pay: [${VETO}]}`, `rules: {pay: [{otherwise: approve}, ${VETO}]}`, []],
+])('beside the config.yaml %j, the file of rules %j gets the warnings %j', (config, rules, expected) => {
+  const home = temporaryDirectory();
+  const file = join(home, 'rules.yaml');
+  writeFileSync(join(home, 'config.yaml'), config);
+  writeFileSync(file, rules);
+  const warnings = rulesFileWarnings(givenSettings(home, { rules: [file] }, {}), home);
+  expect(warnings).toEqual(expected.map((part) => expect.stringContaining(part)));
+  expect(rulesFileWarnings(givenSettings(home, {}, {}), home)).toEqual([]);
 });
 
 test('a missing file of rules is named', () => {
