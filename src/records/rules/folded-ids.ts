@@ -1,0 +1,17 @@
+/** Finds windows that count apart the capitals which a condition takes for the same. A limit on such a window can be used once for each spelling. */
+import type { Window } from '../windows/window-set.ts';
+import { tolerancesOf } from './hex-places.ts';
+import { callOf, childrenOf, type Expr } from './syntax.ts';
+
+export interface FoldedId {
+  readonly path: string;
+  readonly window: string;
+}
+
+/** `expr` is not rewritten yet. The recursion is as deep as the operator's condition. */
+export function foldedIdsIn(expr: Expr, windows: readonly Window[]): FoldedId[] {
+  if (!callOf(expr)?.function.endsWith('Ascii')) return childrenOf(expr).flatMap((part) => foldedIdsIn(part, windows));
+  return tolerancesOf(expr).flatMap(([path]) =>
+    windows.filter(({ by }) => by.includes(path)).map(({ name }) => ({ path, window: name })),
+  );
+}
