@@ -5,7 +5,7 @@ import type { ListPacker } from '../records/rules/list-packer.ts';
 /** A URL may have a semicolon of its own, and so may `&amp;`. */
 const JOINED = /^(?!\w+:\/\/).*(?<!&#?\w{1,8});./s;
 /** Among published names, far fewer have a semicolon of their own. */
-const MANY_JOINED = 0.05;
+const MANY_JOINED = 0.01;
 
 export class ListCells {
   /** Undefined if every cell is one entry. */

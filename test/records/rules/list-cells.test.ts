@@ -50,7 +50,8 @@ test('without split, loading warns if many entries have a semicolon', async () =
   const notesOf = async (content, options) => (await read(content, { column: 'aliases', ...options })).notes.join();
   expect(await notesOf(ALIASES)).toContain('Line 2 has a semicolon (1 of 2 entries)');
   expect(await notesOf(ALIASES, { split: 'none' })).not.toContain('semicolon');
-  expect(await notesOf(`id,aliases\n1,Al;Bo\n${'2,Cy\n'.repeat(30)}`)).toBe('');
+  expect(await notesOf(`id,aliases\n1,Al;Bo\n${'2,Cy\n'.repeat(200)}`)).toBe('');
+  expect(await notesOf(`id,aliases\n1,Al;Bo\n${'2,Cy\n'.repeat(30)}`)).toContain('1 of 31');
   expect(await notesOf('id,aliases\n1,Al &amp; Bo\n2,Cy ; old\n', { remark: ';' })).toBe('');
   expect(await notesOf('id,aliases\n1,https://a.example/b;c=1\n', { holds: 'urls' })).toBe('');
   expect(await notesOf('aliases\n"Al;Bo"\n"Cy; Di"\n')).toContain('2 of 2');
