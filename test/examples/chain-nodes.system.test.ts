@@ -18,7 +18,7 @@ const HEAD = 50;
 const hashAt = (height) => `0x${String(height).padStart(64, '0')}`;
 const calling = (input, more = {}) => [{ from: USER, to: USER, value: '0x0', input, ...more }];
 
-/** `refusalOf` may give the HTTP status for a call. */
+/** `refusalOf` may give the HTTP status or the JSON-RPC code for a call. */
 async function follow(chain) {
   const blocks = Array.from({ length: HEAD + 1 }, (_, height) => ({
     number: `0x${height.toString(16)}`,
@@ -35,8 +35,10 @@ async function follow(chain) {
       eth_getBlockByHash: ([hash]) => blocks.find((block) => block.hash === hash),
     };
     calls.push(method);
-    response.statusCode = chain.refusalOf?.(method) ?? 200;
-    response.end(JSON.stringify({ jsonrpc: '2.0', id, result: answers[method](params) ?? null }));
+    const code = chain.refusalOf?.(method) ?? 200;
+    response.statusCode = code < 0 ? 200 : code;
+    const answer = code < 0 ? { error: { code, message: 'refused' } } : { result: answers[method](params) ?? null };
+    response.end(JSON.stringify({ jsonrpc: '2.0', id, ...answer }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   vi.stubEnv('RPC_URL', `http://127.0.0.1:${server.address().port}`);
@@ -78,8 +80,11 @@ test('a first start waits until the chain node has synchronised, also if that ha
   expect(await decided()).not.toContain(hashAt(HEAD - 1));
 });
 
-test('a hosted node that lacks eth_syncing and refuses a call costs no block', async () => {
-  const statuses = { eth_syncing: [405], eth_getBlockByHash: [429] };
+test.each([
+  [405, 429],
+  [-32004, -32005],
+])('a hosted node that refuses eth_syncing with %i and a call with %i costs no block', async (lacking, limited) => {
+  const statuses = { eth_syncing: [lacking], eth_getBlockByHash: [limited] };
   const chain = { head: HEAD, pauseMs: '900000', refusalOf: (method) => statuses[method]?.pop() };
   const { blocks, calls, decide, decided } = await follow(chain);
   expect(await decide(blocks[1])).toBe('APPROVED');
