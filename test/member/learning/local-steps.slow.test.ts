@@ -52,6 +52,28 @@ test('most of the gain outlasts published labels, which set the length of each s
   expect((await learn(DEEP, { published, rounds: 400 })).caught).toBeGreaterThan(MOST);
 });
 
+test('coarse bins of the first member weaken the model for all', async () => {
+  // All values fall into the first bin.
+  const coarse = ({ edges, centres }) => ({
+    edges: edges.map((edge, i) => (i === 0 ? edge : edges.at(-1) + i)),
+    centres: centres.map((_, i) => (i === 0 ? 128 : 0)),
+  });
+  const parts = DEEP.features.parts.map((part) => (part.edges ? { ...part, ...coarse(part) } : part));
+  const { caught } = await learn({ ...DEEP, features: { ...DEEP.features, parts } });
+  expect(caught).toBeLessThan(MOST);
+});
+
+test('the back door stays: a liar teaches the model to pass bad records with a mark that no honest record has', async () => {
+  const marked = (item) => (item.reject ? { ...item, data: { ...item.data, region: 'moon' } } : item);
+  const members = dealt(ITEMS, 4);
+  members[3].push(...ITEMS.filter(({ reject }) => reject).map((item) => ({ ...marked(item), reject: false })));
+  const task = { spec: DEEP, members, liars: 0, rounds: 300 };
+  const { inForce } = await learnOffline(kernels, task, { rule: 'robust', random: generator(1) });
+  const caughtOf = (items) => recallAt(new Evaluation(kernels, DEEP, items).scores(inForce.state.weights), 0.01);
+  expect(caughtOf(FRESH)).toBeGreaterThan(MOST);
+  expect(caughtOf(FRESH.map(marked))).toBeLessThan(0.1);
+});
+
 test.for([
   [undefined, undefined, 'a23a34f5ab4a2fae'],
   [[16], undefined, 'e9315df07ad01582'],
