@@ -170,8 +170,8 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'reviews: an old vote counts under new models',
     file: 'member/review/objections.ts',
-    from: 'if (isVote && !(policy &&',
-    to: 'if (false && !(policy &&',
+    from: 'if (isVote && !(open.approvedBy &&',
+    to: 'if (false && !(open.approvedBy &&',
     tests: ['member/review/objections.system'],
   },
   {
@@ -203,6 +203,20 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
     tests: ['member/review/objections.system'],
   },
   {
+    name: 'reviews: logs and findings keep the text of an overruled objection',
+    file: 'member/review/reviews.ts',
+    from: '({ name, type }) => name ?? type',
+    to: '({ text }) => text',
+    tests: ['member/review/objections.system'],
+  },
+  {
+    name: 'reviews: a long page of cases holds up other work',
+    file: 'member/review/review-queue.ts',
+    from: 'await nextTurn();',
+    to: '',
+    tests: ['member/review/asking-again.system'],
+  },
+  {
     name: 'reviews: a case shows no veto',
     file: 'member/review/reviews.ts',
     from: 'return [veto, ...causes];',
@@ -226,8 +240,8 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'reviews: an approval elsewhere leaves earlier answers of checks valid',
     file: 'member/review/objections.ts',
-    from: 'asked.isOutdated = true;',
-    to: 'void asked;',
+    from: 'known.asked = outdated(known.asked.objections);',
+    to: 'void known;',
     tests: ['member/review/asking-again.system'],
   },
   {
@@ -239,9 +253,9 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'reviews: a failed check is not asked again',
-    file: 'member/review/reviews.ts',
-    from: 'this.objections.retry(open);',
-    to: '',
+    file: 'member/review/objections.ts',
+    from: 'hasFailure(asked) && !this.#isNewer(asked, ASK_AGAIN_MS)',
+    to: 'false',
     tests: ['member/review/asking-again.system'],
   },
   {
@@ -289,8 +303,8 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: "reviews: a check's answer counts for ever",
     file: 'member/review/objections.ts',
-    from: '!asked.isOutdated && clock.now() <= asked.atMs + this.#freshMs',
-    to: 'true',
+    from: 'this.#isNewer(asked, this.#freshMs)',
+    to: 'asked !== undefined',
     tests: ['member/review/asking-again.system'],
   },
   {

@@ -84,7 +84,7 @@ export interface GivenFinding {
   /** Milliseconds since 1970. Absent if a node of release 0.1.0-c took the finding. */
   readonly atMs?: number;
   readonly note?: string;
-  /** In `findings`: the texts of the new objections that this approval has overruled. */
+  /** In `findings`: the name, or else the type, of each overruled cause. */
   readonly overruled?: readonly string[];
 }
 

@@ -197,7 +197,7 @@ export class LocalNode implements OwnNode {
   }
 
   async listReviews(options?: ListReviewsOptions): Promise<ReviewPage> {
-    return this.#service.reviews.list(options);
+    return this.#service.reviews.listInTurns(options);
   }
 
   async getReview(id: string): Promise<ReviewCase> {

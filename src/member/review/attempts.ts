@@ -94,7 +94,8 @@ export class Attempts {
       const answer = leftMs <= 0 || open.unruled !== undefined ? 'reject' : reviews.findingOn(open)?.answer;
       if (!canRule || (answer === undefined && !open.isClaiming)) continue;
       const attempt = this.#ofCases.get(open)!;
-      if (answer === 'approve' && !open.isClaiming && !this.#canApprove(open, attempt, listeners)) continue;
+      if (answer === 'approve' && !open.isClaiming && !this.#canApprove(open, attempt.atMs <= nowMs, listeners))
+        continue;
       const next = isDue(attempt, leftMs <= 0 || open.isClaiming || open.isVetoed ? AGREED_PAUSES : PAUSES);
       if (next === undefined) continue;
       this.#ofCases.set(open, next);
@@ -118,9 +119,9 @@ export class Attempts {
   }
 
   /** False while the sender is away, or the checks must be asked first. The attempt then stays due. */
-  #canApprove(open: Case, { atMs }: Attempt, listeners: ReadonlySet<string>): boolean {
+  #canApprove(open: Case, isDue: boolean, listeners: ReadonlySet<string>): boolean {
     if (this.#reviews.awaitsSender(open) && !listeners.has(senderOf(open))) return false;
-    return atMs > this.#parts.clock.now() || this.#reviews.objections.refresh(open, 'idle');
+    return !isDue || this.#reviews.objections.refresh(open, 'idle');
   }
 
   #proposalsOn(open: Case, answer: Answer | undefined, attempt: Attempt, time: NodeTime): Proposal[] {

@@ -47,8 +47,8 @@ export interface Case {
   /** The next source of a finding. `first`: earlier findings and the first vote. `voting`: the voting models. `slow`: the slow ones. */
   ask: 'first' | 'voting' | 'slow' | undefined;
   finding: Finding | undefined;
-  /** The beginning of the id of the policy that has cast this member's vote. Releases up to 0.8.0 did not note it. */
-  votedBy?: string;
+  /** The beginning of the id of the policy whose vote has last approved the record. Releases up to 0.8.0 did not note it. */
+  approvedBy?: string | undefined;
   /** The last answers of this member's checks, while one of them objects. Releases up to 0.8.0 ignore them. */
   objections?: readonly Named[] | undefined;
   isVetoed?: boolean;

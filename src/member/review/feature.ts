@@ -82,9 +82,12 @@ export function createReviews(
   });
 }
 
-function loggedVoteOn({ decided, entry }: ArchivedDecision, { votes, periods }: Policies): Judged | undefined {
+function loggedVoteOn({ decided, entry }: ArchivedDecision, { votes, periods, agent }: Policies): Judged | undefined {
   const vote = votes.near(decided.id, entry.commit);
-  const policy = vote && vote.details?.check === undefined && periods.find(vote.policy, entry.timeMs)?.policy;
+  if (vote === undefined || vote.details?.check !== undefined) return undefined;
+  const policy = agent.policy.id.startsWith(vote.policy)
+    ? agent.policy
+    : periods.find(vote.policy, entry.timeMs)?.policy;
   return policy ? { verdict: vote.verdict, details: vote.details, rules: policy.rules ?? [] } : undefined;
 }
 

@@ -19,7 +19,7 @@ export interface PersonFinding {
   readonly atMs?: number | undefined;
   readonly note?: string | undefined;
   readonly seen?: readonly string[] | undefined;
-  /** The texts of the new objections that this approval has overruled. */
+  /** The name, or else the type, of each overruled cause. */
   readonly overruled?: readonly string[];
   /** The key of the earlier home that has handed it on. Empty if it came from a copy: a person may have replaced it since. */
   readonly via?: string;

@@ -18,6 +18,8 @@ export const MAX_NOTE_BYTES = 1000;
 /** Cases in one answer to a client. */
 export const DEFAULT_PAGE_CASES = 100;
 export const MAX_PAGE_CASES = 1000;
+/** Cases of such an answer that are read in one turn of the event loop. */
+export const CASES_PER_TURN = 20;
 
 /** Decisions that are read in one turn of the event loop. */
 export const DECISIONS_PER_TURN = 1000;
@@ -62,10 +64,12 @@ export const ASKS = {
 export const MIN_FRESH_MS = 3000;
 /** An answer of this age still counts after a person has approved at another member. */
 export const JUST_ASKED_MS = 250;
-/** Time until a failure that stops an approval is tried again. */
+/** Time until a check or a window that stops an approval is asked again. */
 export const ASK_AGAIN_MS = 30_000;
-/** Cases on which one look computes changed rules. This only keeps the queue up to date: a vote computes them itself. */
-export const RULES_PER_LOOK = 100;
+/** With many cases, rules are tried again less often: on 100 cases a second at most. */
+export const RULE_RETRY_MS_PER_CASE = 10;
+/** Changed rules are computed on the open cases for `workMs` at a time, so that votes go on. */
+export const RULE_STEPS = { workMs: 10, pauseMs: 40 };
 /** Time until the next look if nobody waits for it. A look passes all open cases. */
 export const IDLE_LOOK_MS = 1000;
 /** The length of an objection's id, and the ids that one approval keeps. */

@@ -1,6 +1,6 @@
 /** How often open cases are judged again, and who proposes their rulings. The clock is virtual, so counts and times are exact. */
 import { expect, test } from 'vitest';
-import { ASKS } from '../../../src/member/review/limits.ts';
+import { ASKS, CASES_PER_TURN } from '../../../src/member/review/limits.ts';
 import { loan, reviewNetwork } from './network.ts';
 
 const CASES = 150;
@@ -43,6 +43,23 @@ test('many open cases with old votes are judged again at a bounded rate, and all
   await answers;
   expect(net.reviews(0).list().open).toBe(0);
   expect(net.rulings().filter(({ answer }) => answer === 'approve')).toHaveLength(CASES);
+});
+
+test('a long page of cases lets other work run meanwhile, and has the same cases', async () => {
+  const net = await honestNetwork();
+  await net.submit(
+    0,
+    Array.from({ length: 2 * CASES_PER_TURN + 2 }, () => net.proposalOf(loan())),
+  );
+  await net.run(3_000);
+  const options = { limit: 2 * CASES_PER_TURN + 1 };
+  let hasRun = false;
+  setImmediate(() => (hasRun = true));
+  const page = await net.reviews(0).listInTurns(options);
+  expect(hasRun).toBe(true);
+  expect(page.cases).toHaveLength(options.limit);
+  expect(page).toEqual(net.reviews(0).list(options));
+  expect(net.reviews(0).list({ after: page.next }).cases).toHaveLength(1);
 });
 
 test('the first attempt at a ruling succeeds, although the other approvals are minutes old', async () => {

@@ -96,15 +96,14 @@ test('a check that had failed is asked again, and only an approval that names it
     new RegExp(`New objection ${told}: The check "names" rejects it.*At the vote: .*sent by node-1`, 's'),
   );
   await approve('--overrule', told);
-  const overruled = ['The check "names" rejects it: Listed.'];
-  expect(net.lines.findLast(({ code }) => code === 'REVIEW_FINDING').data).toMatchObject({ overruled });
+  // A check's reason may quote the record, so only the check's name is kept.
+  expect(net.lines.findLast(({ code }) => code === 'REVIEW_FINDING').data).toMatchObject({ overruled: ['names'] });
+  expect(JSON.stringify([net.lines, (await net.shown(1, id)).findings])).not.toContain('Listed');
   expect(await net.answer(2, id)).toBe('REVIEW_OBJECTION');
   expect(await net.overrule(2, id)).toBe('given');
   await expect.poll(() => net.act(id), SOON).toBe('YES');
 
-  expect((await runPq('.', ['review', 'show', id, '--api', net.network.urls[1]])).stdout).toContain(
-    `overruled ${overruled[0]}`,
-  );
+  expect((await runPq('.', ['review', 'show', id, '--api', net.network.urls[1]])).stdout).toContain('overruled names');
 
   // The check passes the other payment now, which still waits for its people.
   expect((await net.shown(3, clean)).causes).toEqual([{ ...failure, isPast: true }]);

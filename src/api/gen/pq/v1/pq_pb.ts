@@ -1427,7 +1427,7 @@ export type Case_Finding = Message<"pq.v1.Case.Finding"> & {
   case: string;
 
   /**
-   * In `findings`: the texts of the new objections that this approval has overruled.
+   * In `findings`: the name, or else the type, of each overruled cause.
    *
    * @generated from field: repeated string overruled = 7;
    */
