@@ -267,7 +267,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'windows count a vetoed row',
     file: 'cli/windows/windowed-table.ts',
-    from: 'if (!isRefused)',
+    from: 'if (!receiver?.refuses(row.data, values))',
     to: 'if (true)',
     tests: REHEARSAL,
   },
@@ -295,8 +295,8 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a rehearsal counts in the order of the file',
     file: 'cli/windows/sending-order.ts',
-    from: 'timeline.order(largestBytes)',
-    to: 'undefined',
+    from: 'if (farthest === 0)',
+    to: 'if (true)',
     tests: REHEARSAL,
   },
 ];

@@ -2,7 +2,7 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { UsageError } from '../errors.ts';
 import { unicodeEncodingOf } from '../text.ts';
-import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
+import { LARGE, type Limits, MAX_ROW_BYTES, refuseLongRow, refuseRows } from './limits.ts';
 import type { Source } from './source.ts';
 
 /** The text of a table from its beginning, without a byte order mark. */
@@ -15,15 +15,17 @@ const LINE_FEED = 0x0a;
 const ROW_ENDS = [LINE_FEED, 0x0d, 0x7d];
 
 /**
- * Reads all bytes once, because a single byte at the end can show that a file is not UTF-8. Throws `FILE_TEXT`, `RECORD_BIG`, and the
- * errors of the source.
+ * Reads all bytes once, because a single byte at the end can show that a file is not UTF-8. Throws `FILE_TEXT`, `RECORD_BIG`,
+ * `RECORD_MANY`, and the errors of the source.
  */
-export async function textOf(source: Source, notes: string[]): Promise<Text> {
+export async function textOf(source: Source, notes: string[], limits?: Limits): Promise<Text> {
   const unicode = unicodeEncodingOf(source.head);
   let utf8Line: number | undefined;
   let otherLine: number | undefined;
   for await (const { bytes, line } of wholeLines(source)) {
     if (unicode !== 'utf-8') continue;
+    // Counting so many rows would take many times as long as counting their lines. The last piece begins behind the header and all rows.
+    if (limits !== undefined && line > LARGE.rows + 2) refuseRows(limits);
     if (bytes.includes(0)) {
       const at = line + lineEnds(bytes.toString('latin1', 0, bytes.indexOf(0)));
       const message = `${source.name} is no table, or it is damaged: line ${at} has a zero byte. Give CSV, JSON, xlsx or Parquet.`;
@@ -59,12 +61,18 @@ async function* wholeLines({ chunks }: Source): AsyncGenerator<{ bytes: Buffer; 
     if (end > 0) {
       const bytes = Buffer.concat([rest, chunk.subarray(0, end)]);
       yield { bytes, line };
-      for (let i = 0; i < bytes.length; i++) if (bytes[i] === LINE_FEED) line += 1;
+      line += lineFeedsIn(bytes);
     }
     rest = end > 0 ? chunk.subarray(end) : Buffer.concat([rest, chunk]);
     if (rest.length > MAX_ROW_BYTES) refuseLongRow(line);
   }
   yield { bytes: rest, line };
+}
+
+function lineFeedsIn(bytes: Uint8Array): number {
+  let count = 0;
+  for (let i = 0; i < bytes.length; i++) if (bytes[i] === LINE_FEED) count += 1;
+  return count;
 }
 
 async function* decoded({ name, chunks }: Source, encoding: string): AsyncGenerator<string> {

@@ -29,6 +29,7 @@ import {
   typeNotes,
   typeOfExpected,
 } from './row.ts';
+import { TimeOrder } from './times.ts';
 import { totalIn } from './total.ts';
 
 interface TypedColumn extends Column {
@@ -48,9 +49,13 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
   const names = header === null ? (options.headless?.names ?? []) : namesOf(header, notes);
   const widths = header === null ? names.map((_, i) => i + 1) : (grid.widths ?? [names.length]);
   const isHeaderAgain = ({ cells }: GridRow): boolean =>
-    header !== null && names.length > 1 && header.cells.every((cell, i) => cell === cells[i]);
+    header !== null &&
+    names.length > 1 &&
+    header.cells[0] === cells[0] &&
+    header.cells.every((cell, i) => cell === cells[i]);
   const misfitOf = ({ line, cells }: GridRow): RowProblem | null => {
-    if (widths.includes(cells.length) && cells.every((cell, i) => i < names.length || isEmpty(cell))) return null;
+    const isInside = cells.length <= names.length || cells.every((cell, i) => i < names.length || isEmpty(cell));
+    if (isInside && widths.includes(cells.length)) return null;
     const place = { line, column: Math.min(cells.length, names.length + 1) };
     return problemAt('RECORD_COLUMNS', `A row has ${cells.length} cells where the header has ${names.length}`, place);
   };
@@ -59,7 +64,10 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
   const ids = names.map((name) =>
     name !== null && options.uses?.(name) === 'id' ? new IdColumn(name, isTyped) : undefined,
   );
-  const { rows: maxRows } = options.limits ?? STREAMED;
+  const orders = names.map((name) =>
+    name !== null && options.uses?.(name) === 'time' ? new TimeOrder(options.zone) : undefined,
+  );
+  const { limits = STREAMED } = options;
   const requireAgreement = repeatCheck(header, names, options);
   let count = 0;
   let misfits = 0;
@@ -68,11 +76,11 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
   for await (const batch of grid.rows()) {
     for (const row of batch) {
       if (isHeaderAgain(row)) continue;
-      if (++count > maxRows) refuseRows(maxRows);
+      if (++count > limits.rows) refuseRows(limits);
       const misfit = misfitOf(row);
       if (misfit === null) {
         requireAgreement(row);
-        profileRow(profiles, ids, row, isTyped);
+        profileRow(profiles, ids, orders, row, isTyped);
       } else misfits += 1;
       firstMisfit ??= misfit;
       last = row;
@@ -88,15 +96,20 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
     }),
   );
   return {
-    columns: columns.map((column) => (column.places === undefined ? column : { ...column, type: 'text' })),
+    columns: columns.map((column) => ({
+      ...column,
+      ...(column.places !== undefined && { type: 'text' }),
+      ...(orders[column.column - 1]?.isAscending && { isAscending: true }),
+    })),
     count,
-    async *batches() {
+    async *batches(needed) {
+      const read = columns.filter(({ name }) => needed?.includes(name) ?? true);
       for await (const batch of grid.rows(padded)) {
         yield batch
           .filter((row) => !isHeaderAgain(row))
           .map((row) => {
             const misfit = row.line === total?.line ? total : misfitOf(row);
-            return misfit === null ? typedRow(row, columns) : { line: row.line, data: {}, problems: [misfit] };
+            return misfit === null ? typedRow(row, read) : { line: row.line, data: {}, problems: [misfit] };
           });
       }
     },
@@ -127,6 +140,7 @@ function repeatCheck(
 function profileRow(
   profiles: readonly ColumnProfile[],
   ids: readonly (IdColumn | undefined)[],
+  orders: readonly (TimeOrder | undefined)[],
   { line, cells }: GridRow,
   isTyped: boolean,
 ): void {
@@ -134,6 +148,7 @@ function profileRow(
     const cell = cells[i];
     if (isEmpty(cell)) continue;
     ids[i]?.add(cell, line);
+    orders[i]?.add(cell);
     if (typeof cell === 'string' && !isTyped) profiles[i]!.addCell(cell, line);
     else profiles[i]!.addValue(cell, line);
   }

@@ -24,7 +24,7 @@ import {
 
 /** Reads the objects once to find the columns. Throws `RECORD_MANY`, `RECORD_COLUMNS`, and `RECORD_JSON` if there is no object. */
 export async function jsonRows(items: JsonItems, options: TableOptions, notes: string[]): Promise<Rows> {
-  const { rows: maxRows } = options.limits ?? STREAMED;
+  const { limits = STREAMED } = options;
   const profiles = new Map<string, ColumnProfile>();
   const ids = new Map<string, IdColumn>();
   const envelopeNames = new Set<string>();
@@ -33,7 +33,7 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
   let hasObject = false;
   for await (const batch of items()) {
     for (const row of batch.map(rowOf)) {
-      if (++count > maxRows) refuseRows(maxRows);
+      if (++count > limits.rows) refuseRows(limits);
       first ??= row;
       for (const name in row.envelope) if (envelopeNames.add(name).size > MAX_COLUMNS) refuseColumns();
       hasObject ||= row.problems.length === 0;

@@ -2,9 +2,10 @@
 import { crc32 } from 'node:zlib';
 import type { FileMetaData } from 'hyparquet';
 import { deserializeTCompactProtocol } from 'hyparquet/src/thrift.js';
+import type { SlicedFile } from './source.ts';
 
 /** Throws a `RangeError` that names the column of a changed page. A page need not have a checksum. */
-export function checkPages(file: ArrayBuffer, { row_groups }: FileMetaData): void {
+export async function checkPages(file: SlicedFile, { row_groups }: FileMetaData): Promise<void> {
   // The chunks of a sound file do not overlap, so no byte is checked twice.
   let unchecked = file.byteLength;
   for (const { meta_data: chunk } of row_groups.flatMap(({ columns }) => columns)) {
@@ -12,13 +13,13 @@ export function checkPages(file: ArrayBuffer, { row_groups }: FileMetaData): voi
     const length = Number(chunk.total_compressed_size);
     unchecked -= length;
     if (unchecked < 0) throw new RangeError('its columns are larger than the file');
-    const view = new DataView(file, Number(chunk.dictionary_page_offset || chunk.data_page_offset), length);
+    const start = Number(chunk.dictionary_page_offset || chunk.data_page_offset);
+    const view = new DataView(await file.slice(start, start + length), 0, length);
     for (const reader = { view, offset: 0 }; reader.offset < length - 1; ) {
       const { field_3: size, field_4: checksum } = deserializeTCompactProtocol(reader);
       const isChanged =
         !(size >= 0) ||
-        (checksum !== undefined &&
-          crc32(new Uint8Array(file, view.byteOffset + reader.offset, size)) !== checksum >>> 0);
+        (checksum !== undefined && crc32(new Uint8Array(view.buffer, reader.offset, size)) !== checksum >>> 0);
       if (isChanged) throw new RangeError(`a page of the column ${chunk.path_in_schema.join('.')} fails its checksum`);
       reader.offset += size;
     }

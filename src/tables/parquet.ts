@@ -1,67 +1,110 @@
 /** A Parquet file. This file is loaded on demand, with its libraries. */
-import { type Compressors, parquetMetadata, parquetRead, parquetSchema, type SchemaTree } from 'hyparquet';
+import {
+  type Compressors,
+  parquetMetadataAsync,
+  parquetRead,
+  parquetSchema,
+  type RowGroup,
+  type SchemaTree,
+} from 'hyparquet';
 import { compressors } from 'hyparquet-compressors';
 import { type Json, MAX_RECORD_DEPTH } from '../app/record-format.ts';
 import { UsageError } from '../errors.ts';
 import { namedValue } from '../protocol/named-value.ts';
-import type { Grid, GridRow } from './grid.ts';
-import { type Limits, MAX_HELD_BYTES, refuseBytes, refuseRows } from './limits.ts';
+import type { Grid } from './grid.ts';
+import { MAX_HELD_BYTES, refuseBytes, refuseRows, STREAMED } from './limits.ts';
 import { checkPages } from './parquet-pages.ts';
 import { converterOf, withRawDecimals } from './parquet-values.ts';
-import { contentOf, damaged, type Source } from './source.ts';
+import type { TableOptions } from './row.ts';
+import { contentOf, damaged, type SlicedFile, type Source } from './source.ts';
 
 /** Cells that are decoded at once. pandas puts a million rows into one row group. */
 const BATCH_CELLS = 500_000;
+/** Rows that are handed on at once. Few objects then live long enough to burden the garbage collector. */
+const PART_ROWS = 1000;
+/** One row group is in memory at a time. */
+const MAX_GROUP_BYTES = STREAMED.bytes;
+const SIZES = ['total_compressed_size', 'total_uncompressed_size'] as const;
 const UNSUPPORTED_TYPES = ['INTERVAL', 'BSON'];
 /** The name that pandas gives to an index without one. */
 const PANDAS_INDEX = /^__index_level_\d+__$/;
 
 /** Throws `FILE_BIG`, `FILE_DAMAGED`, `FILE_FORMAT` and `RECORD_MANY`. */
-export async function parquetGrid(source: Source, limits: Limits): Promise<Grid> {
+export async function parquetGrid(source: Source, { limits = STREAMED, onRead }: TableOptions): Promise<Grid> {
   const { name } = source;
-  const file = new Uint8Array(await contentOf(source)).buffer;
+  const file = source.file ?? new Uint8Array(await contentOf(source)).buffer;
   try {
-    const metadata = parquetMetadata(file);
+    const metadata = await parquetMetadataAsync(file);
     const count = metadata.row_groups.reduce((sum, group) => sum + Number(group.num_rows), 0);
-    if (count > limits.rows) refuseRows(limits.rows);
+    if (count > limits.rows) refuseRows(limits);
     const chunks = metadata.row_groups.flatMap((group) => group.columns);
-    const bytes = chunks.reduce((sum, chunk) => sum + Number(chunk.meta_data?.total_uncompressed_size ?? 0), 0);
-    if (bytes > limits.bytes) refuseBytes(`The unpacked content of ${name}`, limits.bytes);
+    const bytes = bytesOf({ columns: chunks }, 'total_uncompressed_size');
+    if (bytes > limits.bytes) refuseBytes(`The unpacked content of ${name}`, limits.bytes, limits.advice);
+    if (metadata.row_groups.some((group) => SIZES.some((size) => bytesOf(group, size) > MAX_GROUP_BYTES)))
+      refuseBytes(`A row group of ${name}`, MAX_GROUP_BYTES, 'write the file with smaller row groups');
     const unknown = metadata.schema.find(({ converted_type }) => UNSUPPORTED_TYPES.includes(converted_type ?? ''));
     if (unknown !== undefined) {
       const message = `The column ${unknown.name} of ${name} has the Parquet type ${unknown.converted_type}, which is not supported: export it as a number or as text, or leave it out.`;
       throw new UsageError('FILE_FORMAT', message, { path: name });
     }
-    checkPages(file, metadata);
+    await checkPages(file, metadata);
     const columns = parquetSchema(metadata).children.flatMap((tree, index) =>
       leavesOf(tree).map((leaf) => columnOf(leaf, index)),
     );
-    const options = { file, metadata: withRawDecimals(metadata), compressors: bounded(name), utf8: false };
+    const options = { metadata: withRawDecimals(metadata), compressors: bounded(name), utf8: false };
     const batchRows = Math.ceil(BATCH_CELLS / Math.max(1, chunks.length / metadata.row_groups.length));
     return {
       header: { line: 0, cells: columns.map((column) => (PANDAS_INDEX.test(column.name) ? null : column.name)) },
       usualMark: null,
       isTyped: true,
       async *rows() {
-        for (let rowStart = 0; rowStart < count; rowStart += batchRows) {
-          let rows: GridRow[] = [];
-          const onComplete = (values: unknown[][]): void => {
-            rows = values.map((row, i) => ({
-              line: rowStart + i + 1,
-              cells: columns.map(({ cellIn }) => cellIn(row)),
-            }));
-          };
-          const rowEnd = Math.min(count, rowStart + batchRows);
-          await parquetRead({ ...options, rowStart, rowEnd, onComplete }).catch((error: unknown) => {
-            throw damaged(name, 'Parquet', error);
-          });
-          yield rows;
+        const nextFile = keptSlices(file);
+        try {
+          for (let rowStart = 0; rowStart < count; rowStart += batchRows) {
+            onRead?.(name, rowStart / count);
+            let rows: unknown[][] = [];
+            const onComplete = (values: unknown[][]): void => {
+              rows = values;
+            };
+            const rowEnd = Math.min(count, rowStart + batchRows);
+            await parquetRead({ ...options, file: nextFile(), rowStart, rowEnd, onComplete });
+            // The first rows stay together, because they show which columns hold times.
+            const size = rowStart === 0 ? batchRows : PART_ROWS;
+            for (let from = 0; from < rows.length; from += size)
+              yield rows.slice(from, from + size).map((row, i) => ({
+                line: rowStart + from + i + 1,
+                cells: columns.map(({ cellIn }) => cellIn(row)),
+              }));
+          }
+        } catch (error) {
+          throw damaged(name, 'Parquet', error);
+        } finally {
+          onRead?.(name, 1);
         }
       },
     };
   } catch (error) {
     throw damaged(name, 'Parquet', error);
   }
+}
+
+function bytesOf({ columns }: Pick<RowGroup, 'columns'>, size: (typeof SIZES)[number]): number {
+  return columns.reduce((sum, chunk) => sum + Number(chunk.meta_data?.[size] ?? 0), 0);
+}
+
+/** The library reads a whole row group for each batch. So each file that this returns keeps the slices of the one before. */
+function keptSlices(file: SlicedFile): () => SlicedFile {
+  let slices = new Map<string, ReturnType<SlicedFile['slice']>>();
+  return () => {
+    const before = slices;
+    slices = new Map();
+    const slice: SlicedFile['slice'] = (from, to) => {
+      const part = before.get(`${from} ${to}`) ?? file.slice(from, to);
+      slices.set(`${from} ${to}`, part);
+      return part;
+    };
+    return { byteLength: file.byteLength, slice };
+  };
 }
 
 /** The fields of a struct are columns, such as `applicant.risk`. A list or a map is one value. */

@@ -1,11 +1,13 @@
 /** The bytes of a file or of standard input, unpacked if they are gzip. They can be read several times. */
 import { createReadStream, type Stats, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { requireNoFolder } from '../disk/input-file.ts';
 import { UsageError } from '../errors.ts';
 import { binaryFormatOf } from '../text.ts';
-import { MAX_HELD_BYTES, refuseBytes } from './limits.ts';
+import { type Limits, MAX_HELD_BYTES, refuseBytes } from './limits.ts';
+import type { TableOptions } from './row.ts';
 
 export interface Source {
   /** The path, or `standard input`. */
@@ -14,24 +16,34 @@ export interface Source {
   readonly head: Buffer;
   /** All bytes from the beginning. Throws `FILE_BIG`, `FILE_CHANGED` and `FILE_DAMAGED`. */
   chunks(): AsyncIterable<Buffer>;
+  /** Absent for a pipe and for gzip. */
+  readonly file?: SlicedFile | undefined;
 }
 
+/** Bytes that can be read at any place. */
+export interface SlicedFile {
+  readonly byteLength: number;
+  slice(from: number, to?: number): ArrayBuffer | Promise<ArrayBuffer>;
+}
+
+type Stored = Pick<Source, 'chunks' | 'file'>;
+type ByteLimit = Omit<Limits, 'rows'>;
 type Chunks = () => AsyncIterable<Buffer>;
 
 const HEAD_BYTES = 1024;
 
 /** `-` is standard input. Throws `FILE_FOLDER`, `FILE_BIG`, and the system's errors. */
-export async function openSource(path: string, maxBytes: number): Promise<Source> {
+export async function openSource(path: string, limit: ByteLimit, onRead?: TableOptions['onRead']): Promise<Source> {
   const name = path === '-' ? 'standard input' : path;
-  const stored = path === '-' ? replayed(process.stdin, name) : fileChunks(path, maxBytes);
-  const isPacked = binaryFormatOf(await headOf(stored)) === 'gzip';
-  const chunks = (): AsyncIterable<Buffer> => bounded(isPacked ? unpacked(stored(), name) : stored(), name, maxBytes);
-  return { name, head: await headOf(chunks), chunks };
+  const stored: Stored = path === '-' ? { chunks: replayed(process.stdin, name) } : storedFile(path, limit, onRead);
+  const isPacked = binaryFormatOf(await headOf(stored.chunks)) === 'gzip';
+  const chunks: Chunks = () => bounded(isPacked ? unpacked(stored.chunks(), name) : stored.chunks(), name, limit);
+  return { name, head: await headOf(chunks), chunks, file: isPacked ? undefined : stored.file };
 }
 
 /** The whole content, for formats that are not read from front to back. */
 export async function contentOf({ name, chunks }: Source): Promise<Buffer> {
-  return Buffer.concat(await Array.fromAsync(bounded(chunks(), name, MAX_HELD_BYTES)));
+  return Buffer.concat(await Array.fromAsync(bounded(chunks(), name, { bytes: MAX_HELD_BYTES })));
 }
 
 /** The error for a file that a library cannot take apart. */
@@ -42,18 +54,32 @@ export function damaged(name: string, format: string, cause: unknown): UsageErro
   return new UsageError('FILE_DAMAGED', message, { path: name }, cause);
 }
 
-function fileChunks(path: string, maxBytes: number): Chunks {
+function storedFile(path: string, { bytes, advice }: ByteLimit, onRead: TableOptions['onRead']): Stored {
   requireNoFolder(path);
   const first = statSync(path);
-  if (!first.isFile()) return replayed(createReadStream(path), path);
-  if (first.size > maxBytes) refuseBytes(path, maxBytes);
-  return async function* () {
-    for await (const chunk of createReadStream(path)) {
-      requireUnchanged(path, first);
-      yield chunk;
+  if (!first.isFile()) return { chunks: replayed(createReadStream(path), path) };
+  if (first.size > bytes) refuseBytes(path, bytes, advice);
+  async function* chunks(): AsyncGenerator<Buffer> {
+    const stream = createReadStream(path);
+    try {
+      for await (const chunk of stream) {
+        requireUnchanged(path, first);
+        onRead?.(path, stream.bytesRead / first.size);
+        yield chunk;
+      }
+    } finally {
+      onRead?.(path, 1);
     }
     requireUnchanged(path, first);
-  };
+  }
+  async function slice(from: number, to = first.size): Promise<ArrayBuffer> {
+    const part = new Uint8Array(Math.max(0, Math.min(to, first.size) - from));
+    const handle = await open(path);
+    await handle.read(part, 0, part.length, from).finally(() => handle.close());
+    requireUnchanged(path, first);
+    return part.buffer;
+  }
+  return { chunks, file: { byteLength: first.size, slice } };
 }
 
 function requireUnchanged(path: string, first: Stats): void {
@@ -65,7 +91,7 @@ function requireUnchanged(path: string, first: Stats): void {
 
 /** A pipe can be read only once. Its bytes stay in memory, so that no private record is left in a temporary file. */
 function replayed(stream: Readable, name: string): Chunks {
-  const unread = bounded(stream, name, MAX_HELD_BYTES);
+  const unread = bounded(stream, name, { bytes: MAX_HELD_BYTES });
   const held: Buffer[] = [];
   return async function* () {
     for (let i = 0; ; i++) {
@@ -88,11 +114,11 @@ async function* unpacked(chunks: AsyncIterable<Buffer>, name: string): AsyncGene
   }
 }
 
-async function* bounded(chunks: AsyncIterable<Buffer>, name: string, maxBytes: number): AsyncGenerator<Buffer> {
+async function* bounded(chunks: AsyncIterable<Buffer>, name: string, limit: ByteLimit): AsyncGenerator<Buffer> {
   let length = 0;
   for await (const chunk of chunks) {
     length += chunk.length;
-    if (length > maxBytes) refuseBytes(name, maxBytes);
+    if (length > limit.bytes) refuseBytes(name, limit.bytes, limit.advice);
     yield chunk;
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Json } from '../app/record-format.ts';
 import { UsageError } from '../errors.ts';
-import { timeOf } from '../records/time.ts';
+import { type StatedTime, timeOf } from '../records/time.ts';
 import { quoted } from './problem.ts';
 
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
@@ -30,6 +30,28 @@ export interface WrittenTime {
 
 /** The time under each order of day and month; undefined under one that the text does not fit. */
 type Readings = readonly [dayFirst: WrittenTime | undefined, monthFirst: WrittenTime | undefined];
+
+const USUAL_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:[0-5]\d:[0-5]\d(?:\.\d{1,9})?(?:Z|[-+]\d\d:\d\d)?$/;
+/** The last full tens of hours that were read, without and with a zone. `ms` is undefined for a day that does not exist. */
+const lastHours = [0, 1].map(() => ({ start: '', zone: '', ms: undefined as number | undefined }));
+
+/** Gives the result of `timeOf`. It is quicker for the rows of a table, because most of them share their day with the row before. */
+export function rowTimeOf(text: string): StatedTime | undefined {
+  if (!USUAL_TIME.test(text)) return timeOf(text);
+  const { length } = text;
+  const zoneAt = text[length - 1] === 'Z' ? length - 1 : length > 24 && text[length - 3] === ':' ? length - 6 : length;
+  const hasZone = zoneAt < length;
+  const hour = lastHours[Number(hasZone)]!;
+  const start = text.slice(0, 12);
+  const zone = text.slice(zoneAt);
+  const digit = (at: number): number => text.charCodeAt(at) - 0x30;
+  if (start !== hour.start || zone !== hour.zone)
+    Object.assign(hour, { start, zone, ms: timeOf(`${start}0:00${zone}`)?.ms });
+  if (hour.ms === undefined || 10 * digit(11) + digit(12) > 23) return undefined;
+  const seconds = 3600 * digit(12) + 600 * digit(14) + 60 * digit(15) + 10 * digit(17) + digit(18);
+  const nanos = zoneAt > 19 ? Number(text.slice(20, zoneAt).padEnd(9, '0')) : 0;
+  return { ms: hour.ms + 1000 * seconds + Math.floor(nanos / 1e6), nanos, hasZone };
+}
 
 const twoDigits = (number: number): string => String(number).padStart(2, '0');
 
@@ -63,9 +85,9 @@ function clockOf([, written, minute, second = '00', fraction = '0', half, zone =
 }
 
 function isoTimeOf(text: string, isWhole = true, laterMs = 0): WrittenTime | undefined {
-  const time = timeOf(text);
+  const time = rowTimeOf(text);
   if (time === undefined) return undefined;
-  const clockMs = time.hasZone ? timeOf(text.replace(ZONE, ''))!.ms : time.ms;
+  const clockMs = time.hasZone ? rowTimeOf(text.replace(ZONE, ''))!.ms : time.ms;
   const offsetMs = time.hasZone ? clockMs - time.ms : undefined;
   return { clockMs: clockMs + laterMs, nanos: time.nanos, offsetMs, isWhole };
 }
@@ -86,6 +108,28 @@ export function readingsOf(cell: string): Readings {
 /** Milliseconds since 1970, with their fraction. A time without a zone counts as UTC. */
 function msOf(time: WrittenTime | undefined): number {
   return time === undefined ? Number.NaN : time.clockMs - (time.offsetMs ?? 0) + (time.nanos % 1e6) / 1e6;
+}
+
+/** Finds out whether the cells of a column are in the order of time, so that nobody needs another pass for that. */
+export class TimeOrder {
+  /** False also if a cell or the zone leaves that open. */
+  isAscending = true;
+  #last: StatedTime | undefined;
+  readonly #changesClocks: boolean;
+
+  /** `zone`: the zone of times that state none. */
+  constructor(zone = '') {
+    this.#changesClocks = zone.includes('/');
+  }
+
+  add(cell: Json): void {
+    if (!this.isAscending) return;
+    const time = typeof cell === 'string' ? rowTimeOf(cell) : undefined;
+    const last = this.#last ?? time;
+    const isClear = time !== undefined && time.hasZone === last!.hasZone && (time.hasZone || !this.#changesClocks);
+    this.isAscending = isClear && time.ms >= last!.ms;
+    this.#last = time;
+  }
 }
 
 /** Finds out whether the dates of a column begin with the day or with the month. */

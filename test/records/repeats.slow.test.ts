@@ -1,10 +1,10 @@
 /** A record that comes again, or that shares a key with an imported row, must not pass as counted when no window has it. */
 import { expect, test } from 'vitest';
-import { TablePages } from '../../src/cli/windows/table-pages.ts';
 import { CountedRecords } from '../../src/member/windows/counted-records.ts';
 import { Counter } from '../../src/records/windows/counter.ts';
 import { seriesFor } from '../../src/records/windows/series.ts';
 import { parseWindowSet } from '../../src/records/windows/window-set.ts';
+import { memoryPages } from '../support/memory-pages.ts';
 import { minutesAgo, policyNode } from './policy-node.ts';
 
 const SET = { kind: 'card', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
@@ -30,7 +30,7 @@ test('a repeated record whose page is deleted still counts itself', () => {
   const counter = new Counter(
     set,
     seriesFor(set, [], () => 1),
-    new TablePages(new Map()),
+    memoryPages(),
     'secret',
   );
   const record = counter.place(counter.read(payment(5000)), Date.now(), true);

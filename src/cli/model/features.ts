@@ -11,16 +11,16 @@ import { FieldReader } from '../../records/fields.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { labelReader } from '../../tables/labels.ts';
 import { errorOf, ProblemSummary } from '../../tables/problem.ts';
-import { valueIn } from '../../tables/row.ts';
+import { type TableRow, valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import type { TableFlags } from '../table-options.ts';
 import { harmless } from '../ui/terminal.ts';
 import type { WindowFlags } from '../windows/options.ts';
-import { openWindowed } from '../windows/windowed-table.ts';
+import { CountedRow, forLargeTable, openWindowed } from '../windows/windowed-table.ts';
 import { columnNotes } from './columns.ts';
 import { Occurrences } from './expected.ts';
-import { batchesOf } from './file.ts';
+import { BATCH, batchesOf } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
 import { DEFAULT_LABEL, type RecordOptions, recordsOf } from './records.ts';
 
@@ -44,7 +44,8 @@ const FORMULA = /^(?:[=@\t\r]|[-+](?![\d.]*$))/;
  * Prints one line of features for each record that has all of them, and its label if there are labels. The exit code is 2 if a whole row
  * cannot be read. Throws `RECORD_LABEL`.
  */
-export async function printFeatures(path: string, options: FeaturesOptions): Promise<ExitCode> {
+export async function printFeatures(path: string, flags: FeaturesOptions): Promise<ExitCode> {
+  const options = forLargeTable(flags);
   if (options.windows !== undefined && options.model === undefined && options.input.length === 0)
     return printColumns(await openWindowed(path, options), options);
   const { names, extractor, table } = await (options.model === undefined
@@ -99,20 +100,27 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
   const [summary, formulas] = [new ProblemSummary(), new Occurrences()];
   await printLines([[...names, ...(labelOf ? [label] : [])].map(cellOf).join()]);
   let printed = 0;
-  for await (const batch of batchesOf(table.rows())) {
-    const lines = batch.flatMap((row) => {
+  const labelCellOf = (row: TableRow): string => {
+    const reject = labelOf?.(valueIn(row, label), { line: row.line, column });
+    if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
+    return reject === undefined ? '' : `,${reject === null ? '' : Number(reject)}`;
+  };
+  let read = 0;
+  let lines: string[] = [];
+  const lineOf = lineWriter(table, names, formulas);
+  for await (const batch of table.batches()) {
+    for (const row of batch) {
       for (const problem of row.problems) summary.add(problem);
-      if (row.problems.length > 0) return [];
-      const reject = labelOf?.(valueIn(row, label), { line: row.line, column });
-      if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
-      const cells = names.map((name) => valueIn(row, name) ?? '');
-      if (cells.some((cell) => typeof cell === 'string' && FORMULA.test(cell))) formulas.add(row.line);
-      if (reject !== undefined) cells.push(reject ?? '');
-      return cells.map((cell) => (typeof cell === 'string' ? cellOf(cell) : Number(cell))).join();
-    });
-    printed += lines.length;
-    await printLines(lines);
+      if (row.problems.length === 0) {
+        lines.push(lineOf(row) + labelCellOf(row instanceof CountedRow ? row.own : row));
+        printed += 1;
+      }
+      if (++read % BATCH !== 0) continue;
+      await printLines(lines);
+      lines = [];
+    }
   }
+  await printLines(lines);
   printRemarks([
     ...(printed < table.count ? [`${table.count - printed} of ${table.count} left out`] : []),
     ...summary.lines(),
@@ -121,10 +129,41 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
   return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
 }
 
+/** Writes these columns of a row. `formulas` gets the rows with a text that looks like one. */
+function lineWriter(table: Table, names: readonly string[], formulas: Occurrences): (row: TableRow) => string {
+  const { windowNames = [], envelopeNames, asideNames } = table;
+  // Windows are read from their list, which is quicker. Only `valueIn` knows a name that also stands beside the data.
+  const isListed = [...envelopeNames, ...asideNames].every((name) => !windowNames.includes(name));
+  const places = names.map((name) => windowNames.indexOf(name));
+  const cells: (string | number)[] = [];
+  return (row) => {
+    const counted = isListed && row instanceof CountedRow ? row : undefined;
+    let hasFormula = false;
+    for (let i = 0; i < names.length; i++) {
+      const cell = counted && places[i]! >= 0 ? counted.values[places[i]!] : valueIn(counted?.own ?? row, names[i]!);
+      if (typeof cell === 'string') {
+        hasFormula ||= FORMULA.test(cell);
+        cells[i] = cellOf(cell);
+      } else cells[i] = cell === null || cell === undefined ? '' : Number(cell);
+    }
+    if (hasFormula) formulas.add(row.line);
+    return cells.join();
+  };
+}
+
 /** True if any record has a label. Throws `RECORD_LABEL` before anything is printed. */
 async function checkLabels(table: Table, options: RecordOptions): Promise<boolean> {
   const records = recordsOf(table, options);
   if (!table.has(options.label)) return false;
+  // Only an unknown label needs its whole row: it does not matter in a row that is left out anyway.
+  const labelOf = labelReader(options);
+  const labels = new Set<unknown>();
+  for await (const batch of table.batches([options.label]))
+    for (const row of batch) {
+      const label = labelOf(valueIn(row, options.label), { line: row.line, column: 1 });
+      labels.add(typeof label === 'object' && label !== null ? 'unknown' : label);
+    }
+  if (!labels.has('unknown')) return labels.has(true) || labels.has(false);
   let hasLabels = false;
   for await (const { label, problems, labelProblem } of records) {
     if (problems.length === 0 && labelProblem !== null) throw errorOf(labelProblem);

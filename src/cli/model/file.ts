@@ -5,7 +5,7 @@ import { PqError } from '../../errors.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 
 /** Number of records that a model gets at once. */
-const BATCH = 1000;
+export const BATCH = 1000;
 /** Time for one batch, milliseconds. No vote waits for it, and a text model can need half a second for a long text. */
 export const BATCH_MS = 1_000_000;
 

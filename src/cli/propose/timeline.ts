@@ -12,6 +12,11 @@ import type { KindTerms } from './readings.ts';
 /** Rows wait in memory until their turn. So a row may move by so many places, and by so many bytes of the largest record. */
 const [MAX_MOVED_ROWS, MAX_MOVED_BYTES] = [100_000, 128 * 1024 * 1024];
 
+/** The number of places by which a row may move. */
+export function movedLimitOf(largestRecordBytes: number): number {
+  return Math.min(MAX_MOVED_ROWS, Math.floor(MAX_MOVED_BYTES / largestRecordBytes));
+}
+
 interface TimedKind {
   readonly column: Column<'time'>;
   readonly reader: RecordReader;
@@ -71,7 +76,7 @@ export class Timeline {
 
   /** The places in the order of sending; undefined if that is the order of the file. Rows of equal time keep their order. Throws `RECORD_ORDER`. */
   order(largestRecordBytes: number): Uint32Array | undefined {
-    const limit = Math.min(MAX_MOVED_ROWS, Math.floor(MAX_MOVED_BYTES / largestRecordBytes));
+    const limit = movedLimitOf(largestRecordBytes);
     const order = Uint32Array.from(this.#times.keys());
     for (const { places, column } of this.#kinds.values()) {
       for (const [i, place] of places.toSorted((a, b) => this.#times[a]! - this.#times[b]!).entries()) {

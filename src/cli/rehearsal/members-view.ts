@@ -21,6 +21,7 @@ export class MembersView implements Receiver {
   /** The table checks the schema, before windows are added. */
   readonly reader: RecordReader;
   readonly hasSchema: boolean;
+  readonly hasMask: boolean;
   /** The column with the labels, which no member sees. It is known once the table is open. */
   label = '';
   readonly #decide: Decider;
@@ -33,6 +34,7 @@ export class MembersView implements Receiver {
     this.set = readers.policy.windows[0];
     this.reader = checking.withoutSchema();
     this.hasSchema = schema !== undefined;
+    this.hasMask = policy.mask !== undefined;
     this.#policy = policy;
     this.#decide = decide;
     // A validator's check is stricter than the schema alone: it refuses an empty id.

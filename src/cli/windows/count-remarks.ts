@@ -1,11 +1,10 @@
 /** Finds the rows of a rehearsal whose windows differ from those in a running network. */
 import type { Field } from '../../records/fields.ts';
-import type { Placed } from '../../records/windows/counter.ts';
 import { sourcesOf, type TimedSet, type Window } from '../../records/windows/window-set.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
-import type { TableRow } from '../../tables/row.ts';
 import { Absences } from '../model/rule-columns.ts';
 import { plural } from '../ui/format.ts';
+import type { PlacedRow } from './placed-rows.ts';
 
 export class CountRemarks {
   /** The problems of rows that are judged with an unknown window. */
@@ -25,7 +24,7 @@ export class CountRemarks {
     this.#oldestMs = historyMs;
   }
 
-  add({ timeMs, unusable }: Placed, row: TableRow): void {
+  add({ timeMs, unusable, row }: PlacedRow): void {
     if (unusable === undefined) this.#absences.add(row, this.#sources, 'window');
     this.#oldestMs = Math.min(this.#oldestMs, timeMs);
     this.#rows += 1;

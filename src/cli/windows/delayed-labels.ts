@@ -1,10 +1,10 @@
 /** The labels of a table, which its windows see only after `--label-delay`. */
-import type { Counter, Placed } from '../../records/windows/counter.ts';
 import { addedNamesOf, countsLabels, inputsOf, type WindowSet } from '../../records/windows/window-set.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import type { WindowFlags } from './options.ts';
+import type { Entry } from './table-windows.ts';
 
 /** Undefined if no window counts labels. */
 export function labelColumnFor(
@@ -43,28 +43,26 @@ export function delayNotes({ windows }: WindowSet, delayMs = 0): string[] {
 
 /** Rows with the label "reject", until the table's time has passed their delay. */
 export class DelayedLabels {
-  readonly #counter: Counter;
+  readonly #report: (entry: Entry) => void;
   readonly #delayMs: number;
   /** In the order of time. Those before `#shown` are counted. */
-  #waiting: Placed[] = [];
+  #waiting: Entry[] = [];
   #shown = 0;
 
-  constructor(counter: Counter, delayMs: number) {
-    this.#counter = counter;
+  constructor(report: (entry: Entry) => void, delayMs: number) {
+    this.#report = report;
     this.#delayMs = delayMs;
   }
 
-  add(record: Placed): void {
-    const before = this.#waiting.findLastIndex(({ timeMs }) => timeMs <= record.timeMs);
-    this.#waiting.splice(Math.max(before + 1, this.#shown), 0, record);
+  /** It copies the entry's `width` columns, so that their batch can go. */
+  add({ timeMs, values, at }: Entry, width: number): void {
+    const before = this.#waiting.findLastIndex((other) => other.timeMs <= timeMs);
+    this.#waiting.splice(Math.max(before + 1, this.#shown), 0, { timeMs, values: values.slice(at, at + width), at: 0 });
   }
 
   showUpTo(timeMs: number): void {
-    const report = { member: '', change: 1, isOnly: true } as const;
-    for (; (this.#waiting[this.#shown]?.timeMs ?? Number.NaN) + this.#delayMs <= timeMs; this.#shown++) {
-      for (const [place, { type }] of this.#counter.series.entries())
-        if (type === 'labels') this.#counter.report(this.#waiting[this.#shown]!, place, report, 0);
-    }
+    while (this.#shown < this.#waiting.length && this.#waiting[this.#shown]!.timeMs + this.#delayMs <= timeMs)
+      this.#report(this.#waiting[this.#shown++]!);
     if (2 * this.#shown > this.#waiting.length) [this.#waiting, this.#shown] = [this.#waiting.slice(this.#shown), 0];
   }
 }

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { durationOf } from '../../records/windows/window-set.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
+import { collect } from '../options.ts';
 
 export interface WindowFlags extends LabelFlags {
   /** The path of the file. */
@@ -10,8 +11,8 @@ export interface WindowFlags extends LabelFlags {
   readonly rules?: string;
   /** The time for which the network keeps records, in milliseconds, if a command knows it. */
   readonly keepMs?: number;
-  /** The path of a table with earlier rows. */
-  readonly history?: string;
+  /** The paths of tables with earlier rows. */
+  readonly history?: readonly string[];
   readonly label?: string;
   /** Milliseconds. */
   readonly labelDelay?: number;
@@ -25,16 +26,15 @@ export const TIME_HELP = "column with the rows' times, if the file of windows na
 export function addWindowOptions(command: Command): Command {
   command
     .option('--windows <file>', 'add the windows and computed fields of this file to each row (docs/windows.md)')
-    .option('--history <file>', 'table of earlier rows, which only fill the windows', onlyFile)
+    .option(
+      '--history <file>',
+      'table of earlier rows, which only fill the windows; repeat it for several',
+      collect(String),
+    )
     .option('--label-delay <time>', 'time after which a label is known to the windows, such as 7d', delayOf);
   if (!command.options.some(({ long }) => long === '--rules'))
     command.option('--rules <file>', 'config.yaml, or another YAML file with the lists that the file of windows names');
   return command.options.some(({ long }) => long === '--time') ? command : command.option('--time <column>', TIME_HELP);
-}
-
-function onlyFile(file: string, before: string | undefined): string {
-  if (before !== undefined) throw new InvalidArgumentError('Give it once: join the tables into one file.');
-  return file;
 }
 
 function delayOf(text: string): number {

@@ -1,29 +1,32 @@
 /** Reads from each row of a table what its windows count. */
-import { randomBytes } from 'node:crypto';
-import { RecordReader } from '../../records/reader.ts';
-import { Counter, type Placed } from '../../records/windows/counter.ts';
-import { seriesFor } from '../../records/windows/series.ts';
-import { inputsOf, sourcesOf, type TimedSet, type WindowSet } from '../../records/windows/window-set.ts';
+import { Column } from '../../records/column.ts';
+import { type ReadRecord, RecordReader } from '../../records/reader.ts';
+import { placedTimeOf } from '../../records/windows/counter.ts';
+import { inputsOf, sourcesOf, type WindowSet } from '../../records/windows/window-set.ts';
+import { unusableIn, type WindowValue } from '../../records/windows/window-values.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { errorOf, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
 import { kindIn, type TableRow, valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
-import { TablePages } from './table-pages.ts';
-import type { TemporaryPages } from './temporary-pages.ts';
+import { rowTimeOf } from '../../tables/times.ts';
+import type { Entry } from './table-windows.ts';
+import type { WindowColumns } from './window-columns.ts';
 
-export interface PlacedRow {
+/** Its time is NaN for a row of another kind, and for one that cannot be read. */
+export interface PlacedRow extends Entry {
   readonly row: TableRow;
-  /** Absent for a row of another kind, and for one that cannot be read. */
-  readonly record?: Placed;
   /** True if its label is "reject". */
-  readonly isReported?: boolean;
+  readonly isReported: boolean;
+  /** The problem of each unusable field, by its path. */
+  readonly unusable?: ReadonlyMap<string, string> | undefined;
+  /** The value of each window that the row itself makes unknown. */
+  readonly faults?: readonly (WindowValue | undefined)[];
 }
 
-/** A counter with empty windows. */
-export function counterOf(set: TimedSet, disk: TemporaryPages): Counter {
-  let id = 0;
-  const series = seriesFor(set, [], () => ++id);
-  return new Counter(set, series, new TablePages(disk), randomBytes(16).toString('hex'));
+/** Milliseconds since 1970; undefined unless this column of a record has a time. */
+export function timeIn(record: ReadRecord, column: Column<'value'>): number | undefined {
+  const text = record.value(column);
+  return typeof text === 'string' ? rowTimeOf(text)?.ms : undefined;
 }
 
 /** No policy is known before training. The model may read any column of a header, such as Time beside time. */
@@ -47,7 +50,7 @@ interface RowView {
 }
 
 export class PlacedRows {
-  readonly set: TimedSet;
+  readonly columns: WindowColumns;
   /** The column with the labels, if a window counts them. */
   readonly label: string | undefined;
   readonly reader: RecordReader;
@@ -55,40 +58,74 @@ export class PlacedRows {
   readonly #table: Table;
   readonly #flags: LabelFlags;
 
-  constructor(table: Table, set: TimedSet, label: string | undefined, flags: LabelFlags, view?: RowView) {
-    this.set = set;
+  constructor(table: Table, columns: WindowColumns, label: string | undefined, flags: LabelFlags, view?: RowView) {
+    this.columns = columns;
     this.label = label;
-    this.reader = view?.reader ?? readerFor(table, set);
+    this.reader = view?.reader ?? readerFor(table, columns.set);
     this.counted = (data) => view?.counted(data) ?? data;
     this.#table = table;
     this.#flags = flags;
   }
 
-  /** It counts nothing. Throws `RECORD_LABEL`. */
-  async *read(counter: Counter): AsyncGenerator<PlacedRow> {
-    const { set, label } = this;
+  /** It counts nothing. Throws `RECORD_LABEL`, after the rows before that label. */
+  async *batches(): AsyncGenerator<PlacedRow[]> {
+    const { label, columns } = this;
+    const { set, width } = columns;
     const labelOf = labelReader(this.#flags);
-    const columnOf = (wanted?: string): number => this.#table.columns.find(({ name }) => name === wanted)?.column ?? 0;
-    const [timeColumn, labelColumn] = [columnOf(set.time), columnOf(label)];
+    const labelColumn = this.#columnOf(label);
+    const time = new Column(set.time, 'value');
     const sources = new Set(sourcesOf(set).map(({ path }) => path));
+    const { reader } = new RecordReader(sourcesOf(set)).of(this.reader.of({ data: {} }));
+    const isLost = ({ field }: RowProblem): boolean => field === null || sources.has(field);
     const nowMs = Date.now();
-    for await (const row of this.#table.rows()) {
-      const { line, data } = row;
-      const problems = row.problems.map((each) => (sources.has(each.field ?? '') ? { ...each, field: null } : each));
-      if (problems.some(({ field }) => field === null) || (kindIn(row) ?? set.kind) !== set.kind) {
-        yield { row: { ...row, problems } };
-        continue;
-      }
-      const record = counter.place(counter.read(this.reader.of({ data: this.counted(data) })), nowMs, true);
-      const reject = label && labelOf(valueIn(row, label), { line, column: labelColumn });
-      if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
-      if (Number.isNaN(record.timeMs)) {
-        const time = quoted(String(valueIn(row, set.time) ?? ''));
-        const what = `${time} is no time for a window: write a past time as ISO 8601, such as 2024-03-31T08:20:00Z`;
-        yield {
-          row: { ...row, problems: [...problems, problemAt('RECORD_TIME', what, { line, column: timeColumn })] },
+    for await (const batch of this.#table.batches()) {
+      const values = new Float64Array(width * batch.length);
+      const records = reader.read(batch.map(({ data }) => ({ data: this.counted(data) })));
+      const placed: PlacedRow[] = [];
+      for (let i = 0; i < batch.length; i++) {
+        const row = batch[i]!;
+        const at = width * i;
+        if (row.problems.some(isLost) || (kindIn(row) ?? set.kind) !== set.kind) {
+          const problems = row.problems.map((each) => (isLost(each) ? { ...each, field: null } : each));
+          placed.push({ row: { ...row, problems }, timeMs: Number.NaN, values, at, isReported: false });
+          continue;
+        }
+        const reject = label && labelOf(valueIn(row, label), { line: row.line, column: labelColumn });
+        if (typeof reject === 'object' && reject !== null) {
+          yield placed;
+          throw errorOf(reject);
+        }
+        const statedMs = timeIn(records[i]!, time) ?? -1;
+        const timeMs = statedMs < 0 ? Number.NaN : placedTimeOf(statedMs, nowMs);
+        const own = {
+          row: Number.isNaN(timeMs) ? this.#untimed(row) : row,
+          timeMs,
+          values,
+          at,
+          isReported: reject === true,
         };
-      } else yield { row, record, isReported: reject === true };
+        placed.push(columns.write(records[i]!, values, at) ? own : this.#withFaults(own, records[i]!, nowMs));
+      }
+      yield placed;
     }
+  }
+
+  #columnOf(wanted: string | undefined): number {
+    return this.#table.columns.find(({ name }) => name === wanted)?.column ?? 0;
+  }
+
+  #untimed(row: TableRow): TableRow {
+    const { time } = this.columns.set;
+    const what = `${quoted(String(valueIn(row, time) ?? ''))} is no time for a window: write a past time as ISO 8601, such as 2024-03-31T08:20:00Z`;
+    const problem = problemAt('RECORD_TIME', what, { line: row.line, column: this.#columnOf(time) });
+    return { ...row, problems: [...row.problems, problem] };
+  }
+
+  /** A validator's counter says what is wrong, so a table gets the same words. */
+  #withFaults(placed: PlacedRow, read: ReadRecord, nowMs: number): PlacedRow {
+    const { counter } = this.columns;
+    const record = counter.place(counter.read(read), nowMs, true);
+    const faults = counter.valuesOf(record).map((value) => (unusableIn(value) === undefined ? undefined : value));
+    return { ...placed, unusable: record.unusable, faults };
   }
 }

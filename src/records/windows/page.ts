@@ -40,7 +40,3 @@ export function extend(page: OpenPage, count: number): number {
   page.resize(page.to - page.from + count);
   return page.to - count;
 }
-
-export function pageOf(numbers: Float64Array): Page {
-  return { numbers, from: 0, to: numbers.length };
-}

@@ -3,9 +3,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { generator } from '../../../src/agent/training/random.ts';
 import { DelayedLabels } from '../../../src/cli/windows/delayed-labels.ts';
-import { counterOf } from '../../../src/cli/windows/placed-rows.ts';
-import { TablePages } from '../../../src/cli/windows/table-pages.ts';
-import { TemporaryPages } from '../../../src/cli/windows/temporary-pages.ts';
 import { openWindowed } from '../../../src/cli/windows/windowed-table.ts';
 import { PageTable } from '../../../src/member/windows/pages/page-table.ts';
 import { RunLog } from '../../../src/member/windows/pages/run-log.ts';
@@ -15,6 +12,7 @@ import { seriesFor } from '../../../src/records/windows/series.ts';
 import { parseWindowSet, readWindowSets } from '../../../src/records/windows/window-set.ts';
 import { SimArchiveDisk } from '../../../src/sim/edges/archive-disk.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { memoryPages } from '../../support/memory-pages.ts';
 
 const VALUES = ['count', 'since', 'reported', 'reporters', 'sum(x)', 'mean(x)', 'min(x)', 'max(y)', 'distinct(y)'];
 const START = Date.parse('2020-02-28T23:00:00Z');
@@ -67,6 +65,17 @@ function naiveOver(rows, at, isIn, value, delayMs) {
   return { sum, mean: sum / numbers.length, min: Math.min(...numbers), max: Math.max(...numbers) }[measure];
 }
 
+function counterOf(windows, pages) {
+  const set = parseWindowSet({ kind: 'card', windows });
+  let id = 0;
+  return new Counter(
+    set,
+    seriesFor(set, [], () => ++id),
+    pages,
+    'secret',
+  );
+}
+
 function seededTable(seed) {
   const random = generator(seed);
   const whole = (below) => Math.floor(random() * below);
@@ -107,35 +116,30 @@ test.each(Array.from({ length: 12 }, (_, seed) => seed))(
 
 test.each([0, 3, 6, 9])('a counter that gets the records of table %i out of order equals a naive count', (seed) => {
   const { windows, rows, delayMs } = seededTable(seed);
-  const counter = counterOf(parseWindowSet({ kind: 'card', windows }), new TemporaryPages());
-  const labels = new DelayedLabels(counter, delayMs);
+  const counter = counterOf(windows, memoryPages());
+  const records = [];
+  const report = ({ values: [at] }) => {
+    for (const [place, { type }] of counter.series.entries())
+      if (type === 'labels') counter.report(records[at], place, { member: '', change: 1, isOnly: true }, 0);
+  };
+  const labels = new DelayedLabels(report, delayMs);
   for (const [at, row] of rows.entries()) {
     const record = counter.place(counter.read(row), row.ms, true);
+    records.push(record);
     labels.showUpTo(row.ms);
     expect(counter.valuesOf(record)).toEqual(
       Object.values(windows).map((window) => naive(rows, at, window, delayMs) ?? null),
     );
     for (const place of counter.series.keys()) counter.count(record, place, 0);
-    if (row.fraud === 1) labels.add(record);
+    if (row.fraud === 1) labels.add({ timeMs: row.ms, values: [at], at: 0 }, 1);
   }
 });
 
-test.each([
-  ['a node', () => new PageTable(new RunLog(new SimArchiveDisk(), []), { generation: 100, changedEntries: 7 })],
-  ['a table with room for few numbers', (disk) => new TablePages(disk, { numbers: 300, pages: 1e6 })],
-  ['a table with room for few pages', (disk) => new TablePages(disk, { numbers: 1e6, pages: 100 })],
-])('the pages of %s give the same values as a cache that holds all', async (_, pagesOn) => {
+test('the pages of a node give the same values as a cache that holds all', () => {
   const { windows, rows } = seededTable(3);
-  const set = parseWindowSet({ kind: 'card', windows });
-  const disk = new TemporaryPages();
-  const [small, large] = [pagesOn(disk), new TablePages(disk)].map((pages) => {
-    let id = 0;
-    const counter = new Counter(
-      set,
-      seriesFor(set, [], () => ++id),
-      pages,
-      'secret',
-    );
+  const ofNode = new PageTable(new RunLog(new SimArchiveDisk(), []), { generation: 100, changedEntries: 7 });
+  const [small, large] = [ofNode, memoryPages()].map((pages) => {
+    const counter = counterOf(windows, pages);
     return rows.map((row) => {
       const record = counter.place(counter.read(row), row.ms, true);
       const values = counter.valuesOf(record);
@@ -144,7 +148,6 @@ test.each([
       return values;
     });
   });
-  await disk.close();
   expect(small).toEqual(large);
 });
 

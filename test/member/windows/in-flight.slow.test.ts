@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { TablePages } from '../../../src/cli/windows/table-pages.ts';
 import { GroupMap, wordsOf } from '../../../src/member/windows/group-map.ts';
 import { InFlight } from '../../../src/member/windows/in-flight.ts';
 import { Counter } from '../../../src/records/windows/counter.ts';
 import { seriesFor } from '../../../src/records/windows/series.ts';
 import { parseWindowSet } from '../../../src/records/windows/window-set.ts';
+import { memoryPages } from '../../support/memory-pages.ts';
 import { seeded } from '../../support/random.ts';
 
 const NOW = 1_800_000_000_000;
@@ -27,7 +27,7 @@ function newCounter() {
   return new Counter(
     SET,
     seriesFor(SET, [], () => ++id),
-    new TablePages(new Map()),
+    memoryPages(),
     'secret',
   );
 }

@@ -1,0 +1,220 @@
+/**
+ * The windows of a table. They give the values of a validator's `Counter`, with the same functions for buckets and measures. But a table
+ * comes in the order of time and has no records in flight. So a group needs only its live buckets, and they are read where they lie.
+ */
+import {
+  addReport,
+  addRow,
+  addToPage,
+  bucketsAfter,
+  fullestOf,
+  newestOver,
+  valueOver,
+  widthOf,
+} from '../../records/windows/buckets.ts';
+import { spanOf } from '../../records/windows/counter.ts';
+import { bucketMsOf, reachMsOf, type Series } from '../../records/windows/series.ts';
+import { BUCKETS, emptyValueOf, type Measure } from '../../records/windows/window-set.ts';
+import type { PlainValue } from '../../records/windows/window-values.ts';
+import { DelayedLabels } from './delayed-labels.ts';
+import { GroupBuckets } from './group-buckets.ts';
+import { LiveGroups } from './live-groups.ts';
+import type { SeriesColumns, WindowColumns } from './window-columns.ts';
+
+/** A row at its time. Its {@link WindowColumns} begin at `at`. */
+export interface Entry {
+  readonly timeMs: number;
+  readonly values: Float64Array;
+  readonly at: number;
+}
+
+/**
+ * `table`: no row is older than the one before. `groups`: that holds within each group. `none`: it does not even hold there, because a mask
+ * joins groups.
+ */
+export type Sorting = 'table' | 'groups' | 'none';
+
+interface SeriesWindow {
+  /** Its place in the set. */
+  readonly place: number;
+  readonly measure: Measure;
+  readonly column: number;
+  readonly empty: 0 | null;
+}
+
+/** The buckets of one series. It is also the span of the row that is being counted, and that row as a single record. */
+class SeriesWindows {
+  readonly series: Series;
+  readonly columns: SeriesColumns;
+  readonly windows: readonly SeriesWindow[];
+  readonly rows: GroupBuckets;
+  first = 0;
+  last = 0;
+  bucket = 0;
+  timeMs = Number.NaN;
+  values: Float64Array = new Float64Array(0);
+  at = 0;
+  readonly #bucketMs: number;
+
+  constructor({ counter, series }: WindowColumns, place: number) {
+    this.series = counter.series[place]!;
+    this.columns = series[place]!;
+    this.windows = counter.set.windows.flatMap((window, i) => {
+      const { series: own, column } = counter.places[i]!;
+      return own === place ? { place: i, measure: window.measure, column, empty: emptyValueOf(window) } : [];
+    });
+    this.rows = new GroupBuckets(widthOf(this.series));
+    this.#bucketMs = bucketMsOf(this.series);
+  }
+
+  /** Turns to the rows of a group at the time of an entry. Returns false if no window reaches that time any more. */
+  open({ timeMs, values, at }: Entry, group: number, passedMs: number, sorting: Sorting): boolean {
+    const { rows } = this;
+    this.bucket = Math.floor(timeMs / this.#bucketMs);
+    this.first = this.bucket - BUCKETS;
+    this.last = this.bucket;
+    this.timeMs = timeMs;
+    this.values = values;
+    this.at = at + this.columns.numbers;
+    rows.oldest = Math.floor(passedMs / this.#bucketMs) - BUCKETS;
+    if (this.bucket < rows.oldest) return false;
+    rows.open(group, sorting === 'none' ? rows.oldest : Math.max(rows.oldest, this.first));
+    return true;
+  }
+
+  /** Writes the values of the open entry. `hasOwn`: true if it lies in its own windows. */
+  writeValues(hasOwn: boolean, values: PlainValue[], sorting: Sorting): void {
+    const { rows, series } = this;
+    const length = rows.to - rows.from;
+    if (hasOwn) addRow(rows, series, this);
+    const later = sorting === 'none' ? bucketsAfter(rows, series, this.last, this.last + BUCKETS) : undefined;
+    const spans =
+      later && [this.last, ...later].sort((a, b) => a - b).map((last) => ({ first: last - BUCKETS, last, rows }));
+    for (const { place, measure, column, empty } of this.windows) {
+      if (measure === 'since') {
+        const newestMs = spans ? this.timeMs : newestOver(this, series, hasOwn ? this.timeMs : Number.NaN);
+        values[place] = newestMs < 0 ? null : Math.max(0, this.timeMs - newestMs) / 1000;
+      } else {
+        const value = valueOver(spans ? fullestOf(spans, series, measure, column) : this, series, measure, column);
+        values[place] = value === null ? empty : Number.isFinite(value) ? value : 'unknown';
+      }
+    }
+    rows.resize(length);
+  }
+
+  /** Counts the open entry. */
+  count(): void {
+    const { rows, series } = this;
+    addToPage(rows, series, this);
+    // A history may be in any order. A counter adds up the buckets of an earlier span first, and the last bits of a sum depend on that.
+    const width = widthOf(series);
+    const { numbers, from, to } = rows;
+    let at = to - width;
+    while (at > from && spanOf(numbers[at - width]!) > spanOf(numbers[to - width]!)) at -= width;
+    if (at === to - width) return;
+    const row = numbers.slice(to - width, to);
+    numbers.copyWithin(at + width, at, to - width).set(row, at);
+  }
+}
+
+export class TableWindows {
+  /** The order of the rows that ask for their windows. */
+  sorting: Sorting = 'table';
+  readonly #series: readonly SeriesWindows[];
+  readonly #windows: number;
+  readonly #width: number;
+  readonly #labels: DelayedLabels;
+  /** The columns with fingerprints of groups. */
+  readonly #keys: { readonly column: number; readonly groups: LiveGroups }[] = [];
+  /** For each series, the places of its group and of its lookup among {@link #keys}. */
+  readonly #keyPlaces: readonly { readonly group: number; readonly lookup: number }[];
+  /** The number of each group of {@link #entry}; -1 where it has none. */
+  readonly #numbers: number[] = [];
+  #entry: Entry | undefined;
+  /** No later row asks for its windows at an earlier time. */
+  #passedMs: number;
+
+  /** `labelDelayMs`: the time after which a label counts. `startMs`: the earliest time among the rows that will ask for their windows. */
+  constructor(columns: WindowColumns, labelDelayMs: number, startMs = 0) {
+    const { series, set } = columns.counter;
+    this.#series = series.map((_, place) => new SeriesWindows(columns, place));
+    this.#windows = set.windows.length;
+    this.#width = columns.width;
+    this.#labels = new DelayedLabels((entry) => this.#report(entry), labelDelayMs);
+    this.#passedMs = startMs;
+    const tables = new Map<number, LiveGroups>();
+    for (const [group, same] of Map.groupBy(this.#series, (each) => each.columns.group))
+      tables.set(group, new LiveGroups(Math.max(...same.map((each) => reachMsOf(each.series)))));
+    const placeOf = (column: number, groups: LiveGroups): number => {
+      const known = this.#keys.findIndex((key) => key.column === column && key.groups === groups);
+      return known < 0 ? this.#keys.push({ column, groups }) - 1 : known;
+    };
+    this.#keyPlaces = columns.series.map(({ group, lookup }) => ({
+      group: placeOf(group, tables.get(group)!),
+      lookup: placeOf(lookup, tables.get(group)!),
+    }));
+  }
+
+  /** One value for each window. The entry is not counted yet. */
+  valuesOf(entry: Entry): PlainValue[] {
+    if (this.sorting === 'table') this.#passedMs = entry.timeMs;
+    this.#labels.showUpTo(entry.timeMs);
+    const values = new Array<PlainValue>(this.#windows).fill(null);
+    for (let place = 0; place < this.#series.length; place++) {
+      const own = this.#series[place]!;
+      const lookup = this.#numbersOf(entry)[this.#keyPlaces[place]!.lookup]!;
+      if (lookup < 0) continue;
+      own.open(entry, lookup, this.#passedMs, this.sorting);
+      const { only, type } = own.series;
+      own.writeValues(
+        only === undefined && type !== 'labels' && this.#groupOf(entry, place) === lookup,
+        values,
+        this.sorting,
+      );
+    }
+    return values;
+  }
+
+  /** Counts an entry in the series at these places. `isReported`: its label is "reject". */
+  count(entry: Entry & { readonly isReported: boolean }, places: readonly number[]): void {
+    for (const place of places) {
+      const own = this.#series[place]!;
+      if (own.series.type !== 'labels' && this.#open(entry, place)) own.count();
+    }
+    if (entry.isReported) this.#labels.add(entry, this.#width);
+    this.#labels.showUpTo(this.#passedMs);
+  }
+
+  /** Counts the label "reject" of an entry, as the report of one member. */
+  #report(entry: Entry): void {
+    for (const [place, own] of this.#series.entries()) {
+      if (own.series.type !== 'labels' || !this.#open(entry, place)) continue;
+      for (const member of [1, 0]) addReport(own.rows, own.bucket, member, 1);
+    }
+  }
+
+  #open(entry: Entry, place: number): boolean {
+    const group = this.#groupOf(entry, place);
+    return group >= 0 && this.#series[place]!.open(entry, group, this.#passedMs, this.sorting);
+  }
+
+  /** The number of the group in which an entry counts; -1 if there is none. */
+  #groupOf(entry: Entry, place: number): number {
+    const { match } = this.#series[place]!.columns;
+    if (match !== undefined && entry.values[entry.at + match] === 0) return -1;
+    return this.#numbersOf(entry)[this.#keyPlaces[place]!.group]!;
+  }
+
+  #numbersOf(entry: Entry): readonly number[] {
+    if (entry === this.#entry) return this.#numbers;
+    this.#entry = entry;
+    const { values, at, timeMs } = entry;
+    for (let i = 0; i < this.#keys.length; i++) {
+      const { column, groups } = this.#keys[i]!;
+      this.#numbers[i] = Number.isNaN(values[at + column])
+        ? -1
+        : groups.numberOf(values, at + column, timeMs, this.#passedMs);
+    }
+    return this.#numbers;
+  }
+}
