@@ -10,6 +10,7 @@ interface Benchmark {
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   blocks: { measures: 'the latency, CPU time and memory of large records, and small ones beside them' },
   consensus: { measures: 'the rate, latency and CPU time of whole networks' },
+  features: { measures: 'windows over a table, against DuckDB' },
   finality: { measures: 'where the time of a lone proposal goes' },
   history: { measures: 'lookups and restarts with a large archive' },
   ledger: { measures: 'the rate and latency of an application with certified states' },
