@@ -59,6 +59,8 @@ const VETO = '{when: payee == "X", verdict: veto}';
 test.each([
   ['plugins: [a.mjs]', 'rules: {}\nplugins: [b.mjs]', ['does not take plugins']],
   ['plugins: [a.mjs]', 'rules: {}\nplugins: [a.mjs]', []],
+  ['lists: {l: {entries: [A, B]}}', 'rules: {}\nlists: {l: {entries: [A]}}', ['lists of config.yaml: l.']],
+  ['lists: {l: {entries: [A]}}', 'rules: {}\nlists: {l: {entries: [A]}, m: {entries: [B]}}', []],
   [`rules: {pay: [${VETO}]}`, 'rules: {pay: [{otherwise: approve}]}', ['lacks 1 of them']],
   [`rules: {pay: [${VETO}]}`, `rules: {loan: [${VETO}]}`, ['lacks 1 of them']],
   [`rules: {pay: [${VETO}]}`, `rules: {pay: [{otherwise: approve}, ${VETO}]}`, []],
