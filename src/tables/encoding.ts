@@ -24,7 +24,7 @@ export async function textOf(source: Source, notes: string[], limits?: Limits): 
   let otherLine: number | undefined;
   for await (const { bytes, line } of wholeLines(source)) {
     if (unicode !== 'utf-8') continue;
-    // Counting so many rows would take many times as long as counting their lines. The last piece begins behind the header and all rows.
+    // Lines are much quicker to count than rows. The last piece begins below the header and all rows.
     if (limits !== undefined && line > LARGE.rows + 2) refuseRows(limits);
     if (bytes.includes(0)) {
       const at = line + lineEnds(bytes.toString('latin1', 0, bytes.indexOf(0)));

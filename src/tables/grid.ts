@@ -40,6 +40,7 @@ export interface Grid {
 /** Number of rows at the top of a file in which the header is looked for. */
 export const SAMPLE_ROWS = 100;
 const MAX_TITLE_ROWS = 20;
+const DAY_MS = 86_400_000;
 
 export function isEmpty(cell: Json | undefined): cell is null | undefined | '' {
   return cell === undefined || cell === null || cell === '';
@@ -132,7 +133,22 @@ export function namesOf({ cells }: GridRow, notes: string[]): (string | null)[] 
 
 /** A date as ISO 8601 without a time zone. Midnight is left out, as pandas and spreadsheets do. */
 export function dateText(date: Date): string {
-  return Number.isNaN(date.getTime()) ? 'invalid date' : date.toISOString().replace(/(?:T00:00:00)?\.000Z$|Z$/, '');
+  const ms = date.getTime();
+  if (Number.isNaN(ms)) return 'invalid date';
+  const text = isoTextOf(ms);
+  if (ms % 1000 !== 0) return text.slice(0, -1);
+  return text.slice(0, ms % DAY_MS === 0 ? -'T00:00:00.000Z'.length : -'.000Z'.length);
+}
+
+let lastMinute = { ms: Number.NaN, text: '' };
+
+/** Gives the result of `toISOString`. It is quicker for the rows of a table, because most of them share their minute with the row before. */
+export function isoTextOf(ms: number): string {
+  const minuteMs = 60_000 * Math.floor(ms / 60_000);
+  if (minuteMs !== lastMinute.ms)
+    lastMinute = { ms: minuteMs, text: new Date(ms).toISOString().slice(0, -'00.000Z'.length) };
+  const digits = String(100_000 + ms - minuteMs);
+  return `${lastMinute.text}${digits.slice(1, 3)}.${digits.slice(3)}Z`;
 }
 
 /** A time of day or a duration: `08:20:00`, `36:00:00`. A fraction of a second has three, six or nine digits. */

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type { FileMetaData, SchemaElement, SchemaTree } from 'hyparquet';
 import { isListLike, isMapLike } from 'hyparquet/src/schema.js';
 import { type Json, MAX_RECORD_DEPTH } from '../app/record-format.ts';
-import { dateText, timeText } from './grid.ts';
+import { dateText, isoTextOf, timeText } from './grid.ts';
 
 /** Every decimal with so many digits survives a 64-bit float. */
 const EXACT_DIGITS = 15;
@@ -61,7 +61,7 @@ function leafConverterOf(element: SchemaElement): Converter {
       const digits = value instanceof Uint8Array ? signedOf(value) : BigInt(value as number | bigint);
       return decimalOf(digits, scale);
     }
-    if (isUtc && value instanceof Date) return value.toJSON();
+    if (isUtc && value instanceof Date) return Number.isNaN(value.getTime()) ? null : isoTextOf(value.getTime());
     return jsonOf(type === 'FLOAT' && typeof value === 'number' ? shortest(value) : value);
   };
 }

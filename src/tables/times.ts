@@ -32,8 +32,8 @@ export interface WrittenTime {
 type Readings = readonly [dayFirst: WrittenTime | undefined, monthFirst: WrittenTime | undefined];
 
 const USUAL_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:[0-5]\d:[0-5]\d(?:\.\d{1,9})?(?:Z|[-+]\d\d:\d\d)?$/;
-/** The last full tens of hours that were read, without and with a zone. `ms` is undefined for a day that does not exist. */
-const lastHours = [0, 1].map(() => ({ start: '', zone: '', ms: undefined as number | undefined }));
+/** The last time without a zone and the last one with a zone, cut after the first digit of their hour. `ms` is undefined for a day that does not exist. */
+const lastStarts = [0, 1].map(() => ({ start: '', zone: '', ms: undefined as number | undefined }));
 
 /** Gives the result of `timeOf`. It is quicker for the rows of a table, because most of them share their day with the row before. */
 export function rowTimeOf(text: string): StatedTime | undefined {
@@ -41,16 +41,16 @@ export function rowTimeOf(text: string): StatedTime | undefined {
   const { length } = text;
   const zoneAt = text[length - 1] === 'Z' ? length - 1 : length > 24 && text[length - 3] === ':' ? length - 6 : length;
   const hasZone = zoneAt < length;
-  const hour = lastHours[Number(hasZone)]!;
+  const last = lastStarts[Number(hasZone)]!;
   const start = text.slice(0, 12);
   const zone = text.slice(zoneAt);
   const digit = (at: number): number => text.charCodeAt(at) - 0x30;
-  if (start !== hour.start || zone !== hour.zone)
-    Object.assign(hour, { start, zone, ms: timeOf(`${start}0:00${zone}`)?.ms });
-  if (hour.ms === undefined || 10 * digit(11) + digit(12) > 23) return undefined;
+  if (start !== last.start || zone !== last.zone)
+    Object.assign(last, { start, zone, ms: timeOf(`${start}0:00${zone}`)?.ms });
+  if (last.ms === undefined || 10 * digit(11) + digit(12) > 23) return undefined;
   const seconds = 3600 * digit(12) + 600 * digit(14) + 60 * digit(15) + 10 * digit(17) + digit(18);
   const nanos = zoneAt > 19 ? Number(text.slice(20, zoneAt).padEnd(9, '0')) : 0;
-  return { ms: hour.ms + 1000 * seconds + Math.floor(nanos / 1e6), nanos, hasZone };
+  return { ms: last.ms + 1000 * seconds + Math.floor(nanos / 1e6), nanos, hasZone };
 }
 
 const twoDigits = (number: number): string => String(number).padStart(2, '0');

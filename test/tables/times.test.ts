@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { TimeColumn } from '../../src/tables/times.ts';
+import { generator } from '../../src/agent/training/random.ts';
+import { timeOf } from '../../src/records/time.ts';
+import { dateText, isoTextOf } from '../../src/tables/grid.ts';
+import { rowTimeOf, TimeColumn } from '../../src/tables/times.ts';
 
 function timesOf(...cells: (string | number)[]): number[] {
   const column = new TimeColumn('when');
@@ -8,6 +11,23 @@ function timesOf(...cells: (string | number)[]): number[] {
 }
 
 const TIME = Date.UTC(2024, 2, 31, 20, 5);
+
+test('the quick ways to read and write the times of rows equal the general ones', () => {
+  const random = generator(1);
+  const pick = (list) => list[Math.floor(random() * list.length)];
+  const differing = [];
+  for (let i = 0, ms = 0; i < 3000; i++) {
+    ms = pick([0, TIME, -1e14, 3e14, ms, ms, ms]) + pick([0, 1, -1, 1000, -86_400_000, Math.floor(1e8 * random())]);
+    const iso = new Date(ms).toISOString();
+    const written = iso.slice(0, pick([19, 21, 23])) + pick(['', 'Z', '+01:00', '-14:59', '+15:00']);
+    const at = Math.floor(60 * random());
+    const text = written.slice(0, at) + pick([...'0369 :']).repeat(Number(at < written.length)) + written.slice(at + 1);
+    if (JSON.stringify(rowTimeOf(text)) !== JSON.stringify(timeOf(text))) differing.push(text);
+    if (isoTextOf(ms) !== iso || dateText(new Date(ms)) !== iso.replace(/(?:T00:00:00)?\.000Z$|Z$/, ''))
+      differing.push(ms);
+  }
+  expect(differing).toEqual([]);
+});
 
 test.each([
   '2024-03-31T20:05:00Z',

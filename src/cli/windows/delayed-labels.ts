@@ -45,22 +45,33 @@ export function delayNotes({ windows }: WindowSet, delayMs = 0): string[] {
 export class DelayedLabels {
   readonly #report: (entry: Entry) => void;
   readonly #delayMs: number;
-  /** In the order of time. Those before `#shown` are counted. */
+  /** Those before `#shown` are counted. */
   #waiting: Entry[] = [];
   #shown = 0;
+  /** False after the rows of a history that is out of order. */
+  #isSorted = true;
 
   constructor(report: (entry: Entry) => void, delayMs: number) {
     this.#report = report;
     this.#delayMs = delayMs;
   }
 
-  /** It copies the entry's `width` columns, so that their batch can go. */
-  add({ timeMs, values, at }: Entry, width: number): void {
-    const before = this.#waiting.findLastIndex((other) => other.timeMs <= timeMs);
-    this.#waiting.splice(Math.max(before + 1, this.#shown), 0, { timeMs, values: values.slice(at, at + width), at: 0 });
+  /** It copies the entry's `width` columns, so that their batch can go. No later window ends before `passedMs`. */
+  add(entry: Entry, width: number, passedMs = 0): void {
+    const { timeMs, values, at } = entry;
+    if (timeMs + this.#delayMs <= passedMs) this.#report(entry);
+    else {
+      this.#isSorted &&= timeMs >= (this.#waiting.at(-1)?.timeMs ?? 0);
+      this.#waiting.push({ timeMs, values: values.slice(at, at + width), at: 0 });
+    }
   }
 
   showUpTo(timeMs: number): void {
+    if (!this.#isSorted) {
+      this.#waiting = this.#waiting.slice(this.#shown).sort((a, b) => a.timeMs - b.timeMs);
+      this.#shown = 0;
+      this.#isSorted = true;
+    }
     while (this.#shown < this.#waiting.length && this.#waiting[this.#shown]!.timeMs + this.#delayMs <= timeMs)
       this.#report(this.#waiting[this.#shown++]!);
     if (2 * this.#shown > this.#waiting.length) [this.#waiting, this.#shown] = [this.#waiting.slice(this.#shown), 0];

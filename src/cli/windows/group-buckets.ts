@@ -45,6 +45,8 @@ export class GroupBuckets implements OpenPage {
   to = 0;
   /** No group needs the buckets before this one. */
   oldest = Number.NEGATIVE_INFINITY;
+  /** It keeps the compiler from dropping the reads of {@link prefetch}. */
+  fetched = 0.5;
   readonly #width: number;
   readonly #shards = [new Shard()];
   #shard = this.#shards[0]!;
@@ -66,6 +68,16 @@ export class GroupBuckets implements OpenPage {
     if (live === this.from) return;
     this.numbers.copyWithin(this.from, live, this.to);
     this.resize(this.to - live);
+  }
+
+  /** Reads a group's first and last number. If all series do that at once, the processor waits for its memory only once. */
+  prefetch(group: number): void {
+    const shard = this.#shards[Math.floor(group / SHARD_GROUPS)];
+    if (shard === undefined) return;
+    const { numbers, places } = shard;
+    const from = places[3 * (group % SHARD_GROUPS)]!;
+    const to = places[3 * (group % SHARD_GROUPS) + 1]!;
+    if (to > from) this.fetched = numbers[from]! + numbers[(from + to) >> 1]! + numbers[to - 1]!;
   }
 
   resize(length: number): void {

@@ -110,7 +110,12 @@ class SeriesWindows {
     const width = widthOf(series);
     const { numbers, from, to } = rows;
     let at = to - width;
-    while (at > from && spanOf(numbers[at - width]!) > spanOf(numbers[to - width]!)) at -= width;
+    while (
+      at > from &&
+      numbers[at - width]! > this.bucket &&
+      spanOf(numbers[at - width]!) > spanOf(numbers[to - width]!)
+    )
+      at -= width;
     if (at === to - width) return;
     const row = numbers.slice(to - width, to);
     numbers.copyWithin(at + width, at, to - width).set(row, at);
@@ -121,7 +126,8 @@ export class TableWindows {
   /** The order of the rows that ask for their windows. */
   sorting: Sorting = 'table';
   readonly #series: readonly SeriesWindows[];
-  readonly #windows: number;
+  /** The values of a row without groups. */
+  readonly #missing: readonly PlainValue[];
   readonly #width: number;
   readonly #labels: DelayedLabels;
   /** The columns with fingerprints of groups. */
@@ -138,7 +144,7 @@ export class TableWindows {
   constructor(columns: WindowColumns, labelDelayMs: number, startMs = 0) {
     const { series, set } = columns.counter;
     this.#series = series.map((_, place) => new SeriesWindows(columns, place));
-    this.#windows = set.windows.length;
+    this.#missing = set.windows.map(() => null);
     this.#width = columns.width;
     this.#labels = new DelayedLabels((entry) => this.#report(entry), labelDelayMs);
     this.#passedMs = startMs;
@@ -159,10 +165,13 @@ export class TableWindows {
   valuesOf(entry: Entry): PlainValue[] {
     if (this.sorting === 'table') this.#passedMs = entry.timeMs;
     this.#labels.showUpTo(entry.timeMs);
-    const values = new Array<PlainValue>(this.#windows).fill(null);
+    const numbers = this.#numbersOf(entry);
+    for (let place = 0; place < this.#series.length; place++)
+      this.#series[place]!.rows.prefetch(Math.max(0, numbers[this.#keyPlaces[place]!.lookup]!));
+    const values = this.#missing.slice();
     for (let place = 0; place < this.#series.length; place++) {
       const own = this.#series[place]!;
-      const lookup = this.#numbersOf(entry)[this.#keyPlaces[place]!.lookup]!;
+      const lookup = numbers[this.#keyPlaces[place]!.lookup]!;
       if (lookup < 0) continue;
       own.open(entry, lookup, this.#passedMs, this.sorting);
       const { only, type } = own.series;
@@ -181,8 +190,7 @@ export class TableWindows {
       const own = this.#series[place]!;
       if (own.series.type !== 'labels' && this.#open(entry, place)) own.count();
     }
-    if (entry.isReported) this.#labels.add(entry, this.#width);
-    this.#labels.showUpTo(this.#passedMs);
+    if (entry.isReported) this.#labels.add(entry, this.#width, this.#passedMs);
   }
 
   /** Counts the label "reject" of an entry, as the report of one member. */

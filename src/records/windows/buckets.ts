@@ -165,6 +165,7 @@ export function fullestOf(spans: readonly Span[], series: Series, measure: Measu
 function sumOver({ first, last, rows }: Span, width: number, measure: Measure, column: number): number | null {
   const { numbers, from, to } = rows;
   const isCount = measure === 'count';
+  const isExtreme = measure === 'min' || measure === 'max';
   const offset = isCount ? 1 : SUMS_HEAD + PER_FIELD * column;
   let count = 0;
   let sum = 0;
@@ -175,12 +176,13 @@ function sumOver({ first, last, rows }: Span, width: number, measure: Measure, c
     count += numbers[at + offset]!;
     if (isCount) continue;
     sum += numbers[at + offset + 1]!;
+    if (!isExtreme) continue;
     least = Math.min(least, numbers[at + offset + 2]!);
     most = Math.max(most, numbers[at + offset + 3]!);
   }
   if (isCount) return count;
   if (count === 0) return null;
-  if (measure === 'min' || measure === 'max') return measure === 'min' ? least : most;
+  if (isExtreme) return measure === 'min' ? least : most;
   return measure === 'sum' ? sum : sum / count;
 }
 
@@ -199,11 +201,21 @@ export function newestOver({ first, last, rows }: Span, series: Series, ownMs: n
   return newest;
 }
 
+/** A set of hashes with open addressing, which is several times as quick as a new `Set`. NaN marks an empty slot. */
+const seen = new Float64Array(2 * MAX_DISTINCT);
+
 function distinctOver({ first, last, rows: { numbers, from, to } }: Span): number {
-  const hashes = new Set<number>();
-  for (let at = from; at < to && hashes.size < MAX_DISTINCT; at += 2)
-    if (numbers[at]! >= first && numbers[at]! <= last) hashes.add(numbers[at + 1]!);
-  return hashes.size;
+  let count = 0;
+  seen.fill(Number.NaN);
+  for (let at = from; at < to && count < MAX_DISTINCT; at += 2) {
+    if (numbers[at]! < first || numbers[at]! > last) continue;
+    const hash = numbers[at + 1]!;
+    let slot = (hash >>> 0) % seen.length;
+    while (seen[slot] !== hash && !Number.isNaN(seen[slot])) slot = (slot + 1) % seen.length;
+    if (seen[slot] !== hash) count += 1;
+    seen[slot] = hash;
+  }
+  return count;
 }
 
 function reportsOver({ first, last, rows: { numbers, from, to } }: Span, measure: Measure): number {
