@@ -1,5 +1,5 @@
 /**
- * The buckets of all groups in one series, outside the heap. A group's rows lie together, in the form of `records/windows/buckets.ts`.
+ * The buckets of all groups in one series, outside the heap. A group's rows lie together, and each begins with its bucket.
  * About a thousand groups share one array, a shard. A group that outgrows its room moves to the end of its shard. A full shard is packed
  * again, without the buckets that no window reaches any more. So the memory follows the live buckets, and little is copied at once.
  */

@@ -1,6 +1,6 @@
 /**
  * The windows of a table. They give the values of a validator's `Counter`, with the same functions for buckets and measures. But a table
- * comes in the order of time and has no records in flight. So a group needs only its live buckets, and they are read where they lie.
+ * comes in the order of time and has no records in flight. So a group needs only its live buckets.
  */
 import {
   addReport,
@@ -9,10 +9,12 @@ import {
   bucketsAfter,
   fullestOf,
   newestOver,
+  placesReadBy,
   valueOver,
   widthOf,
 } from '../../records/windows/buckets.ts';
 import { spanOf } from '../../records/windows/counter.ts';
+import { type OpenPage, Rows } from '../../records/windows/page.ts';
 import { bucketMsOf, reachMsOf, type Series } from '../../records/windows/series.ts';
 import { BUCKETS, emptyValueOf, type Measure } from '../../records/windows/window-set.ts';
 import type { PlainValue } from '../../records/windows/window-values.ts';
@@ -47,7 +49,9 @@ class SeriesWindows {
   readonly series: Series;
   readonly columns: SeriesColumns;
   readonly windows: readonly SeriesWindow[];
-  readonly rows: GroupBuckets;
+  readonly stored: GroupBuckets;
+  /** The rows of the open group. Rows of sums are a copy, because they are stored without the numbers that no window reads. */
+  readonly rows: OpenPage;
   first = 0;
   last = 0;
   bucket = 0;
@@ -55,6 +59,10 @@ class SeriesWindows {
   values: Float64Array = new Float64Array(0);
   at = 0;
   readonly #bucketMs: number;
+  readonly #width: number;
+  /** The places of the stored numbers in a row of sums. */
+  readonly #kept: Int32Array;
+  #group = -1;
 
   constructor({ counter, series }: WindowColumns, place: number) {
     this.series = counter.series[place]!;
@@ -63,23 +71,53 @@ class SeriesWindows {
       const { series: own, column } = counter.places[i]!;
       return own === place ? { place: i, measure: window.measure, column, empty: emptyValueOf(window) } : [];
     });
-    this.rows = new GroupBuckets(widthOf(this.series));
+    const isSums = this.series.type === 'sums';
+    this.#width = widthOf(this.series);
+    this.#kept = Int32Array.from(new Set(this.windows.flatMap(({ measure, column }) => placesReadBy(measure, column))));
+    this.stored = new GroupBuckets(isSums ? this.#kept.length : this.#width);
+    this.rows = isSums ? new Rows() : this.stored;
     this.#bucketMs = bucketMsOf(this.series);
   }
 
   /** Turns to the rows of a group at the time of an entry. Returns false if no window reaches that time any more. */
   open({ timeMs, values, at }: Entry, group: number, passedMs: number, sorting: Sorting): boolean {
-    const { rows } = this;
-    this.bucket = Math.floor(timeMs / this.#bucketMs);
-    this.first = this.bucket - BUCKETS;
-    this.last = this.bucket;
+    const { stored } = this;
+    const bucket = Math.floor(timeMs / this.#bucketMs);
+    stored.oldest = Math.floor(passedMs / this.#bucketMs) - BUCKETS;
+    if (bucket < stored.oldest) return false;
+    const isOpen = group === this.#group && bucket === this.bucket;
+    this.#group = group;
+    this.bucket = bucket;
+    this.first = bucket - BUCKETS;
+    this.last = bucket;
     this.timeMs = timeMs;
     this.values = values;
     this.at = at + this.columns.numbers;
-    rows.oldest = Math.floor(passedMs / this.#bucketMs) - BUCKETS;
-    if (this.bucket < rows.oldest) return false;
-    rows.open(group, sorting === 'none' ? rows.oldest : Math.max(rows.oldest, this.first));
+    if (isOpen) return true;
+    stored.open(group, sorting === 'none' ? stored.oldest : Math.max(stored.oldest, this.first));
+    if (this.rows !== stored) this.#load();
     return true;
+  }
+
+  #load(): void {
+    const { rows } = this;
+    const { numbers, from, to } = this.stored;
+    const kept = this.#kept;
+    const width = this.#width;
+    rows.resize(((to - from) / kept.length) * width);
+    const whole = rows.numbers;
+    for (let at = from, row = 0; at < to; row += width)
+      for (let i = 0; i < kept.length; i++) whole[row + kept[i]!] = numbers[at++]!;
+  }
+
+  /** Stores the row of sums at `first`, and all behind it. */
+  #store(first: number): void {
+    const { stored, rows } = this;
+    const kept = this.#kept;
+    const width = this.#width;
+    stored.resize((rows.to / width) * kept.length);
+    for (let row = first, at = stored.from + (first / width) * kept.length; row < rows.to; row += width)
+      for (let i = 0; i < kept.length; i++) stored.numbers[at++] = rows.numbers[row + kept[i]!]!;
   }
 
   /** Writes the values of the open entry. `hasOwn`: true if it lies in its own windows. */
@@ -106,19 +144,19 @@ class SeriesWindows {
   count(): void {
     const { rows, series } = this;
     addToPage(rows, series, this);
+    if (rows === this.stored) return;
+    const width = this.#width;
+    const { numbers, to } = rows;
+    let own = to - width;
+    while (numbers[own] !== this.bucket) own -= width;
     // A history may be in any order. A counter adds up the buckets of an earlier span first, and the last bits of a sum depend on that.
-    const width = widthOf(series);
-    const { numbers, from, to } = rows;
-    let at = to - width;
-    while (
-      at > from &&
-      numbers[at - width]! > this.bucket &&
-      spanOf(numbers[at - width]!) > spanOf(numbers[to - width]!)
-    )
-      at -= width;
-    if (at === to - width) return;
-    const row = numbers.slice(to - width, to);
-    numbers.copyWithin(at + width, at, to - width).set(row, at);
+    let at = own;
+    while (at > 0 && spanOf(numbers[at - width]!) > spanOf(this.bucket)) at -= width;
+    if (at < own) {
+      const row = numbers.slice(own, own + width);
+      numbers.copyWithin(at + width, at, own).set(row, at);
+    }
+    this.#store(at);
   }
 }
 
@@ -167,7 +205,7 @@ export class TableWindows {
     this.#labels.showUpTo(entry.timeMs);
     const numbers = this.#numbersOf(entry);
     for (let place = 0; place < this.#series.length; place++)
-      this.#series[place]!.rows.prefetch(Math.max(0, numbers[this.#keyPlaces[place]!.lookup]!));
+      this.#series[place]!.stored.prefetch(Math.max(0, numbers[this.#keyPlaces[place]!.lookup]!));
     const values = this.#missing.slice();
     for (let place = 0; place < this.#series.length; place++) {
       const own = this.#series[place]!;

@@ -26,6 +26,13 @@ export function widthOf({ type, fields }: Series): number {
   return type === 'sums' ? SUMS_HEAD + PER_FIELD * fields.length : type === 'distinct' ? 2 : 3;
 }
 
+/** The places in a row of sums that a measure needs. `column`: see {@link sumOver}. */
+export function placesReadBy(measure: Measure, column: number): number[] {
+  if (measure === 'count' || measure === 'since') return measure === 'count' ? [0, 1] : [0, 2, 3];
+  const at = SUMS_HEAD + PER_FIELD * column;
+  return [0, 1, at, at + (measure === 'min' ? 2 : measure === 'max' ? 3 : 1)];
+}
+
 function rowOf({ numbers, from, to }: Page, width: number, bucket: number, second?: number): number {
   for (let at = to - width; at >= from; at -= width)
     if (numbers[at] === bucket && (second === undefined || numbers[at + 1] === second)) return at;
