@@ -7,13 +7,18 @@ const [folder, table, out] = process.argv.slice(2) as [string, string, string];
 const { DuckDBInstance } = createRequire(join(folder, 'package.json'))('@duckdb/node-api');
 const quoted = (path: string): string => `'${path.replaceAll("'", "''")}'`;
 
+/** Rows are ordered by their second, and within a second by `ref`, which must be below this. */
+const REFS = 2 ** 31;
+const DAY_SECONDS = DAY_MS / 1000;
+
 /** A window has the row's own bucket, and 32 buckets before it. */
 function frame(by: string, days: number, end = 'current row'): string {
-  const overMs = days * DAY_MS;
-  return `over (partition by ${by} order by ms range between ${overMs} + ms % ${overMs / 32} preceding and ${end})`;
+  const over = days * DAY_SECONDS;
+  const start = `(${over} + seconds % ${over / 32}) * ${REFS} + ref preceding`;
+  return `over (partition by ${by} order by turn range between ${start} and ${end})`;
 }
 
-const labelled = `${LABEL_DAYS * DAY_MS} preceding`;
+const labelled = `${LABEL_DAYS * DAY_SECONDS * REFS - (REFS - 1)} + ref preceding`;
 const columns = [
   ...CUSTOMER_DAYS.flatMap((days) => [
     `count(*) ${frame('customer', days)} as customer_count_${days}d`,
@@ -24,7 +29,7 @@ const columns = [
     `coalesce(sum(fraud) ${frame('terminal', days, labelled)}, 0) as terminal_reported_${days}d`,
   ]),
 ];
-const rows = `(select *, epoch_ms(time) as ms from ${quoted(table)})`;
+const rows = `(select *, epoch_ms(time) // 1000 as seconds, seconds * ${REFS} + ref as turn from ${quoted(table)})`;
 const connection = await (await DuckDBInstance.create(':memory:', { threads: '1' })).connect();
 await connection.run(
   `copy (select ref, time, customer, terminal, amount, ${columns}, fraud from ${rows} order by ref) to ${quoted(out)}`,
