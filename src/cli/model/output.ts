@@ -1,5 +1,6 @@
 /** What `pq model` prints: data on standard output, and remarks on standard error. */
 import { once } from 'node:events';
+import { basename } from 'node:path';
 import { progressBar } from '../ui/progress.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -28,7 +29,7 @@ export class ReadingProgress {
     if (share === 1) this.#terminal.clearStatus();
     if (share === 1 || nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + REPAINT_MS;
-    const text = `${Math.floor(100 * share)} % of pass ${this.#last.pass} over ${harmless(name)}`;
+    const text = `${Math.floor(100 * share)} % of pass ${this.#last.pass} over ${harmless(basename(name))}`;
     this.#terminal.status(`  ${progressBar(share, 1)}  ${text}`, nowMs);
   }
 }

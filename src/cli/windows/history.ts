@@ -33,6 +33,17 @@ interface Start {
   readonly contents: Map<string, number>;
 }
 
+/** The earliest and the latest time among the rows of a file that count. */
+interface Times {
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+interface Part extends Times {
+  readonly path: string;
+  readonly rows: PlacedRows;
+}
+
 const contentOf = ({ values, at }: PlacedRow, { columns }: PlacedRows): string =>
   values.subarray(at, at + columns.countedWidth).join();
 const timeText = (ms: number): string => dateText(new Date(ms));
@@ -52,7 +63,7 @@ export async function openHistory(
   // The history need not have every column that --text and --number name.
   const expects: TableOptions['expects'] = (name) => namedType(name, options);
   const reading = { ...options, text: [], number: [], expects, limits: LIMITS, onRead: showReading };
-  const parts = new Map<string, { readonly path: string; readonly rows: PlacedRows }>();
+  const parts = new Map<string, Part>();
   const notes: string[] = [];
   let filled: Filling | undefined = begin();
   let firstMs = Infinity;
@@ -72,8 +83,8 @@ export async function openHistory(
         const message = `No row can be counted. It needs rows of the kind ${set.kind} from before the table.`;
         throw new UsageError('USAGE_WINDOWS', [message, ...counted.notes].join(' '));
       }
-      notes.push(...[...own, ...counted.share, ...counted.notes].map(named));
-      parts.set(table.hash, { path, rows });
+      notes.push(...[...own, ...counted.share, ...counted.notes, ...overlapNotes(counted, parts.values())].map(named));
+      parts.set(table.hash, { path, rows, firstMs: counted.firstMs, lastMs: counted.lastMs });
     } catch (error) {
       throw isPqError(error) ? new UsageError(error.code, named(error.message), error.data) : error;
     }
@@ -88,6 +99,15 @@ export async function openHistory(
       return filling.windows;
     },
   };
+}
+
+/** A table that is split by time may have one moment in two parts. */
+function overlapNotes({ firstMs, lastMs }: Times, earlier: IteratorObject<Part>): string[] {
+  const other = earlier.find((part) => part.firstMs < lastMs && firstMs < part.lastMs);
+  if (other === undefined) return [];
+  const from = timeText(Math.max(firstMs, other.firstMs));
+  const to = timeText(Math.min(lastMs, other.lastMs));
+  return [`From ${from} to ${to}, ${other.path} has rows too. A row that is in both files counts twice.`];
 }
 
 async function startOf(rows: PlacedRows): Promise<Start> {
@@ -116,10 +136,11 @@ interface Filling {
 async function countInto(
   { windows, start }: Filling,
   rows: PlacedRows,
-): Promise<{ readonly firstMs: number; readonly share: string[]; readonly notes: string[] }> {
+): Promise<Times & { readonly share: string[]; readonly notes: string[] }> {
   const problems = new ProblemSummary();
   const places = rows.columns.counter.placesFor('approved');
   let [read, counted, overlapping, firstMs] = [0, 0, 0, Infinity];
+  let lastMs = -Infinity;
   for await (const batch of rows.batches()) {
     read += batch.length;
     for (const placed of batch) {
@@ -135,6 +156,7 @@ async function countInto(
       for (const cause of placed.unusable ?? []) problems.add(unknownWindow(row, cause.join(' ')));
       counted += 1;
       firstMs = Math.min(firstMs, timeMs);
+      lastMs = Math.max(lastMs, timeMs);
       windows.count(placed, places);
     }
   }
@@ -144,5 +166,5 @@ async function countInto(
       `Left out, so that nothing counts twice: ${plural(overlapping, 'row')} from ${timeText(start.timeMs)} on, when the table begins.`,
     );
   const share = counted + overlapping < read ? [`The windows count ${counted} of ${plural(read, 'row')}.`] : [];
-  return { firstMs, share, notes };
+  return { firstMs, lastMs, share, notes };
 }

@@ -61,6 +61,18 @@ test('a history is refused if it has one file twice, or if none of its files has
   await expect(valuesOf(linesOf(10, 20), { history: later })).rejects.toThrow('No row can be counted');
 });
 
+test.each([
+  [0, 10, 0],
+  [0, 11, 0],
+  [0, 13, 1],
+  [12, 15, 1],
+  [20, 25, 0],
+])('a history of the seconds %i to %i, beside one of 10 to 20, gets %i remarks on it', async (from, to, count) => {
+  const history = [linesOf(10, 20), linesOf(from, to)].map((lines) => fileOf(csvOf(lines)));
+  const { notes } = await openWindowed(fileOf(csvOf(linesOf(30, 40))), optionsWith({ history }));
+  expect(notes.filter((note) => note.includes(`${history[0]} has rows too`))).toHaveLength(count);
+});
+
 test('a row may lie 100 000 places out of order anywhere in a long table, but no further', async () => {
   const lines = linesOf(0, 330_000);
   const moved = (list, places) => list.toSpliced(150_000, 1).toSpliced(150_000 + places, 0, list[150_000]);
