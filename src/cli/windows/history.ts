@@ -101,9 +101,9 @@ export async function openHistory(
   };
 }
 
-/** A table that is split by time may have one moment in two parts. */
+/** One shared moment counts too, because exports by BETWEEN repeat the rows at their bounds. */
 function overlapNotes({ firstMs, lastMs }: Times, earlier: IteratorObject<Part>): string[] {
-  const other = earlier.find((part) => part.firstMs < lastMs && firstMs < part.lastMs);
+  const other = earlier.find((part) => part.firstMs <= lastMs && firstMs <= part.lastMs);
   if (other === undefined) return [];
   const from = timeText(Math.max(firstMs, other.firstMs));
   const to = timeText(Math.min(lastMs, other.lastMs));

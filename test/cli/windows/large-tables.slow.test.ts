@@ -63,7 +63,7 @@ test('a history is refused if it has one file twice, or if none of its files has
 
 test.each([
   [0, 10, 0],
-  [0, 11, 0],
+  [0, 11, 1],
   [0, 13, 1],
   [12, 15, 1],
   [20, 25, 0],
