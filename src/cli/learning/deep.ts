@@ -40,7 +40,7 @@ export function deepSpecOf(
   const causes = [
     isPrivate && '--epsilon adds its noise to single gradients',
     items.length < LEAST_RECORDS &&
-      `the members would learn their ${items.length} records by heart, and need ${LEAST_RECORDS}. A network keeps this choice, however many records its members have`,
+      `the members would learn their ${items.length} records by heart, and need ${LEAST_RECORDS} besides the held-out ones. A network keeps this choice, however many records its members have`,
     texts.length > 0 && `they do not suit free text, which --without can leave out: ${texts.join(', ')}`,
   ].filter(Boolean);
   notes.push(...causes.map((cause) => `--deep leaves out the local steps and the finer bins, because ${cause}.`));
