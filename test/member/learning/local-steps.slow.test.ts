@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { generatedRecords } from '../../../bench/quality/generated.ts';
 import { generator } from '../../../src/agent/training/random.ts';
 import { specOf } from '../../../src/cli/learning/columns.ts';
@@ -9,6 +9,9 @@ import { sourceReaderOf } from '../../../src/cli/learning/families.ts';
 import { learnOffline } from '../../../src/cli/learning/offline.ts';
 import { recallAt } from '../../../src/cli/statistics.ts';
 import { kernels } from './member.ts';
+
+// Seven members need over a minute for their rounds on a busy machine.
+vi.setConfig({ testTimeout: 300_000 });
 
 const ITEMS = generatedRecords(6000, 1);
 const FRESH = generatedRecords(4000, 2);
