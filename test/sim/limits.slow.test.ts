@@ -44,6 +44,10 @@ test('a payment stays in flight through an outage of over a minute that no membe
   expect((await scenario('limits', 1857)).decisions.APPROVED).toBeGreaterThan(0);
 });
 
+test('records that had expired when their block was committed do not use up a limit', async () => {
+  expect((await scenario('limits', 2000)).decisions.APPROVED).toBeGreaterThan(0);
+});
+
 const CASE = [pay(1500, 0, { n: 1, needsPerson: true }), { atMs: 3000, act: 'approve', card: 1 }];
 
 test('a payment that people have approved counts while all members restart before it takes its key', async () => {
