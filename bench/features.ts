@@ -65,9 +65,10 @@ function measure(name: string, args: readonly string[], output?: string): number
 
 /** Returns the number of rows. Each program writes the time in its own way, so that column is left out. */
 async function requireEqual(own: string, other: string): Promise<number> {
-  const [lines, others] = [own, other].map((file) =>
-    createInterface(fs.createReadStream(file))[Symbol.asyncIterator](),
-  );
+  const linesOf = (file: string): AsyncIterator<string> =>
+    createInterface(fs.createReadStream(file))[Symbol.asyncIterator]();
+  const lines = linesOf(own);
+  const others = linesOf(other);
   const isNear = (a: number, b: number): boolean => Math.abs(a - b) <= TOLERANCE * Math.abs(a);
   for (let rows = -1; ; rows++) {
     const [line, expected] = await Promise.all([lines!.next(), others!.next()]);
@@ -84,9 +85,10 @@ const installed = join(ROOT, '.pq/duckdb');
 if (!values.alone && !fs.existsSync(join(installed, 'node_modules/@duckdb/node-api')))
   execFileSync('npm', ['install', '--prefix', installed, '--ignore-scripts', DUCKDB], { stdio: 'inherit' });
 const folder = fs.mkdtempSync(join(tmpdir(), 'pq-features-'));
-const [table, windows, own, other] = ['table.csv', 'windows.json', 'pq.csv', 'duckdb.csv'].map((name) =>
-  join(folder, name),
-) as [string, string, string, string];
+const table = join(folder, 'table.csv');
+const windows = join(folder, 'windows.json');
+const own = join(folder, 'pq.csv');
+const other = join(folder, 'duckdb.csv');
 try {
   if (values.data === undefined) generate(table, Number(values.rows));
   else fs.writeFileSync(table, (values.data.endsWith('.gz') ? gunzipSync : Buffer.from)(fs.readFileSync(values.data)));

@@ -139,7 +139,10 @@ async function countInto(
 ): Promise<Times & { readonly share: string[]; readonly notes: string[] }> {
   const problems = new ProblemSummary();
   const places = rows.columns.counter.placesFor('approved');
-  let [read, counted, overlapping, firstMs] = [0, 0, 0, Infinity];
+  let read = 0;
+  let counted = 0;
+  let overlapping = 0;
+  let firstMs = Infinity;
   let lastMs = -Infinity;
   for await (const batch of rows.batches()) {
     read += batch.length;

@@ -14,7 +14,7 @@ type AgeingParts = Pick<WindowParts, 'clock' | 'commitMs' | 'decidedCommit' | 'i
 
 export class FlightAgeing {
   readonly #parts: AgeingParts;
-  /** No decision up to a commit time comes after `commit`. `atMs` is that time on the monotonic clock. */
+  /** `atMs`: a commit time, on the monotonic clock. The commits up to `commit` have all decisions until then. */
   #reached: { readonly commit: number; readonly atMs: number } | undefined;
   #roundsMs = Number.NEGATIVE_INFINITY;
 

@@ -1,4 +1,4 @@
-/** Finds windows that count apart the capitals which a condition takes for the same. A limit on such a window can be used once for each spelling. */
+/** Finds fields whose capitals a condition ignores, although a window groups by them as written. Each spelling would get the whole limit. */
 import type { Window } from '../windows/window-set.ts';
 import { tolerancesOf } from './hex-places.ts';
 import { callOf, childrenOf, type Expr } from './syntax.ts';

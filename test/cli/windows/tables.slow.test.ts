@@ -138,7 +138,7 @@ test.each([0, 3, 6, 9])('a counter that gets the records of table %i out of orde
 test('the pages of a node give the same values as a cache that holds all', () => {
   const { windows, rows } = seededTable(3);
   const ofNode = new PageTable(new RunLog(new SimArchiveDisk(), []), { generation: 100, changedEntries: 7 });
-  const [small, large] = [ofNode, memoryPages()].map((pages) => {
+  const valuesIn = (pages) => {
     const counter = counterOf(windows, pages);
     return rows.map((row) => {
       const record = counter.place(counter.read(row), row.ms, true);
@@ -147,8 +147,8 @@ test('the pages of a node give the same values as a cache that holds all', () =>
       if (pages.isFlushDue) pages.flush({ passedMs: 0 });
       return values;
     });
-  });
-  expect(small).toEqual(large);
+  };
+  expect(valuesIn(ofNode)).toEqual(valuesIn(memoryPages()));
 });
 
 describe('a table with windows', () => {
