@@ -253,13 +253,21 @@ function drawnCase(seed) {
   return { table: tableWith(main), history: cut > 0 ? tableWith(history) : undefined, options, pick };
 }
 
+/** The second outcome comes from a machine with so little memory that the windows go to the disk again and again. */
+async function expectInAnyMemory(work, expected) {
+  expect(await outcomeOf(work)).toEqual(expected);
+  vi.spyOn(process, 'constrainedMemory').mockReturnValue(1);
+  expect(await outcomeOf(work)).toEqual(expected);
+}
+
 const seeds = Array.from({ length: 36 * SEEDS }, (_, seed) => seed);
 
 test.for(seeds)('pq model features prints for the drawn table %i what release 0.8.0 prints', async (seed, { skip }) => {
   const old = released('cli/model/features.js', skip);
   const { table, history, options, pick } = drawnCase(seed);
   options.input = pick([[], [], [], ['w0', 'y']]);
-  expect(await outcomeOf(() => printFeatures(table, { ...options, history: history && [history] }))).toEqual(
+  await expectInAnyMemory(
+    () => printFeatures(table, { ...options, history: history && [history] }),
     await outcomeOf(() => old.printFeatures(table, { ...options, history })),
   );
 });
@@ -289,7 +297,8 @@ test.for(seeds)(
       released('cli/windows/windowed-table.js', skip).openWindowed,
       released('records/reader.js', skip).RecordReader,
     ];
-    expect(await outcomeOf(() => rowsBy(openWindowed, RecordReader, history && [history]))).toEqual(
+    await expectInAnyMemory(
+      () => rowsBy(openWindowed, RecordReader, history && [history]),
       await outcomeOf(() => rowsBy(...old, history)),
     );
   },

@@ -3,30 +3,12 @@
  * About a thousand groups share one array, a shard. A group that outgrows its room moves to the end of its shard. A full shard is packed
  * again, without the buckets that no window reaches any more. So the memory follows the live buckets, and little is copied at once.
  */
-import { totalmem } from 'node:os';
 import { type OpenPage, Rows } from '../../records/windows/page.ts';
-import { UsageError } from '../exit.ts';
 
 const SHARD_GROUPS = 1024;
 /** Room for growth, as a share of a group or a shard. It saves copies, but a series with many shards must save memory. */
 const HEADROOM = { few: 1, many: 0.125 };
 const FEW_SHARDS = 16;
-/** The command gives up at this share of the memory of its machine or container, before the system kills it. */
-const MAX_MEMORY_SHARE = 0.9;
-/** The memory is looked at after so many new bytes. */
-const CHECKED_BYTES = 2 ** 25;
-let uncheckedBytes = 0;
-
-/** Throws `USAGE_WINDOWS` if the memory is nearly used up. */
-function allocate(length: number): Float64Array<ArrayBuffer> {
-  uncheckedBytes += 8 * length;
-  if (uncheckedBytes < CHECKED_BYTES) return new Float64Array(length);
-  uncheckedBytes = 0;
-  const limit = MAX_MEMORY_SHARE * Math.min(totalmem(), process.constrainedMemory() || Infinity);
-  if (process.memoryUsage.rss() + 8 * length <= limit) return new Float64Array(length);
-  const message = `The windows need more than ${Math.floor(limit / 2 ** 20)} MiB, which is nearly all memory here: use fewer or shorter windows, or a larger machine.`;
-  throw new UsageError('USAGE_WINDOWS', message, { limit });
-}
 
 class Shard {
   numbers = new Float64Array(0);
@@ -47,9 +29,11 @@ export class GroupBuckets implements OpenPage {
   oldest = Number.NEGATIVE_INFINITY;
   /** It keeps the compiler from dropping the reads of {@link prefetch}. */
   fetched = 0.5;
+  /** The memory of all shards. */
+  bytes = 0;
   readonly #width: number;
-  readonly #shards = [new Shard()];
-  #shard = this.#shards[0]!;
+  readonly #shards: Shard[] = [];
+  #shard = new Shard();
   #at = 0;
 
   /** `width`: the numbers in a row. */
@@ -60,7 +44,10 @@ export class GroupBuckets implements OpenPage {
   /** Turns to a group, and drops its leading rows before the bucket `first`. */
   open(group: number, first: number): void {
     const index = Math.floor(group / SHARD_GROUPS);
-    while (this.#shards.length <= index) this.#shards.push(new Shard());
+    while (this.#shards.length <= index) {
+      this.#shards.push(new Shard());
+      this.bytes += this.#shards[0]!.places.byteLength;
+    }
     this.#shard = this.#shards[index]!;
     this.#at = 3 * (group % SHARD_GROUPS);
     this.#point();
@@ -85,6 +72,12 @@ export class GroupBuckets implements OpenPage {
     if (this.from + length > places[this.#at + 2]!) this.#move(length + this.#spareFor(length));
     this.to = this.from + length;
     places[this.#at + 1] = this.to;
+  }
+
+  /** Forgets all groups. */
+  clear(): void {
+    this.#shards.length = 0;
+    this.bytes = 0;
   }
 
   get #headroom(): number {
@@ -137,7 +130,8 @@ export class GroupBuckets implements OpenPage {
     shard.end = packed.to;
     const needed = (1 + this.#headroom) * shard.end + room;
     if (needed > numbers.length || 2 * needed < numbers.length)
-      shard.numbers = allocate(Math.ceil((1 + HEADROOM.many) * needed));
+      shard.numbers = new Float64Array(Math.ceil((1 + HEADROOM.many) * needed));
+    this.bytes += shard.numbers.byteLength - numbers.byteLength;
     shard.numbers.set(packed.numbers.subarray(0, shard.end));
     this.#point();
   }

@@ -86,7 +86,9 @@ export async function openHistory(
       notes.push(...[...own, ...counted.share, ...counted.notes, ...overlapNotes(counted, parts.values())].map(named));
       parts.set(table.hash, { path, rows, firstMs: counted.firstMs, lastMs: counted.lastMs });
     } catch (error) {
-      throw isPqError(error) ? new UsageError(error.code, named(error.message), error.data) : error;
+      throw isPqError(error) && error.code !== 'WINDOWS_DISK'
+        ? new UsageError(error.code, named(error.message), error.data)
+        : error;
     }
   }
   return {

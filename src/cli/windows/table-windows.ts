@@ -2,6 +2,7 @@
  * The windows of a table. They give the values of a validator's `Counter`, with the same functions for buckets and measures. But a table
  * comes in the order of time and has no records in flight. So a group needs only its live buckets.
  */
+import { freemem, totalmem } from 'node:os';
 import {
   addReport,
   addRow,
@@ -22,6 +23,11 @@ import { DelayedLabels } from './delayed-labels.ts';
 import { GroupBuckets } from './group-buckets.ts';
 import { LiveGroups } from './live-groups.ts';
 import type { SeriesColumns, WindowColumns } from './window-columns.ts';
+
+/** The memory is checked after so many entries. */
+const CHECKED_ENTRIES = 64;
+/** Some systems report little free memory, because they fill it with caches. */
+const MIN_FREE_BYTES = 2 ** 31;
 
 /** A row at its time. Its {@link WindowColumns} begin at `at`. */
 export interface Entry {
@@ -62,6 +68,7 @@ class SeriesWindows {
   readonly #width: number;
   /** The places of the stored numbers in a row of sums. */
   readonly #kept: Int32Array;
+  #entry: Entry | undefined;
   #group = -1;
 
   constructor({ counter, series }: WindowColumns, place: number) {
@@ -80,12 +87,14 @@ class SeriesWindows {
   }
 
   /** Turns to the rows of a group at the time of an entry. Returns false if no window reaches that time any more. */
-  open({ timeMs, values, at }: Entry, group: number, passedMs: number, sorting: Sorting): boolean {
+  open(entry: Entry, group: number, passedMs: number, sorting: Sorting): boolean {
+    if (entry === this.#entry && group === this.#group) return true;
+    const { timeMs, values, at } = entry;
     const { stored } = this;
     const bucket = Math.floor(timeMs / this.#bucketMs);
     stored.oldest = Math.floor(passedMs / this.#bucketMs) - BUCKETS;
     if (bucket < stored.oldest) return false;
-    const isOpen = group === this.#group && bucket === this.bucket;
+    this.#entry = entry;
     this.#group = group;
     this.bucket = bucket;
     this.first = bucket - BUCKETS;
@@ -93,7 +102,6 @@ class SeriesWindows {
     this.timeMs = timeMs;
     this.values = values;
     this.at = at + this.columns.numbers;
-    if (isOpen) return true;
     stored.open(group, sorting === 'none' ? stored.oldest : Math.max(stored.oldest, this.first));
     if (this.rows !== stored) this.#load();
     return true;
@@ -160,6 +168,12 @@ class SeriesWindows {
   }
 }
 
+/** Half of the memory of this machine or container, or less if other programs use it. */
+function memoryForWindows(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity, Math.max(freemem(), MIN_FREE_BYTES)) / 2;
+}
+
+/** Its methods throw `WINDOWS_DISK`. */
 export class TableWindows {
   /** The order of the rows that ask for their windows. */
   sorting: Sorting = 'table';
@@ -168,6 +182,10 @@ export class TableWindows {
   readonly #missing: readonly PlainValue[];
   readonly #width: number;
   readonly #labels: DelayedLabels;
+  /** The groups of each `by`, under its column. */
+  readonly #tables = new Map<number, LiveGroups>();
+  readonly #maxBytes = memoryForWindows();
+  #entries = 0;
   /** The columns with fingerprints of groups. */
   readonly #keys: { readonly column: number; readonly groups: LiveGroups }[] = [];
   /** For each series, the places of its group and of its lookup among {@link #keys}. */
@@ -186,9 +204,12 @@ export class TableWindows {
     this.#width = columns.width;
     this.#labels = new DelayedLabels((entry) => this.#report(entry), labelDelayMs);
     this.#passedMs = startMs;
-    const tables = new Map<number, LiveGroups>();
-    for (const [group, same] of Map.groupBy(this.#series, (each) => each.columns.group))
-      tables.set(group, new LiveGroups(Math.max(...same.map((each) => reachMsOf(each.series)))));
+    const tables = this.#tables;
+    for (const [group, same] of Map.groupBy(this.#series, (each) => each.columns.group)) {
+      const reachMs = Math.max(...same.map((each) => reachMsOf(each.series)));
+      const stores = same.map(({ stored }) => stored);
+      tables.set(group, new LiveGroups(reachMs, stores));
+    }
     const placeOf = (column: number, groups: LiveGroups): number => {
       const known = this.#keys.findIndex((key) => key.column === column && key.groups === groups);
       return known < 0 ? this.#keys.push({ column, groups }) - 1 : known;
@@ -231,6 +252,16 @@ export class TableWindows {
     if (entry.isReported) this.#labels.add(entry, this.#width, this.#passedMs);
   }
 
+  /** Frees the disk. */
+  async close(): Promise<void> {
+    for (const groups of this.#tables.values()) await groups.close();
+  }
+
+  #makeRoom(): void {
+    const tables = [...this.#tables.values()].sort((a, b) => b.bytes - a.bytes);
+    if (tables.reduce((sum, { bytes }) => sum + bytes, 0) > this.#maxBytes) tables[0]!.spill();
+  }
+
   /** Counts the label "reject" of an entry, as the report of one member. */
   #report(entry: Entry): void {
     for (const [place, own] of this.#series.entries()) {
@@ -254,6 +285,7 @@ export class TableWindows {
   #numbersOf(entry: Entry): readonly number[] {
     if (entry === this.#entry) return this.#numbers;
     this.#entry = entry;
+    if (++this.#entries % CHECKED_ENTRIES === 0) this.#makeRoom();
     const { values, at, timeMs } = entry;
     for (let i = 0; i < this.#keys.length; i++) {
       const { column, groups } = this.#keys[i]!;

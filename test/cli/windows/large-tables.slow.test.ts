@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { ReadingProgress } from '../../../src/cli/model/output.ts';
 import { Terminal } from '../../../src/cli/ui/terminal.ts';
 import { GroupBuckets } from '../../../src/cli/windows/group-buckets.ts';
@@ -29,6 +29,7 @@ const lineAt = (i) =>
   `${new Date(Date.UTC(2024, 0) + 1000 * i).toISOString()},${i % 7},${(i % 13) / 10},${Number(i % 5 === 0)}`;
 const linesOf = (from, to) => Array.from({ length: to - from }, (_, i) => lineAt(from + i));
 const csvOf = (lines) => ['time,card,amount,fraud', ...lines].join('\n');
+const fingerprintOf = (id) => Float64Array.of((id * 0x9e3779b97) % 2 ** 48, id);
 
 async function valuesOf(lines, more) {
   const table = await openWindowed(fileOf(csvOf(lines)), optionsWith(more));
@@ -110,9 +111,8 @@ test('a Parquet file that is read in parts gives the rows of one that is held in
 });
 
 test('the numbers of groups follow the live groups, and a live group keeps its number', () => {
-  const groups = new LiveGroups(100);
-  const numberOf = (id, timeMs) =>
-    groups.numberOf(Float64Array.of((id * 0x9e3779b97) % 2 ** 48, id), 0, timeMs, timeMs);
+  const groups = new LiveGroups(100, []);
+  const numberOf = (id, timeMs) => groups.numberOf(fingerprintOf(id), 0, timeMs, timeMs);
   const numbers = Array.from({ length: 5000 }, (_, id) => numberOf(id, id));
   expect(Math.max(...numbers)).toBeLessThan(300);
   expect(numbers.slice(-100).map((_, i) => numberOf(4900 + i, 5000))).toEqual(numbers.slice(-100));
@@ -136,10 +136,27 @@ test('the buckets of groups that never return are dropped, and all others are ke
   );
 });
 
-test('windows that would fill the memory end with a coded error', () => {
-  const limited = vi.spyOn(process, 'constrainedMemory').mockReturnValue(2 ** 20);
-  expect(() => new GroupBuckets(2).resize(2 ** 23)).toThrow(expect.objectContaining({ code: 'USAGE_WINDOWS' }));
-  limited.mockRestore();
+test('groups that went to the disk come back whole, and a reused number has no buckets of its last owner', async () => {
+  const buckets = new GroupBuckets(2);
+  const groups = new LiveGroups(100, [buckets]);
+  function open(id, timeMs, passedMs) {
+    buckets.open(groups.numberOf(fingerprintOf(id), 0, timeMs, passedMs), -Infinity);
+    return [...buckets.numbers.subarray(buckets.from, buckets.to)];
+  }
+  const ids = Array.from({ length: 25_000 }, (_, id) => id);
+  for (const id of ids) {
+    open(id, 1000, 1000);
+    const at = extend(buckets, 2);
+    buckets.numbers.set([1000, id], at);
+  }
+  const before = groups.bytes;
+  groups.spill();
+  expect(groups.bytes).toBeLessThan(before / 100);
+  // A history in any order brings a group back for a row that no window reaches.
+  expect(ids.map((id) => open(id, 0, 1000))).toEqual(ids.map((id) => [1000, id]));
+  expect(ids.flatMap((id) => open(ids.length + id, 1000, 1000))).toEqual([]);
+  expect(ids.map((id) => open(id, 1000, 1000))).toEqual(ids.map((id) => [1000, id]));
+  await groups.close();
 });
 
 test('a log gets the progress only after a minute, with the number of the pass', () => {
@@ -151,18 +168,38 @@ test('a log gets the progress only after a minute, with the number of the pass',
   expect(text).toContain('25 % of pass 2 over a.csv');
 });
 
-test('neither Ctrl-C nor a full disk leaves a temporary file', async ({ skip }) => {
+/** A run on a machine with so little memory that its windows go to `folder`. */
+function spillingRun(folder) {
+  const lines = linesOf(0, 30_000).map((line, i) => line.replace(/Z,\d/, `Z,${i}`));
+  const small = ['--import', 'data:text/javascript,process.constrainedMemory = () => 1_000_000'];
+  const options = { env: { ...process.env, TMPDIR: folder }, cwd: folder, encoding: 'utf8' };
+  return { args: [...small, ...argumentsFor(fileOf(csvOf(lines)))], options };
+}
+
+test('neither Ctrl-C nor a full disk for the output leaves a temporary file', async ({ skip }) => {
   skip(!existsSync('/dev/full'), 'This system has no /dev/full.');
   const folder = temporaryDirectory();
-  const args = argumentsFor(fileOf(csvOf(linesOf(0, 30_000))));
-  const env = { ...process.env, TMPDIR: folder };
-  const child = spawn(process.execPath, args, { env, cwd: folder });
-  await once(child.stdout, 'readable');
-  child.kill('SIGINT');
-  child.stdout.resume();
+  const { args, options } = spillingRun(folder);
+  const child = spawn(process.execPath, args, options);
+  let printed = 0;
+  child.stdout.on('data', ({ length }) => {
+    printed += length;
+    if (printed > 500_000 && !child.killed) child.kill('SIGINT');
+  });
   expect((await once(child, 'exit'))[0]).not.toBe(0);
   const full = openSync('/dev/full', 'w');
-  expect(spawnSync(process.execPath, args, { env, cwd: folder, stdio: ['ignore', full, 'pipe'] }).status).toBe(1);
+  expect(spawnSync(process.execPath, args, { ...options, stdio: ['ignore', full, 'pipe'] }).status).toBe(1);
   closeSync(full);
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+test('windows that fit neither the memory nor the disk end with a coded error, and leave no file', ({ skip }) => {
+  skip(process.platform === 'win32', 'This system has no ulimit.');
+  const folder = temporaryDirectory();
+  const { args, options } = spillingRun(folder);
+  const limited = ['-c', 'ulimit -f 500 && exec "$@" > /dev/null', 'sh', process.execPath, ...args];
+  const { status, stderr } = spawnSync('sh', limited, options);
+  expect(stderr).toMatch(/^error WINDOWS_DISK/m);
+  expect(status).toBe(1);
   expect(readdirSync(folder)).toEqual([]);
 });

@@ -1,0 +1,87 @@
+/** Holds the buckets of groups on the disk, under their fingerprints, when the memory is full. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { open } from 'lmdb';
+import { PqError } from '../../errors.ts';
+import { errorText } from '../../records/budget.ts';
+import { type LmdbRoot, MAP_BYTES } from '../../store/lmdb-open.ts';
+
+/** LMDB keeps the changes of one transaction in memory. */
+const GROUPS_PER_WRITE = 10_000;
+const PART_BYTES = 6;
+
+/** Its fingerprint begins at `at`. Its buckets are valid until the next group is taken. */
+export interface SpilledGroup {
+  readonly values: Float64Array;
+  readonly at: number;
+  readonly buckets: Float64Array;
+}
+
+export class SpilledGroups {
+  #root: LmdbRoot | undefined;
+  readonly #key = Buffer.alloc(2 * PART_BYTES);
+
+  get isEmpty(): boolean {
+    return this.#root === undefined;
+  }
+
+  /** The buckets that were last written for the fingerprint that begins at `at`. */
+  read(values: Float64Array, at: number): Float64Array | undefined {
+    const bytes = this.#root?.getBinaryFast(this.#keyOf(values, at));
+    return bytes && new Float64Array(new Uint8Array(bytes.subarray(0, bytes.length)).buffer);
+  }
+
+  /** Throws `WINDOWS_DISK`. */
+  write(groups: Iterator<SpilledGroup>): void {
+    try {
+      const root = this.#root ?? openUnlinked();
+      this.#root = root;
+      for (let isDone = false; !isDone; ) isDone = root.transactionSync(() => this.#writeSome(root, groups));
+    } catch (cause) {
+      const message = `The windows do not fit the memory, and ${tmpdir()} cannot take them (${errorText(cause)}): free space there, or name another folder in TMPDIR.`;
+      throw new PqError('WINDOWS_DISK', message, { path: tmpdir() }, cause);
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#root?.close();
+  }
+
+  /** Returns true after the last group. */
+  #writeSome(root: LmdbRoot, groups: Iterator<SpilledGroup>): boolean {
+    for (let i = 0; i < GROUPS_PER_WRITE; i++) {
+      const next = groups.next();
+      if (next.done) return true;
+      const { values, at, buckets } = next.value;
+      root.putSync(this.#keyOf(values, at), Buffer.from(buckets.buffer, buckets.byteOffset, buckets.byteLength));
+    }
+    return false;
+  }
+
+  #keyOf(values: Float64Array, at: number): Buffer {
+    this.#key.writeUIntBE(values[at]!, 0, PART_BYTES);
+    this.#key.writeUIntBE(values[at + 1]!, PART_BYTES, PART_BYTES);
+    return this.#key;
+  }
+}
+
+/** The files have no name after this, so nothing is left if the process is killed. */
+function openUnlinked(): LmdbRoot {
+  const path = mkdtempSync(join(tmpdir(), 'pq-windows-'));
+  const remove = (): void => rmSync(path, { recursive: true, force: true });
+  try {
+    return open({
+      path,
+      noSubdir: false,
+      keyEncoding: 'binary',
+      encoding: 'binary',
+      noSync: true,
+      overlappingSync: false,
+      mapSize: MAP_BYTES,
+    });
+  } finally {
+    if (process.platform === 'win32') process.once('exit', remove);
+    else remove();
+  }
+}
