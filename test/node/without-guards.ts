@@ -17,7 +17,7 @@ export const JUDGE_WITHOUT_GUARDS = {
   keyProblemOf: nothing,
   ruleOn: nothing,
   expired: { has: () => false, isTooFar: () => false },
-  windows: { see: () => [], dueAtCommit: () => [], untilKnown: nothing },
+  windows: { see: () => [], noteJudged: nothing, dueAtCommit: () => [], untilKnown: nothing },
   // Every record is parsed.
   reading: { scanAll: () => [], paths: { kernel: 0, twin: 0 } },
   policies: undefined,

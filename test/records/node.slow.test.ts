@@ -83,6 +83,19 @@ describe('the windows of a node', () => {
     expect([await act(payment()), await act(payment({ card: 'B', time: minutesAgo(1) }))]).toEqual(['NO', 'YES']);
   });
 
+  test('a payment that people approve after "late" counts, and is not reported as late again', async () => {
+    const set = { ...SET, late: '2min', windows: { spent: { ...SPENT, only: 'approved' } } };
+    const { node, call } = await policyNode({ windows: [set], rules: limit('reject'), review: { card: {} } });
+    await expect.poll(() => call('ListReviews', {}), SOON).toMatchObject({ kinds: ['card'] });
+    const { id } = await node.propose({ kind: 'card', key: 'P', data: payment({ time: minutesAgo(3) }) });
+    await expect.poll(() => call('AnswerReview', { id, answer: 'APPROVE' }), SOON).toBeDefined();
+    await expect.poll(() => call('Get', { kind: 'card', key: 'P' }), SOON).toMatchObject({ act: 'YES' });
+    expect(await call('ShowWindows', { kind: 'card', data: { card: 'A' } })).toMatchObject({
+      windows: [{ value: 900 }],
+    });
+    expect(await (await fetch(`${node.api}/metrics`)).text()).toMatch(/window_gaps_total.*"late".* 1$/m);
+  });
+
   test.each([{ late: 600 }, { late: 'never' }, { late: '1h', time: undefined }])(
     'a file with %j is refused',
     (more) => {
