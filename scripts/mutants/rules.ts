@@ -7,7 +7,7 @@ const REHEARSAL = ['cli/rehearse-windows'];
 export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a zero byte in front makes no other bytes',
-    file: 'records/rules/comparisons.ts',
+    file: 'records/rules/hex-numbers.ts',
     from: '!mayBeBytes || left.length === right.length',
     to: 'true',
     tests: ['records/rules/hex'],

@@ -2,7 +2,7 @@
  * Decides what a test makes of another spelling of a hex value. Such a match can always stop a record. It helps to approve only against a
  * number or a hex text, and only if no window counts the two spellings apart.
  */
-import { HEX } from './comparisons.ts';
+import { HEX } from './hex-numbers.ts';
 
 /** In a hex text, such a part counts with any capitals. A shorter one, such as `0x` or `A`, may ask for a form. */
 export const HEX_PART = /^(?:0x[\da-f]+|[\da-f]{8,})$/i;
