@@ -1,6 +1,9 @@
 /**
  * The windows of a table. They give the values of a validator's `Counter`, with the same functions for buckets and measures. But a table
  * comes in the order of time and has no records in flight. So a group needs only its live buckets.
+ *
+ * The validator's kernel does not serve here. With its store of pages, a row takes three times as long. With pages in memory, it needs more
+ * memory, and its addresses end at 2 GiB.
  */
 import { freemem, totalmem } from 'node:os';
 import {
