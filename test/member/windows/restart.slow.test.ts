@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../../src/index.ts';
 import { startTestNetwork } from '../../../src/testing.ts';
@@ -42,3 +43,23 @@ test.each([2, 3])(
   },
   120_000,
 );
+
+test('a member that was down for longer than "late" does not report the decided records as late', async () => {
+  const file = join(temporaryDirectory(), 'windows.json');
+  writeFileSync(file, JSON.stringify({ ...WINDOWS, time: 'time', late: '10s' }));
+  function agent() {
+    const made = new Agent();
+    made.addModule('all', () => ({ verdict: 'approve', weight: 1 }), ['card']);
+    return made;
+  }
+  const network = await startTestNetwork({ agent, api: true, windows: [file], log: () => {} });
+  onTestFinished(() => network.stop());
+  await network.stop(3);
+  const time = new Date().toISOString();
+  await network.node(0).propose({ kind: 'card', data: { customer: 'Ada', time } });
+  await sleep(11_000);
+  await network.restart(3);
+  // Only this record, which is late indeed, is counted.
+  await network.node(3).propose({ kind: 'card', data: { customer: 'Bo', time } });
+  expect(await (await fetch(`${network.node(3).api}/metrics`)).text()).toMatch(/window_gaps_total.*"late".* 1$/m);
+}, 120_000);
