@@ -3,7 +3,7 @@ import { open, type RootDatabase } from 'lmdb';
 export type LmdbRoot = RootDatabase<Uint8Array, Uint8Array>;
 
 /** Address space that LMDB reserves at the start; it takes neither disk nor memory. It can grow later, but then the file must be mapped again. */
-export const MAP_BYTES = 16 * 1024 ** 3;
+const MAP_BYTES = 16 * 1024 ** 3;
 
 /** Opens the LMDB environment, in the same way for both threads. Keys and values are bytes, and every commit is synced before it returns. */
 export function openLmdb(path: string, readOnly = false): LmdbRoot {

@@ -1,15 +1,17 @@
 /** Holds the buckets of groups on the disk, under their fingerprints, when the memory is full. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
 import { PqError } from '../../errors.ts';
 import { errorText } from '../../records/budget.ts';
-import { type LmdbRoot, MAP_BYTES } from '../../store/lmdb-open.ts';
+import type { LmdbRoot } from '../../store/lmdb-open.ts';
 
 /** LMDB keeps the changes of one transaction in memory. */
 const GROUPS_PER_WRITE = 10_000;
 const PART_BYTES = 6;
+/** More than LMDB's first files take. It crashes if it cannot write them, so the room is tried first. */
+const FIRST_BYTES = 256 * 1024;
 
 /** Its fingerprint begins at `at`. Its buckets are valid until the next group is taken. */
 export interface SpilledGroup {
@@ -39,7 +41,7 @@ export class SpilledGroups {
       this.#root = root;
       for (let isDone = false; !isDone; ) isDone = root.transactionSync(() => this.#writeSome(root, groups));
     } catch (cause) {
-      const message = `The windows do not fit the memory, and ${tmpdir()} cannot take them (${errorText(cause)}): free space there, or name another folder in TMPDIR.`;
+      const message = `The windows do not fit the memory, and ${tmpdir()} is full or unusable (${errorText(cause)}). The output is incomplete: free space there, or name another folder in TMPDIR.`;
       throw new PqError('WINDOWS_DISK', message, { path: tmpdir() }, cause);
     }
   }
@@ -71,6 +73,10 @@ function openUnlinked(): LmdbRoot {
   const path = mkdtempSync(join(tmpdir(), 'pq-windows-'));
   const remove = (): void => rmSync(path, { recursive: true, force: true });
   try {
+    const trial = join(path, 'room');
+    writeFileSync(trial, Buffer.alloc(FIRST_BYTES));
+    rmSync(trial);
+    // The map grows with the file, because a host may limit the address space.
     return open({
       path,
       noSubdir: false,
@@ -78,7 +84,6 @@ function openUnlinked(): LmdbRoot {
       encoding: 'binary',
       noSync: true,
       overlappingSync: false,
-      mapSize: MAP_BYTES,
     });
   } finally {
     if (process.platform === 'win32') process.once('exit', remove);

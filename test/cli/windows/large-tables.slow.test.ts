@@ -193,13 +193,22 @@ test('neither Ctrl-C nor a full disk for the output leaves a temporary file', as
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('windows that fit neither the memory nor the disk end with a coded error, and leave no file', ({ skip }) => {
-  skip(process.platform === 'win32', 'This system has no ulimit.');
+function spillWithin(limit) {
   const folder = temporaryDirectory();
   const { args, options } = spillingRun(folder);
-  const limited = ['-c', 'ulimit -f 500 && exec "$@" > /dev/null', 'sh', process.execPath, ...args];
+  const limited = ['-c', `ulimit ${limit} && exec "$@" > /dev/null`, 'sh', process.execPath, ...args];
   const { status, stderr } = spawnSync('sh', limited, options);
-  expect(stderr).toMatch(/^error WINDOWS_DISK/m);
-  expect(status).toBe(1);
-  expect(readdirSync(folder)).toEqual([]);
+  return { status, stderr, files: readdirSync(folder) };
+}
+
+test.skipIf(process.platform === 'win32').each([1, 1000])(
+  'windows that fit neither the memory nor %i blocks of the disk end with a coded error, and leave no file',
+  (blocks) => {
+    const stderr = expect.stringMatching(/error WINDOWS_DISK/);
+    expect(spillWithin(`-f ${blocks}`)).toEqual({ status: 1, stderr, files: [] });
+  },
+);
+
+test.runIf(process.platform === 'linux')('windows go to the disk within 16 GB of address space', () => {
+  expect(spillWithin('-v 16000000')).toMatchObject({ status: 0, files: [] });
 });
