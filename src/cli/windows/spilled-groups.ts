@@ -1,8 +1,9 @@
 /** Holds the buckets of groups on the disk, under their fingerprints, when the memory is full. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { errorText } from '../../records/budget.ts';
 import type { LmdbRoot } from '../../store/lmdb-open.ts';
@@ -74,7 +75,7 @@ function openUnlinked(): LmdbRoot {
   const remove = (): void => rmSync(path, { recursive: true, force: true });
   try {
     const trial = join(path, 'room');
-    writeFileSync(trial, Buffer.alloc(FIRST_BYTES));
+    replaceFile(trial, Buffer.alloc(FIRST_BYTES));
     rmSync(trial);
     // The map grows with the file, because a host may limit the address space.
     return open({
