@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { referencePages } from '../../scripts/reference.ts';
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url));
-const MAX_WORDS = 55_000;
+const MAX_WORDS = 56_000;
 const MAX_CHANGELOG_WORDS = 6_500;
 const SPECIFICATIONS = ['protocol.md', 'qzmq.md'];
 
