@@ -118,8 +118,15 @@ export const SIMULATED_REVIEW_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: 'reviews: a repeated approval overrules an objection',
     file: 'member/review/reviews.ts',
-    from: 'unseen.some(({ id }) => !overrule.includes(id))',
+    from: 'unseen.some((each) => !isCovered(each, overrule))',
     to: 'false',
+    scenario: 'reviews-lists',
+  },
+  {
+    name: 'reviews: an overruled text covers all texts of its check',
+    file: 'member/review/causes.ts',
+    from: 'if (!objection.isChanging) return objection;',
+    to: 'if (!objection.isChanging) return { ...objection, id: objection.wideId ?? objection.id };',
     scenario: 'reviews-lists',
   },
   {
@@ -184,7 +191,7 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'reviews: any id overrules an objection',
     file: 'member/review/reviews.ts',
-    from: '!overrule.includes(id)',
+    from: '!isCovered(each, overrule)',
     to: 'overrule.length === 0',
     tests: ['member/review/objections.system'],
   },
@@ -292,6 +299,13 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
     from: '[...standing, ...',
     to: '[...',
     tests: ['member/review/objections.system'],
+  },
+  {
+    name: 'reviews: nobody can overrule a check whose text changes',
+    file: 'member/review/objections.ts',
+    from: '(last.isChanging || last.key !== key)',
+    to: 'false',
+    tests: ['member/review/asking-again.system'],
   },
   {
     name: 'reviews: a restart takes back the objection of a check',

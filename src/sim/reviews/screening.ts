@@ -19,17 +19,19 @@ export const PAYEES = ['alder', 'birch', 'cedar'] as const;
 /** Milliseconds that the service takes. */
 const SERVICE_MS = [1, 40] as const;
 
-/** The times of one member, in milliseconds of the run. */
+/** The times of one member, in milliseconds of the run. `hasRequestIds`: its check never gives the same text twice. */
 interface Timeline {
   readonly blocked: number;
   readonly names: number;
   readonly down: readonly [from: number, until: number];
+  readonly hasRequestIds: boolean;
 }
 
 export class ScreeningPlay {
   readonly #parts: PlayParts;
   /** For each member and record: the rules and checks that a person has overruled there, and `any` once one has approved. */
   readonly #seen = new Set<string>();
+  #requests = 0;
 
   constructor(parts: PlayParts) {
     this.#parts = parts;
@@ -48,7 +50,8 @@ export class ScreeningPlay {
     for (const member of members) {
       const some = (): number => streams.models.below(settings.hostileMs / 2);
       const downMs = some();
-      const times = { blocked: some(), names: some(), down: [downMs, downMs + some()] } as const;
+      const hasRequestIds = streams.models.chance(0.5);
+      const times = { blocked: some(), names: some(), down: [downMs, downMs + some()], hasRequestIds } as const;
       member.partsOf = (parts) => ({ agent: this.#agentOf(parts, times, { before, after }) });
       member.reviewVoter ??= (honest) => ({
         problemOf: (proposal) => honest.problemOf(proposal),
@@ -64,7 +67,9 @@ export class ScreeningPlay {
   /** A person approves, and may overrule the new objections that the queue shows. Returns their ids. */
   approving(member: number, { record, causes = [] }: ReviewCase): string[] {
     const overruled = this.#parts.world.streams.callers.chance(0.3) ? causes.filter(({ newId }) => newId) : [];
-    for (const name of ['any', ...overruled.map(({ name }) => name)])
+    // A text with a request's id never comes again. Later ones count as seen only if the person was told that the id covers them.
+    const lasting = overruled.filter(({ text }) => !text.includes('request') || text.includes('covers all'));
+    for (const name of ['any', ...lasting.map(({ name }) => name)])
       this.#seen.add(`${member} ${record!.data.serial} ${name}`);
     return overruled.map(({ newId }) => newId!);
   }
@@ -77,10 +82,10 @@ export class ScreeningPlay {
     const { world } = this.#parts;
     const isDown = (): boolean => world.elapsedMs >= times.down[0] && world.elapsedMs < times.down[1];
     const isListed = (payee: unknown): boolean => payee === PAYEES[1] && world.elapsedMs >= times.names;
-    const check = async ({ data }: { readonly data: Record<string, unknown> }): Promise<boolean> => {
+    const check = async ({ data }: { readonly data: Record<string, unknown> }): Promise<boolean | string> => {
       await new Promise<void>((resolve) => clock.after(world.streams.models.between(...SERVICE_MS), resolve));
       if (isDown()) throw new Error('The service is down.');
-      return !isListed(data.payee);
+      return !isListed(data.payee) || (times.hasRequestIds && `Listed, request ${++this.#requests}.`);
     };
     return {
       ...agent,

@@ -192,3 +192,44 @@ test.for([
     expect(net.reviews(0).list({ unanswered: true }).cases).toMatchObject([{ causes: [{ type: 'REJECTION' }] }]);
   },
 );
+
+/** The refusal of an approval at validator 0; undefined if it is taken. */
+const refusalOf = (net, id, overrule) =>
+  net.wait(net.reviews(0).answer(id, 'APPROVE', 'desk', { overrule })).then(
+    () => undefined,
+    (error) => error,
+  );
+
+test('a check whose text changes with each call is overruled at the second try, also across a restart', async () => {
+  let calls = 0;
+  const net = await honestNetwork({ check: (i) => i > 0 || `Listed, request ${++calls}.` });
+  const id = await net.propose(0, loan());
+  const first = await refusalOf(net, id);
+  expect(first.message).not.toContain('covers all');
+  await net.restart(0);
+  await net.run(3_000);
+  const second = await refusalOf(net, id, first.data.overrule);
+  expect(second.message).toContain('covers all its later texts');
+  expect(net.reviews(0).list().cases[0].causes[0]).toMatchObject({
+    newId: second.data.overrule[0],
+    text: expect.stringContaining('covers all its later texts'),
+  });
+  expect(await refusalOf(net, id, second.data.overrule)).toBeUndefined();
+  await net.restart(0);
+  await net.run(60_000);
+  await net.answer(id, 'APPROVE', [1, 2]);
+  await net.run(5_000);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
+});
+
+test('an overruled text does not cover the next one, and an overruled doubt never covers a rejection', async () => {
+  let answer = { review: 'Entry 4711.' };
+  const net = await honestNetwork({ check: (i) => i > 0 || answer });
+  const id = await net.propose(0, loan(undefined, 'a---'));
+  for (const next of [{ review: 'Entry 4712.' }, 'Entry 4712.', 'Entry 4713.']) {
+    const { overrule } = (await refusalOf(net, id)).data;
+    expect(await refusalOf(net, id, overrule)).toBeUndefined();
+    answer = next;
+    expect(await refusalOf(net, id, overrule)).toMatchObject({ code: 'REVIEW_OBJECTION' });
+  }
+});
