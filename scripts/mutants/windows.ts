@@ -9,8 +9,8 @@ const KERNEL = ['member/windows/block-judge'];
 export const WINDOW_MUTANTS: readonly Mutant[] = [
   {
     name: 'a restart forgets the undecided records that have their vote',
-    file: 'node/drive/judge.ts',
-    from: "await this.#counting.add({ payload, kinds, isOwn, occasion: 'recall' });",
+    file: 'node/drive/counting-queue.ts',
+    from: "await this.#add({ payload, kinds, isOwn, occasion: 'recall' });",
     to: '',
     tests: ['member/windows/restart'],
   },

@@ -1,5 +1,10 @@
 /** The blocks whose records must enter the windows without being judged. They wait while the windows catch up, and none overtakes another. */
 import type { Payload } from '../../protocol/blocks/payload.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
+import { type Entry, type EntryParts, entryAt, readEntries, seeWindows } from './entries.ts';
+import { PIECE_PROPOSALS } from './forming-opinions.ts';
+import type { JudgeParts } from './judge.ts';
 
 /**
  * Why the windows see a record. `hold`: a client has handed it in. `early`: a vote is wanted before its commit. `commit`: its block is
@@ -7,7 +12,7 @@ import type { Payload } from '../../protocol/blocks/payload.ts';
  */
 export type Occasion = 'hold' | 'early' | 'commit' | 'recall';
 
-export interface DueBlock {
+interface DueBlock {
   readonly payload: Payload;
   /** The kind of each record that must count; undefined for the other proposals. */
   readonly kinds: readonly (string | undefined)[];
@@ -15,39 +20,78 @@ export interface DueBlock {
   readonly occasion: Occasion;
 }
 
-interface CountingParts {
-  /** Returns a promise if records of these kinds should wait for their windows. */
-  readonly untilKnown: (kinds: DueBlock['kinds']) => Promise<void> | undefined;
-  readonly count: (block: DueBlock) => void;
-  readonly onFailure: (error: unknown) => void;
-}
+type CountingParts = EntryParts & Pick<JudgeParts, 'windowMs' | 'onFailure'>;
 
 export class CountingQueue {
   readonly #parts: CountingParts;
   readonly #due = new Set<DueBlock>();
+  /** A block that has waited is judged right after its commit, so its records need not be read again. */
+  #lastCounted: { readonly payload: Payload; readonly entries: readonly (Entry | undefined)[] } | undefined;
 
   constructor(parts: CountingParts) {
     this.#parts = parts;
   }
 
-  /** Resolves when the block is counted. Never rejects. */
-  async add(block: DueBlock): Promise<void> {
-    this.#due.add(block);
-    while (this.#due.has(block)) await this.flush();
+  /**
+   * Lets the records of an undecided block count in the windows again, after a restart. They are not judged again, but may still be approved,
+   * so later records must not find their limits unused. Never rejects.
+   */
+  async recall(payload: Payload, isOwn: boolean): Promise<void> {
+    const kinds = payload
+      .all()
+      .map(({ proposal }) => (isRecordKind(proposal.kind) ? statedKind(proposal.body) : undefined));
+    await this.#add({ payload, kinds, isOwn, occasion: 'recall' });
+  }
+
+  /** Counts the records of a committed block that have waited for their place in the order, or that this node has not seen yet. Never rejects. */
+  async order(payload: Payload, isOwn: boolean): Promise<void> {
+    const kinds = this.#parts.windows.dueAtCommit(payload);
+    if (kinds.some((kind) => kind !== undefined)) await this.#add({ payload, kinds, isOwn, occasion: 'commit' });
+  }
+
+  /** True if a record of this block may have to wait for its commit, here or at other validators. */
+  hasLimit(payload: Payload): boolean {
+    return this.#parts.windows.hasLimit(payload) === true;
+  }
+
+  /** The records of a block that were just read at its commit, each at its position. */
+  entriesOf(payload: Payload): readonly (Entry | undefined)[] {
+    return this.#lastCounted?.payload === payload ? this.#lastCounted.entries : [];
+  }
+
+  forgetEntries(): void {
+    this.#lastCounted = undefined;
   }
 
   /** Counts all blocks. Returns a promise instead if the windows have yet to catch up. */
   flush(): Promise<void> | undefined {
     for (const block of this.#due) {
-      const catchingUp = this.#parts.untilKnown(block.kinds);
+      const catchingUp = this.#parts.windows.untilKnown(block.kinds, this.#parts.windowMs());
       if (catchingUp !== undefined) return catchingUp;
       this.#due.delete(block);
       try {
-        this.#parts.count(block);
+        this.#count(block);
       } catch (error) {
         this.#parts.onFailure(error);
       }
     }
     return undefined;
+  }
+
+  async #add(block: DueBlock): Promise<void> {
+    this.#due.add(block);
+    while (this.#due.has(block)) await this.flush();
+  }
+
+  /** Other members may approve a record on which this one abstains. So only a taken key keeps it out of the windows. */
+  #count({ payload, kinds, isOwn, occasion }: DueBlock): void {
+    const all = kinds.map((kind, i) => (kind === undefined ? undefined : entryAt(this.#parts, payload, i)));
+    const records = all.filter((entry) => entry !== undefined);
+    for (let from = 0; from < records.length; from += PIECE_PROPOSALS) {
+      const entries = records.slice(from, from + PIECE_PROPOSALS).filter(({ check }) => check !== 'taken');
+      readEntries(this.#parts, entries);
+      seeWindows(this.#parts, entries, isOwn, occasion);
+    }
+    if (occasion === 'commit') this.#lastCounted = { payload, entries: all };
   }
 }
