@@ -1,9 +1,30 @@
-/** Tells the operator that a model may score otherwise than where it was trained. */
+/** Tells the operator that a model may score otherwise than where it was trained, or that it can stop nothing. */
+import { entryFor, judgesOf } from '../records/proposals.ts';
+import { type AgentConfig, DEFAULT_AGENT_CONFIG } from './config.ts';
 import type { Model } from './model.ts';
 
-/** One line for each open doubt of these models. */
-export function doubtsOf(models: readonly Pick<Model, 'name' | 'warnings'>[]): string[] {
-  return models.flatMap(({ name, warnings = [] }) => warnings.map((warning) => `MODEL_DOUBT: ${name}: ${warning}`));
+/** One line for each open doubt of these models. With `config`, they include the {@link blindWarnings}. */
+export function doubtsOf(models: readonly Model[], config?: AgentConfig): string[] {
+  const own = models.flatMap(({ name, warnings = [] }) => warnings.map((warning) => `${name}: ${warning}`));
+  return [...own, ...(config ? blindWarnings(models, config) : [])].map((doubt) => `MODEL_DOUBT: ${doubt}`);
+}
+
+/** One warning for each model whose highest score still approves. */
+export function blindWarnings(models: readonly Model[], config: Partial<AgentConfig>): string[] {
+  const { thresholds = {}, confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = config;
+  return models.flatMap((model) => {
+    const { name, kind, highestScore } = model;
+    if (highestScore === undefined) return [];
+    const named = Object.keys(thresholds).filter((each) => judgesOf(models, each).includes(model));
+    for (const set of [kind, ...named].map((each) => entryFor(thresholds, each))) {
+      const approveBelow = (set ?? model.thresholds)?.approveBelow ?? 1 - confidenceThreshold;
+      if (highestScore >= approveBelow) continue;
+      const advice = set ? 'Lower approveBelow in the setting thresholds' : 'Run pq model calibrate again';
+      const [p, limit] = [highestScore, approveBelow].map((value) => Number(value.toPrecision(3)));
+      return `${name}: It can stop nothing: even a sure "yes" gets p = ${p}, and a p below ${limit} approves. ${advice}.`;
+    }
+    return [];
+  });
 }
 
 let print = (message: string): void => void process.stderr.write(`warn MODEL_DOUBT: ${message}\n`);

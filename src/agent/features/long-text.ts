@@ -12,7 +12,7 @@ const INVISIBLE_TEXT = /[\u{e0020}-\u{e007e}]|[\u{e0100}-\u{e01ef}]{2}/u;
 /** Flags such as Scotland's are written with tag characters. */
 const TAG_FLAGS = /\p{RGI_Emoji_Tag_Sequence}/gv;
 
-const hidesText = (text: string): boolean => INVISIBLE_TEXT.test(text.replace(TAG_FLAGS, ''));
+export const hidesText = (text: string): boolean => INVISIBLE_TEXT.test(text.replace(TAG_FLAGS, ''));
 
 /** The `isPartial` of an extractor that reads one text. `"longText": "cut"` in the parameters turns it off. Throws `MODEL_INPUT`. */
 export function partialIf(isTooLong: (text: string) => boolean, parameters: unknown): Pick<Extractor, 'isPartial'> {

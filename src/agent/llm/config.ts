@@ -19,7 +19,13 @@ export interface LLMModelConfig extends Endpoint {
   /** The calibration that {@link LLMModel.calibrate} fits. */
   readonly calibration?: Calibration;
   readonly thresholds?: Thresholds;
-  readonly metrics?: { readonly brier: number; readonly heldOut: number };
+  /** `highest`: the highest p of a bad record in the calibration. */
+  readonly metrics?: { readonly brier: number; readonly heldOut: number; readonly highest?: number };
+}
+
+/** A guard model, such as Llama Guard or Qwen3Guard. It takes no question. */
+export interface GuardModelConfig extends Omit<LLMModelConfig, 'question'> {
+  readonly answer: 'guard';
 }
 
 export const DEFAULT_CALLS = 4;
@@ -42,7 +48,9 @@ export function checkConfig(config: LLMModelConfig): void {
   };
   if (!isHttpUrl(url)) refuse('url', 'that of the endpoint, such as http://127.0.0.1:8080/v1');
   if (typeof model !== 'string' || model === '') refuse('model', 'the name that the endpoint knows the model by');
-  if (typeof question !== 'string' || question.trim() === '')
+  if (answer === 'guard') {
+    if (question !== '') refuse('question', 'left out for a guard model, whose chat template holds its policy');
+  } else if (typeof question !== 'string' || question.trim() === '')
     refuse('question', 'a question that "yes" answers if a record should be rejected');
   if (!Number.isInteger(calls) || calls < 1 || calls > MAX_LLM_CALLS)
     refuse('calls', `a number of 1 to ${MAX_LLM_CALLS}`);
@@ -54,7 +62,7 @@ export function checkConfig(config: LLMModelConfig): void {
     refuse('keyHeader', 'the name of a header, such as api-key');
   if (typeof body !== 'object' || body === null || Array.isArray(body) || 'messages' in body || body.stream)
     refuse('body', 'an object with fields of the request, other than "messages" and "stream"');
-  if (answer !== 'logprobs' && answer !== 'text') refuse('answer', '"logprobs" or "text"');
+  if (!['logprobs', 'text', 'guard'].includes(answer)) refuse('answer', '"logprobs", "text" or "guard"');
   if (config.answeredBy !== undefined && !areNames(config.answeredBy))
     refuse('answeredBy', `a list of 1 to ${MAX_NAMES} names, as pq model calibrate writes it`);
 }

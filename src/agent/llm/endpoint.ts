@@ -2,7 +2,8 @@
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { ModelServer } from '../model-server.ts';
-import { type Choice, probabilityOfYes, writtenYes } from './answer.ts';
+import { adviceOnRefusal, plainRequestAdvice } from './advice.ts';
+import { type Choice, probabilityOfYes, writtenUnsafe, writtenYes } from './answer.ts';
 import { type Message, mayBeCut } from './prompt.ts';
 
 /** An OpenAI-compatible endpoint. */
@@ -17,8 +18,11 @@ export interface Endpoint {
   readonly keyHeader?: string | undefined;
   /** Fields that are merged into each request. Null removes a field: `{ "max_tokens": null, "max_completion_tokens": 16 }`. */
   readonly body?: Readonly<Record<string, unknown>> | undefined;
-  /** Where the answer is read: in the log-probabilities of the first token (default), or in the text, for services that give none. */
-  readonly answer?: 'logprobs' | 'text' | undefined;
+  /**
+   * Where the answer is read: in the log-probabilities of the first token (default), or in the text, for services that give none. With
+   * `guard`, the record is the only message, and the model writes `safe` or `unsafe`.
+   */
+  readonly answer?: 'logprobs' | 'text' | 'guard' | undefined;
   /** The names under which the endpoint answered during the calibration. An answer under another name does not count. */
   readonly answeredBy?: readonly string[] | undefined;
 }
@@ -29,6 +33,7 @@ const MAX_ANSWER_BYTES = 256 * 1024;
 const ASKED = {
   logprobs: { max_tokens: 1, temperature: 0, logprobs: true, top_logprobs: 20 },
   text: { max_tokens: 16, temperature: 0 },
+  guard: { max_tokens: 16, temperature: 0 },
 } as const;
 
 /** Gets the name in an answer, in place of the comparison with `answeredBy`. */
@@ -45,36 +50,54 @@ interface Call {
  * Asks once, and returns P(yes). Throws `Retry` if another attempt may succeed, `MODEL_ENDPOINT`, `MODEL_NO_ANSWER`, and the signal's reason
  * when it is aborted.
  */
-export async function askYesOrNo(
+export async function askYesOrNo(endpoint: Endpoint, messages: readonly Message[], call: Call): Promise<number> {
+  const { answer = 'logprobs' } = endpoint;
+  const choice = await choiceFor(endpoint, messages, { ...ASKED[answer], ...endpoint.body }, call);
+  if (answer === 'guard') return writtenUnsafe(choice);
+  const advice = plainRequestAdvice(endpoint);
+  const p = answer === 'text' ? writtenYes(choice, advice) : probabilityOfYes(choice, advice);
+  if (p === null) throw serverOf(endpoint).error(`gave no log-probabilities. ${advice}`);
+  return p;
+}
+
+const serverOf = (endpoint: Endpoint): ModelServer => new ModelServer(endpoint, 'The language model');
+
+/** The first choice of an answer that comes from the calibrated model, and from the whole prompt. */
+async function choiceFor(
   endpoint: Endpoint,
   messages: readonly Message[],
-  { signal, attempt, onName }: Call,
-): Promise<number> {
-  const server = new ModelServer(endpoint, 'The language model');
-  const { model, answer = 'logprobs', answeredBy } = endpoint;
-  const fields = Object.entries({ model, messages, ...ASKED[answer], ...endpoint.body });
-  const text = await server.call({
-    path: (given) => given.replace(/(?:\/chat\/completions)?\/*$/, '/chat/completions'),
-    body: Object.fromEntries(fields.filter(([, value]) => value !== null)),
-    maxBytes: MAX_ANSWER_BYTES,
-    signal,
-    attempt,
-    explain: (status, refusal) => `: ${server.quoted(refusal)}${adviceOn(server, status, refusal)}`,
-  });
-  const { choices, usage, model: name } = completionOf(text);
+  fields: object,
+  call: Call,
+): Promise<Choice> {
+  const server = serverOf(endpoint);
+  const { model, answeredBy } = endpoint;
+  const { signal, attempt, onName } = call;
+  const ask = (asked: readonly Message[]): Promise<string> => {
+    const entries = Object.entries({ model, messages: asked, ...fields });
+    return server.call({
+      path: (given) => given.replace(/(?:\/chat\/completions)?\/*$/, '/chat/completions'),
+      body: Object.fromEntries(entries.filter(([, value]) => value !== null)),
+      maxBytes: MAX_ANSWER_BYTES,
+      signal,
+      attempt,
+      statusIn,
+      explain: (status, refusal) => `: ${server.quoted(refusal)}${adviceOnRefusal(server, endpoint, status, refusal)}`,
+    });
+  };
+  const text = await ask(messages);
+  const { choices, usage, model: name, error } = completionOf(text);
   const choice = choices?.[0];
   if (typeof choice !== 'object' || choice === null)
     throw server.error(`gave an answer without "choices": ${server.quoted(text)}`);
+  if (error) throw server.error(`failed during its answer: ${server.quoted(JSON.stringify(error))}`);
   if (onName !== undefined) onName(name);
   else if (answeredBy?.some((each) => each === name) === false) throw otherModel(server, name);
-  if (mayBeCut(messages, usage?.prompt_tokens)) {
-    const message =
-      'The server may have cut the question off this long record. It needs a larger context, and must report "usage".';
-    throw new PqError('MODEL_NO_ANSWER', message);
-  }
-  const p = answer === 'text' ? writtenYes(choice) : probabilityOfYes(choice);
-  if (p !== null) return p;
-  throw server.error('gave no log-probabilities: if it has none, write "answer": "text" into the model\'s file');
+  const tokensOf = async (longer: readonly Message[]): Promise<unknown> =>
+    completionOf(await ask(longer)).usage?.prompt_tokens;
+  if (!(await mayBeCut(messages, usage?.prompt_tokens, tokensOf))) return choice;
+  const message =
+    'The server may have cut the question off this long record. It needs a larger context, and must report "usage".';
+  throw new PqError('MODEL_NO_ANSWER', message);
 }
 
 function otherModel(server: ModelServer, name: unknown): PqError {
@@ -82,7 +105,15 @@ function otherModel(server: ModelServer, name: unknown): PqError {
   return server.error(`now answers ${now}, and is not the model that was calibrated: run pq model calibrate again`);
 }
 
+/** OpenRouter has sent status 200 before its provider fails. */
+function statusIn(text: string): number | undefined {
+  const { error, choices } = completionOf(text);
+  const code = (choices?.[0]?.error ?? error)?.code;
+  return typeof code === 'number' && code >= 400 && code < 600 ? code : undefined;
+}
+
 interface Completion {
+  readonly error?: Choice['error'];
   readonly model?: unknown;
   readonly choices?: readonly (Choice | null)[];
   readonly usage?: { readonly prompt_tokens?: unknown } | null;
@@ -94,13 +125,4 @@ function completionOf(text: string): Completion {
   } catch {
     return {};
   }
-}
-
-function adviceOn(server: ModelServer, status: number, text: string): string {
-  if (status === 401 || status === 403) return `. ${server.keyAdvice(' and "keyHeader"')}`;
-  if (status === 404 || (status >= 300 && status < 400)) return '. Check "url" and "model"';
-  if (status >= 429) return '';
-  if (text.includes('max_completion_tokens'))
-    return '. Write "body": {"max_tokens": null, "max_completion_tokens": 16} into the model\'s file';
-  return /logprobs|temperature|max_tokens/.test(text) ? '. Change or remove this field with "body"' : '';
 }

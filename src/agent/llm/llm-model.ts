@@ -7,15 +7,24 @@ import { FieldReader, type Row, type Unread, WHOLE_RECORD } from '../../records/
 import { ANY_KIND, type ProposalData } from '../../records/proposals.ts';
 import { decodeText } from '../../text.ts';
 import { reportFailures } from '../assessment.ts';
-import { calibrate, fitScaledPlatt, logit, parseCalibration } from '../calibration.ts';
+import { calibrate, parseCalibration } from '../calibration.ts';
 import { CallQueue, type Outcome, Retry, type Task } from '../call-queue.ts';
-import { MAX_CARD_BYTES, MAX_RECORD_CHARACTERS } from '../limits.ts';
+import { hidesText } from '../features/long-text.ts';
+import { MAX_CARD_BYTES, MAX_LLM_VARIANTS, MAX_RECORD_CHARACTERS } from '../limits.ts';
 import type { Model } from '../model.ts';
 import { brierOfCard, parseCard, parseModelJson } from '../onnx/card.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
-import { areNames, checkConfig, DEFAULT_CALLS, type LLMModelConfig, unknownFieldsText } from './config.ts';
+import {
+  areNames,
+  checkConfig,
+  DEFAULT_CALLS,
+  type GuardModelConfig,
+  type LLMModelConfig,
+  unknownFieldsText,
+} from './config.ts';
 import { askYesOrNo, type OnName } from './endpoint.ts';
+import { fitOf, highestScoreOf } from './fit.ts';
 import { promptOf } from './prompt.ts';
 import { ServerWatch } from './server-watch.ts';
 
@@ -44,13 +53,15 @@ export interface CalibrationCounts {
 export class LLMModel implements Model {
   readonly name: string;
   readonly kind: string;
-  readonly thresholds: Thresholds | undefined;
+  /** @internal */
+  readonly maxVariants = MAX_LLM_VARIANTS;
   readonly #reader = new FieldReader([RECORD_FIELD], (row) => tooLong(row, this.#config.maxCharacters));
   readonly #calls: CallQueue;
   readonly #server = new ServerWatch((signal) => this.#probe(signal));
   /** The record that each task asks about. */
   readonly #records = new WeakMap<Task<unknown>, string>();
   #config: LLMModelConfig;
+  #thresholds: Thresholds | undefined;
   #warmingUp: Promise<void> | null = null;
   /** True if a record was sent after the last call of {@link wakeServer} began. */
   #hasAskedSince = false;
@@ -58,12 +69,14 @@ export class LLMModel implements Model {
   #failure: string | null = null;
 
   /** Throws `MODEL_CARD` with the field that is wrong. */
-  constructor(config: LLMModelConfig, name = `llm ${config.model}`) {
+  constructor(given: LLMModelConfig | GuardModelConfig, name = `llm ${given.model}`) {
+    const { question } = given as Partial<LLMModelConfig>;
+    const config = given.answer === 'guard' ? { ...given, question: question ?? '' } : (given as LLMModelConfig);
     checkConfig(config);
     const { kind = ANY_KIND, facts } = parseCard(config);
     this.name = name;
     this.kind = kind;
-    this.thresholds = thresholdsOfFile(facts);
+    this.#thresholds = thresholdsOfFile(facts);
     this.#config = config;
     this.#calls = new CallQueue({
       maxCalls: config.calls ?? DEFAULT_CALLS,
@@ -86,6 +99,16 @@ export class LLMModel implements Model {
 
   get config(): LLMModelConfig {
     return this.#config;
+  }
+
+  /** The thresholds that its file states, or that {@link calibrate} has set. */
+  get thresholds(): Thresholds | undefined {
+    return this.#thresholds;
+  }
+
+  /** @internal */
+  get highestScore(): number | undefined {
+    return highestScoreOf(this.#config);
   }
 
   /** @internal */
@@ -119,6 +142,11 @@ export class LLMModel implements Model {
 
   get reader(): Pick<FieldReader, 'fields' | 'missing'> {
     return this.#reader;
+  }
+
+  /** The reader of a record may understand invisible letters that this model does not. @internal */
+  isPartial(item: ProposalData): boolean {
+    return hidesText(item.text);
   }
 
   /** @internal */
@@ -195,10 +223,17 @@ export class LLMModel implements Model {
 
   /**
    * Asks about every labelled record, and fits the calibration. Every language model needs one, because its "yes" is not a
-   * probability of fraud. The model uses the calibration from now on, and only for answers under the same name; {@link save} stores it. Throws `MODEL_LABELS` with fewer
-   * than 20 answers for a label, `MODEL_ENDPOINT`.
+   * probability of fraud. The model uses the calibration from now on, and only for answers under the same name; {@link save} stores it.
+   * If the default thresholds would then approve most bad records, it sets stricter ones. Throws `MODEL_LABELS` with fewer than 20 answers
+   * for a label, `MODEL_ENDPOINT`.
    */
   async calibrate(records: readonly LabelledRecord[]): Promise<CalibrationCounts> {
+    const { isGuessing: _, ...counts } = await this.fit(records);
+    return counts;
+  }
+
+  /** Like {@link calibrate}. `isGuessing`: the answers predict the labels no better than chance does. @internal */
+  async fit(records: readonly LabelledRecord[]): Promise<CalibrationCounts & { readonly isGuessing: boolean }> {
     const labelled = records.map(labelledItem).filter(({ item }) => this.kind === ANY_KIND || item.kind === this.kind);
     const names = new Set<unknown>();
     const outputs = await this.#scoreRows(
@@ -207,7 +242,7 @@ export class LLMModel implements Model {
     );
     const known = labelled.flatMap(({ reject }, i) => {
       const output = outputs?.[i] ?? Number.NaN;
-      return Number.isFinite(output) ? [{ odds: logit(output), label: Number(reject) }] : [];
+      return Number.isFinite(output) ? [{ output, label: Number(reject) }] : [];
     });
     const unanswered = labelled.length - known.length;
     const cause =
@@ -218,18 +253,12 @@ export class LLMModel implements Model {
       const message = `The model answered on ${rejected} records to reject and ${known.length - rejected} to approve: a calibration needs ${MIN_LABELLED} of each.${reason === null ? '' : ` ${reason}`}`;
       throw new PqError('MODEL_LABELS', message, { rejected, approved: known.length - rejected });
     }
-    // Takes half of each label, whatever the order of the records.
-    const sorted = known.toSorted((a, b) => a.label - b.label);
-    const [fitted, heldOut] = [sorted.filter((_, i) => i % 2 === 0), sorted.filter((_, i) => i % 2 === 1)];
-    const half = { method: 'platt', ...plattOf(fitted) } as const;
-    const squares = heldOut.map(({ odds, label }) => (calibrate(half, 'score', odds) - label) ** 2);
-    const brier = squares.reduce((sum, square) => sum + square, 0) / squares.length;
-    const calibration = { method: 'platt', ...plattOf(known) } as const;
-    const metrics = { brier: Number(brier.toFixed(4)), heldOut: heldOut.length };
-    const { answeredBy: _, ...config } = this.#config;
+    const { calibration, metrics, thresholds, isGuessing } = fitOf(known, this.#thresholds);
+    const { answeredBy: _, ...config } = { ...this.#config, calibration, metrics, ...(thresholds && { thresholds }) };
     const answeredBy = [...names].sort();
-    this.#config = { ...config, calibration, metrics, ...(areNames(answeredBy) && { answeredBy }) };
-    return { fitted: known.length, unanswered, reason };
+    this.#config = { ...config, ...(areNames(answeredBy) && { answeredBy }) };
+    this.#thresholds = thresholds;
+    return { fitted: known.length, unanswered, reason, isGuessing };
   }
 
   /** Scores the items that are short enough. The others get NaN. */
@@ -300,11 +329,4 @@ function missedText({ failure, busy }: Outcome<number>, { limitMs }: Budget): st
 function tooLong([record]: Row, limit = MAX_RECORD_CHARACTERS): Unread | null {
   if ((record as string).length <= limit) return null;
   return { ...RECORD_FIELD, problem: `has more than ${limit} characters` };
-}
-
-function plattOf(known: readonly { readonly odds: number; readonly label: number }[]): { a: number; b: number } {
-  return fitScaledPlatt(
-    known.map(({ odds }) => odds),
-    known.map(({ label }) => label),
-  );
 }

@@ -52,20 +52,21 @@ export async function exactContributions(
 
 /**
  * Replaces each field by its value in each of the `references`, and scores again. `p`: the record's own score. `named`: only the fields that
- * the references have are tried. Null when the time is up.
+ * the references have are tried. Null when the time is up, and `costly` if the model takes fewer changed records.
  */
 export async function replacedContributions(
   model: Model,
   { item, withData }: Subject,
   { p, references, named }: { readonly p: number; readonly references: readonly Data[]; readonly named: boolean },
   budget: Budget,
-): Promise<Contribution[] | null> {
+): Promise<Contribution[] | null | 'costly'> {
   const paths = leavesOf(named ? references : [item.data, ...references], model.reader?.fields);
   const variants = paths.flatMap((steps, place) => {
     const own = JSON.stringify(leafAt(item.data, steps));
     const values = references.map((data) => leafAt(data, steps));
     return values.flatMap((value) => (JSON.stringify(value) === own ? [] : [{ place, steps, value }]));
   });
+  if (variants.length > (model.maxVariants ?? Number.POSITIVE_INFINITY)) return 'costly';
   const sums = new Float64Array(paths.length);
   for (let from = 0; from < variants.length; from += VARIANTS_PER_CALL) {
     const some = variants.slice(from, from + VARIANTS_PER_CALL);

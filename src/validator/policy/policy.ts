@@ -4,6 +4,7 @@
  */
 
 import type { Model } from '../../agent/model.ts';
+import { blindWarnings } from '../../agent/model-doubt.ts';
 import { isAsked, type PolicyModule } from '../../agent/modules.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
@@ -66,6 +67,7 @@ export async function loadPolicy(
       ruleWarnings({ rules: parts.rulebook.rules, models, modules }, review, forests),
     );
     checks.warn('POLICY_DOUBTFUL', 'models', guardWarnings(settings, models));
+    checks.warn('MODEL_DOUBT', 'models', blindWarnings(models.flatMap(singleModelsOf), settings));
     const misspelt = misspeltThresholds(thresholds, models);
     if (misspelt !== null) checks.warn('THRESHOLDS_UNUSED', 'thresholds', [misspelt]);
   };

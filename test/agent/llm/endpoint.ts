@@ -42,3 +42,16 @@ export async function startEndpoint(answer?: (response: ServerResponse, request:
   });
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`, requests, load };
 }
+
+export const written = (content: unknown, finish_reason = 'stop') => ({
+  choices: [{ message: { content }, finish_reason }],
+});
+
+/** An endpoint whose `answer` returns a completion, or a status and a completion. */
+export function startService(answer) {
+  return startEndpoint(async (response, request) => {
+    const given = await answer(request, request.messages.at(-1)!.content, response);
+    const [status, body] = Array.isArray(given) ? given : [200, given];
+    response.writeHead(status).end(JSON.stringify(body));
+  });
+}

@@ -156,7 +156,7 @@ test('pq model calibrate writes the calibration of a language model into its fil
   expect((await LLMModel.open(file)).brier).toBeLessThan(0.05);
 });
 
-test('pq model calibrate prints how many records got no answer, and warns of a model that only guesses', async () => {
+test('pq model calibrate prints how many records got no answer, and writes nothing for a model that only guesses', async () => {
   const { url } = await startEndpoint((response, { messages }) => {
     if (messages[1]!.content.includes('limited')) response.writeHead(429, { 'retry-after': '0' }).end();
     else response.end(ANSWER);
@@ -168,10 +168,11 @@ test('pq model calibrate prints how many records got no answer, and warns of a m
   writeFileSync(table, ['text,label', ...rows].join('\n'));
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => stderr.mockRestore());
-  await calibrateModel(file, table, { allowOperator: [], label: 'label', threshold: 0.7 });
-  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(
-    /the same: text\..*4 of 44 .*429.*Fitted on 40 .*knows little/s,
-  );
+  await expect(calibrateModel(file, table, { allowOperator: [], label: 'label' })).rejects.toMatchObject({
+    code: 'MODEL_NO_FIT',
+  });
+  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(/the same: text\..*4 of 44 .*429/s);
+  expect((await LLMModel.open(file)).config.calibration).toBeUndefined();
 });
 
 test('a calibrated language model takes no answer under another name, until it is calibrated again', async () => {

@@ -86,21 +86,6 @@ test('a record that is too long for the model is not approved, and its author is
   expect(await vote(['x'.repeat(8000), 'hello'])).toEqual([ABSTAIN, APPROVE]);
 });
 
-test('a service that refuses max_tokens works with the "body" that the error suggests', async () => {
-  const { url, requests } = await startEndpoint((response, request) => {
-    if (!('max_tokens' in request)) return answer(response, request);
-    response.writeHead(400).end(`{"error": {"message": "Use 'max_completion_tokens' instead."}}`);
-  });
-  const error = await modelAt(url)
-    .score([note('hello')], PATIENT_MS)
-    .catch((thrown) => thrown);
-  const body = JSON.parse(/"body": (\{.*\})/.exec(error.message)![1]!);
-  const model = modelAt(url, { body: { ...body, top_logprobs: 5 } });
-  expect(await agentOf(model).vote(['fraud'])).toEqual([REJECT]);
-  expect(requests).toMatchObject([{ max_tokens: 1 }, { max_completion_tokens: 16, top_logprobs: 5, logprobs: true }]);
-  expect(model.sha256).not.toBe(modelAt(url).sha256);
-});
-
 test('a service without log-probabilities votes and is calibrated by the text of its answers', async () => {
   const { url, requests } = await startEndpoint((response, request) => {
     response.end(JSON.stringify({ choices: [{ message: { content: has(request, 'fraud') ? 'Yes.' : 'No' } }] }));
