@@ -9,6 +9,8 @@ export const OPERATOR = -1;
  * was away and lacks the windows of that time.
  */
 export const REPEATED_VOTE = -2;
+/** Owner of the tests of a policy. Owners take turns, so the records of this member's clients do not wait behind a table. */
+export const POLICY_TESTS = -3;
 
 /** Why a model or module has no answer on one proposal. */
 export interface Failure {

@@ -1,0 +1,209 @@
+import { once } from 'node:events';
+import { renameSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { homePaths } from '../../../src/disk/home-layout.ts';
+import { Agent } from '../../../src/validator/agent.ts';
+import { devnetGenesis, devnetSeed } from '../../../src/validator/devnet.ts';
+import { LocalNode } from '../../../src/validator/local-node.ts';
+import { reload } from '../../../src/validator/policy/reload.ts';
+import { changeAtStart } from '../../../src/validator/policy/tests.ts';
+import { startValidator } from '../../../src/validator/start.ts';
+import { startNode } from '../../../src/validator/start-node.ts';
+import { folderWith } from '../../cli/plugins/files.ts';
+
+const SOON = { timeout: 30_000 };
+const BLOCK = { when: 'terminal in blocked', verdict: 'reject' };
+const APPROVE = { otherwise: 'approve' };
+const listed = (...entries) => ({ lists: { blocked: { entries, holds: 'ids' } } });
+const saying = (code, words) => ({ code, message: expect.stringContaining(words) });
+const KEPT = { ...saying('MODEL_KEPT', 'TESTS_FAILED'), isReplaced: false };
+const IN_FORCE = { ...saying('MODEL_KEPT', 'All changes are in force. TESTS_FAILED'), isReplaced: true };
+
+function workspace(rows = ['T-1,stop', 'T-2,approve']) {
+  const folder = folderWith({});
+  const home = join(folder, 'home');
+  const write = (name, text) => join(folderWith({ [name]: text }, folder), name);
+  const writeTests = (lines) => write('tests.csv', ['terminal,expect', ...lines].join('\n'));
+  const usual = { ...listed('T-1'), rules: { card: [BLOCK, APPROVE] }, tests: { card: writeTests(rows) } };
+  const start = async (more = {}, agent = new Agent()) => {
+    const genesis = devnetGenesis(1);
+    const settings = { ...usual, ...more };
+    const config = { home, genesis, seed: devnetSeed(0), settings, agent, log() {} };
+    const validator = await startValidator(config);
+    onTestFinished(() => validator.stop());
+    const node = new LocalNode(validator, genesis);
+    return {
+      agent,
+      stop: validator.stop,
+      problems: () => validator.node.status().problems.filter(({ code }) => code === 'TESTS_FAILED'),
+      pay: async (terminal) => (await node.propose({ kind: 'card', data: { terminal } })).act,
+      reload: (changes = {}, isForced = false) =>
+        reload(config, () => ({ ...settings, ...changes }), validator, isForced),
+    };
+  };
+  return { home, usual, write, writeTests, start };
+}
+
+/** A language model that objects to the terminal T-9, until a test replaces `answer`. An answer of undefined is an outage. */
+async function hostedModel(write, name = 'judge.json') {
+  const host = { answer: (text) => (text.includes('T-9') ? 'Yes' : 'No') };
+  const server = createServer(async (request, response) => {
+    const content = await host.answer((await json(request)).messages.at(-1).content);
+    if (content === undefined) return response.writeHead(400).end();
+    response.end(JSON.stringify({ choices: [{ message: { content }, finish_reason: 'stop' }] }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${server.address().port}`;
+  const card = { type: 'llm', url, model: 'm', kind: 'card', question: 'Is it fraud?', answer: 'text' };
+  return Object.assign(host, { settings: { models: [write(name, JSON.stringify(card))] } });
+}
+
+test('a reload that makes a test worse keeps the old policy, and stays visible until a reload succeeds', async () => {
+  const node = await workspace().start();
+  expect(node.problems()).toEqual([]);
+  expect(await node.reload(listed('T-3'))).toMatchObject({ ...KEPT, message: expect.stringContaining('--force') });
+  expect(await node.pay('T-1')).toBe('NO');
+  expect(node.problems()).toMatchObject([saying('TESTS_FAILED', 'kept back')]);
+  expect(await node.reload(listed('T-1', 'T-2'))).toMatchObject(KEPT);
+  expect(await node.pay('T-2')).toBe('YES');
+  expect(await node.reload(listed('T-1', 'T-3'))).toMatchObject({ code: 'MODEL_RELOADED' });
+  expect(node.problems()).toEqual([]);
+});
+
+test('a fault that both policies have holds up nothing, but a wrong approval is worse than another fault', async () => {
+  const node = await workspace(['T-1,review', 'T-2,approve']).start();
+  expect(node.problems()).toMatchObject([saying('TESTS_FAILED', 'line 2: expected review, got reject')]);
+  const stricter = { rules: { card: [BLOCK, { when: 'terminal == "T-3"', verdict: 'reject' }, APPROVE] } };
+  expect(await node.reload(stricter)).toMatchObject(IN_FORCE);
+  expect(await node.pay('T-3')).toBe('NO');
+  expect(node.problems()).toHaveLength(1);
+  expect(await node.reload(listed('T-3'))).toMatchObject(KEPT);
+});
+
+test('a start with a new policy is refused for a wrong approval, and a forced reload survives a restart', async () => {
+  const { start } = workspace();
+  await expect(start(listed('T-3'))).rejects.toMatchObject(saying('TESTS_FAILED', 'line 2: expected stop'));
+  const node = await start();
+  expect(await node.reload(listed('T-3'), true)).toMatchObject(IN_FORCE);
+  await node.stop();
+  await expect(start(listed('T-4'))).rejects.toMatchObject({ code: 'TESTS_FAILED' });
+  const restarted = await start(listed('T-3'));
+  await expect.poll(restarted.problems, SOON).toMatchObject([saying('TESTS_FAILED', 'got approve')]);
+});
+
+test('a table that cannot be read holds back a changed rule, but neither a restart nor a new list', async () => {
+  const { start, usual } = workspace();
+  const changed = { rules: { card: [{ ...BLOCK, verdict: 'veto' }, APPROVE] } };
+  await (await start()).stop();
+  rmSync(usual.tests.card);
+  await expect(start(changed)).rejects.toMatchObject({ code: 'CONFIG_TESTS' });
+  const node = await start();
+  await expect.poll(node.problems, SOON).toMatchObject([saying('TESTS_FAILED', 'no such file')]);
+  expect(await node.reload(changed)).toMatchObject({ ...saying('MODEL_KEPT', 'CONFIG_TESTS'), isReplaced: false });
+  expect(node.problems()).toHaveLength(2);
+  expect(await node.reload(listed('T-1', 'T-3'))).toMatchObject(IN_FORCE);
+  expect(await node.reload(changed, true)).toMatchObject(IN_FORCE);
+  expect(await node.reload({ tests: undefined })).toMatchObject({ code: 'MODEL_RELOADED' });
+  expect(node.problems()).toEqual([]);
+});
+
+test('a swapped hosted model holds up neither a new list nor a start with one', async () => {
+  const { start, write } = workspace(['T-1,refuse', 'T-2,approve', 'T-9,stop']);
+  const host = await hostedModel(write);
+  const settings = { ...host.settings, rules: { card: [{ ...BLOCK, verdict: 'veto' }] } };
+  const node = await start(settings);
+  expect(node.problems()).toEqual([]);
+  host.answer = () => 'No';
+  expect(await node.reload(listed('T-1', 'T-3'))).toMatchObject(IN_FORCE);
+  await node.stop();
+  const restarted = await start({ ...settings, ...listed('T-1', 'T-4') });
+  expect(restarted.problems()).toMatchObject([saying('TESTS_FAILED', 'line 4: expected stop, got approve')]);
+  await restarted.stop();
+  const refusal = { code: 'TESTS_FAILED' };
+  await expect(start({ ...settings, ...listed('T-4') })).rejects.toMatchObject(refusal);
+  await expect(start({ ...settings, confidenceThreshold: 0.8 })).rejects.toMatchObject(refusal);
+});
+
+test('a hosted model that answers otherwise each time holds up no list, but a new server is tested', async () => {
+  const { start, write } = workspace(['T-1,stop', 'T-9,stop']);
+  const host = await hostedModel(write);
+  const node = await start(host.settings);
+  const lenient = await hostedModel(write, 'lenient.json');
+  lenient.answer = () => 'No';
+  expect(await node.reload(lenient.settings)).toMatchObject(KEPT);
+  expect(await node.reload(listed('T-3'))).toMatchObject(KEPT);
+  const answers = ['No', 'Yes'];
+  host.answer = (text) => (text.includes('T-9') ? answers.shift() : 'No');
+  expect(await node.reload(listed('T-1', 'T-3'))).toMatchObject(IN_FORCE);
+  expect(answers).toEqual([]);
+});
+
+test('an outage leaves tests unjudged, and holds up neither a start nor a reload', async () => {
+  const { start, write } = workspace(['T-1,stop', 'T-2,approve', 'T-9,stop']);
+  const host = await hostedModel(write);
+  const { answer } = host;
+  host.answer = () => undefined;
+  const node = await start(host.settings);
+  expect(node.problems()).toMatchObject([saying('TESTS_FAILED', '2 of 3 tests have not passed')]);
+  expect(await node.reload({ confidenceThreshold: 0.8 })).toMatchObject(IN_FORCE);
+  expect(await node.reload(listed('T-1', 'T-2'))).toMatchObject(KEPT);
+  host.answer = answer;
+  expect(await node.reload()).toMatchObject({ code: 'MODEL_RELOADED' });
+  expect(node.problems()).toEqual([]);
+});
+
+test('a restart votes while its tests still wait, and their late result does not undo a reload', async () => {
+  const { start, writeTests } = workspace(['T-8,approve']);
+  const service = Promise.withResolvers();
+  const asked = [];
+  const agentWith = (answer) => {
+    const agent = new Agent();
+    agent.addCheck('service', ({ data }) => data.terminal !== 'T-8' || (asked.push(data) && answer), ['card']);
+    return agent;
+  };
+  await (await start({}, agentWith(true))).stop();
+  const node = await start({}, agentWith(service.promise));
+  expect(await node.pay('T-2')).toBe('YES');
+  await expect.poll(() => asked).toHaveLength(2);
+  expect(node.problems()).toEqual([]);
+  writeTests(['T-2,approve']);
+  expect(await node.reload()).toMatchObject({ code: 'MODEL_RELOADED' });
+  service.resolve(false);
+  expect(await node.pay('T-3')).toBe('YES');
+  expect(node.problems()).toEqual([]);
+});
+
+test("a home with new keys takes its predecessor's policy for the last one", async () => {
+  const { start, home } = workspace();
+  const node = await start();
+  await node.stop();
+  renameSync(homePaths(home).policies, homePaths(home).givenPolicies);
+  expect(changeAtStart(home, node.agent)).toBe('none');
+});
+
+test('startNode takes tests, which change neither its policy nor its windows', async () => {
+  const { usual, write } = workspace(['T-1,stop', 'T-2,approve']);
+  const windows = { seen: { by: 'terminal', over: '1h', value: 'count' } };
+  const settings = {
+    ...usual,
+    windows: [write('windows.json', JSON.stringify({ kind: 'card', windows }))],
+    rules: { card: [BLOCK, { when: 'seen > 1', verdict: 'reject' }, APPROVE] },
+    log() {},
+  };
+  const wrong = startNode({ ...settings, ...listed('T-3'), agent: new Agent() });
+  await expect(wrong).rejects.toMatchObject({ code: 'TESTS_FAILED' });
+  const ids = [];
+  for (const tests of [usual.tests, undefined]) {
+    const agent = new Agent();
+    const node = await startNode({ ...settings, tests, agent });
+    onTestFinished(() => node.stop());
+    expect(agent.stats().scored).toBe(0);
+    expect((await node.propose({ kind: 'card', data: { terminal: 'T-2' } })).act).toBe('YES');
+    ids.push(agent.policy.id);
+  }
+  expect(ids[0]).toBe(ids[1]);
+});
