@@ -38,7 +38,7 @@ export const SIMULATED_CLOCK_MUTANTS: readonly SimulatedMutant[] = [
   },
   {
     name: 'commit time alone ends a case',
-    file: 'member/review/reviews.ts',
+    file: 'member/review/approvals.ts',
     from: 'time.passedMs() >= deadlineMs',
     to: 'true',
   },

@@ -91,7 +91,7 @@ export class Attempts {
         this.#due.add(open);
         this.restart(open);
       }
-      const answer = leftMs <= 0 || open.unruled !== undefined ? 'reject' : reviews.findingOn(open)?.answer;
+      const answer = leftMs <= 0 || open.unruled !== undefined ? 'reject' : reviews.approvals.findingOn(open)?.answer;
       if (!canRule || (answer === undefined && !open.isClaiming)) continue;
       const attempt = this.#ofCases.get(open)!;
       if (answer === 'approve' && !open.isClaiming && !this.#canApprove(open, attempt.atMs <= nowMs, listeners))
@@ -120,19 +120,19 @@ export class Attempts {
 
   /** False while the sender is away, or the checks must be asked first. The attempt then stays due. */
   #canApprove(open: Case, isDue: boolean, listeners: ReadonlySet<string>): boolean {
-    if (this.#reviews.awaitsSender(open) && !listeners.has(senderOf(open))) return false;
+    if (this.#reviews.approvals.awaitsSender(open) && !listeners.has(senderOf(open))) return false;
     return !isDue || this.#reviews.objections.refresh(open, 'idle');
   }
 
   #proposalsOn(open: Case, answer: Answer | undefined, attempt: Attempt, time: NodeTime): Proposal[] {
     if (open.isClaiming) return this.#claimOf(open, time.passedMs());
-    if (answer === 'approve' && this.#reviews.awaitsSender(open)) {
+    if (answer === 'approve' && this.#reviews.approvals.awaitsSender(open)) {
       this.#reviews.notices.tell('ready', open.id);
       return [];
     }
     // The other members could carry this ruling alone, so the sender's own vote would come too late.
     const isLastWord = answer === 'approve' && this.#reviews.book.termsOf(open.kind)!.needsSender;
-    if (isLastWord && this.#reviews.findingOn(open, true)?.answer !== 'approve') return [];
+    if (isLastWord && this.#reviews.approvals.confirm(open) !== 'approve') return [];
     return this.#rulingsOn(open, answer!, attempt);
   }
 

@@ -14,7 +14,7 @@ export class CaseVetoes {
   readonly #screening: Vetoes;
   readonly #rulebook: () => Rulebook;
   /** A finding is asked for often. A reload brings another rulebook. */
-  readonly #known = new WeakMap<Rulebook, WeakMap<Case, Refusal | undefined>>();
+  readonly #known = new WeakMap<Case, { readonly rulebook: Rulebook; readonly refusal: Refusal | undefined }>();
 
   constructor(archive: ArchiveReader, screening: Vetoes, rulebook: () => Rulebook) {
     this.#archive = archive;
@@ -29,22 +29,28 @@ export class CaseVetoes {
   on(open: Case, isFresh: boolean): Refusal | undefined {
     const rulebook = this.#rulebook();
     if (!rulebook.vetoes.has(open.kind)) return undefined;
-    const known = this.#known.get(rulebook) ?? new WeakMap<Case, Refusal | undefined>();
-    this.#known.set(rulebook, known);
+    const last = this.#known.get(open);
     try {
-      const isOutdated = known.get(open)?.code === 'VETO_UNKNOWN' && !this.#screening.lacksWindowsOf(open.kind);
-      if (isFresh || isOutdated || !known.has(open))
-        known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
-      return known.get(open);
+      const isOutdated = last?.refusal?.code === 'VETO_UNKNOWN' && !this.#screening.lacksWindowsOf(open.kind);
+      if (isFresh || isOutdated || last?.rulebook !== rulebook)
+        return this.#screening.vetoOf(this.#archive.at(open.cursor));
+      return last.refusal;
     } catch (error) {
       if (isPqError(error)) return error;
       throw error;
     }
   }
 
+  /** Like {@link on}, and keeps the answer for later calls, unless it is an error of the archive. */
+  renew(open: Case, isFresh: boolean): Refusal | undefined {
+    const refusal = this.on(open, isFresh);
+    if (!isPqError(refusal)) this.#known.set(open, { rulebook: this.#rulebook(), refusal });
+    return refusal;
+  }
+
   /** Checks the vetoes again. If none refuses the case, its record uses up the limits of later cases. */
   beforeApproval(open: Case): Refusal | undefined {
-    const refusal = this.on(open, true);
+    const refusal = this.renew(open, true);
     if (refusal !== undefined || !this.#rulebook().vetoes.has(open.kind)) return refusal;
     try {
       this.#screening.reserve(this.#archive.at(open.cursor));

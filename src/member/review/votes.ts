@@ -61,7 +61,7 @@ export class ReviewVotes implements ReviewVoter {
     const first = ruled && reviews.caseOf(ruled);
     const open = first && reviews.book.get(toHex(first.decided.id));
     if (open === undefined || open.isClaiming || !reviews.hasReadAll) return ABSTAIN;
-    const own = open.unruled === undefined ? reviews.voteOn(open, answer) : 'reject';
+    const own = open.unruled === undefined ? reviews.approvals.voteOn(open, answer) : 'reject';
     if (own === undefined) return ABSTAIN;
     if (own !== answer) return AGAINST;
     // Only with these values can a ruling be read from its id, once its body is deleted.

@@ -20,10 +20,26 @@ export function loan(key, votes = '----', slow = '----') {
   return { kind: 'loan', ...(key && { key }), data: { votes, slow } };
 }
 
-/** `terms(i)`: the terms of validator i at each start; null if it has no setting. `check(i, data)`: its check. */
-export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 1, begins = true, check } = {}) {
+/**
+ * `terms(i)`: the terms of validator i at each start; null if it has no setting. `check(i, data)`: its check.
+ * `partsOf(i, parts, validator, hold)`: other parts. `hold(promise)` stops the clock for real work.
+ */
+export async function reviewNetwork({
+  terms = () => ({}),
+  settings = {},
+  seed = 1,
+  begins = true,
+  check,
+  partsOf: otherParts,
+} = {}) {
   const net = { lie: '-', judged: [], logs: [[], [], [], []], lines: [[], [], [], []], events: [] };
-  const partsOf = (index, { agent, application, clock, log }) => {
+  const held = [];
+  const hold = (promise) => {
+    held.push(promise);
+    return promise;
+  };
+  const partsOf = (index, parts) => {
+    const { agent, application, clock, log } = parts;
     const models = (field, ms) => async (items) => {
       net.judged.push(...items.map(({ kind }) => ({ index, field, kind })));
       await new Promise((resolve) => clock.after(ms, resolve));
@@ -66,6 +82,7 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
         log(line);
       },
       ...(index === LIAR && { application: Object.create(null, lenient(application)) }),
+      ...otherParts?.(index, parts, simulation.validators[index], hold),
     };
   };
   const clients = { ...CALM.clients, proposals: 0 };
@@ -84,6 +101,7 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
       const endMs = world.clock.nowMs + ms;
       do {
         await nextTurn();
+        while (held.length > 0) await Promise.all(held.splice(0)).then(nextTurn);
         invariants.raise();
       } while (world.clock.step(endMs));
     },

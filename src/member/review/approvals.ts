@@ -1,0 +1,217 @@
+/**
+ * Decides whether an approving finding counts now, and takes people's answers. `findingOn` and `shown` only read. An amount is reserved only
+ * for a person's approval, for a vote on a ruling, and for the sender's own ruling.
+ */
+import type { Answer } from '../../app/ruling-format.ts';
+import type { Refusal } from '../../client/messages.ts';
+import type { CaseCause, FindingSource } from '../../client/review.ts';
+import { PqError } from '../../errors.ts';
+import { type Case, type Finding, senderOf } from './case-book.ts';
+import type { Named } from './causes.ts';
+import { findingIn } from './finding-log.ts';
+import { isCovered, offered, seenAfter, stoppingIn, unseenIn } from './law.ts';
+import { LOOK_MS, MAX_SEEN, VETO_RETRY_MS } from './limits.ts';
+import type { Notice } from './notices.ts';
+import type { Reviews, ReviewsParts } from './reviews.ts';
+
+interface ApprovalsParts extends Pick<ReviewsParts, 'clock' | 'time' | 'store' | 'log' | 'vetoes'> {
+  readonly commitMs: () => number;
+  readonly lookIn: (delayMs: number) => void;
+  /** Called once for each case whose approval an objection stops. */
+  readonly onObjected: () => void;
+}
+
+type CountingFinding = Omit<Finding, 'source'> & { readonly source: FindingSource };
+
+/** A person's answer. `by`: the name of the client. `overrule`: the ids of the new objections that the person has seen. */
+interface GivenAnswer {
+  readonly answer: Answer;
+  readonly by: string;
+  readonly note: string | undefined;
+  readonly overrule: readonly string[];
+}
+
+export class Approvals {
+  readonly #parts: ApprovalsParts;
+  readonly #reviews: Reviews;
+  readonly #objected = new WeakSet<Case>();
+  /** The checks that a person's approval waits for. A later answer must not overtake it. */
+  readonly #asking = new WeakMap<Case, Promise<void>>();
+
+  constructor(parts: ApprovalsParts, reviews: Reviews) {
+    this.#parts = parts;
+    this.#reviews = reviews;
+  }
+
+  /** The finding that this node votes by, after the last answers of its rules, vetoes and checks. */
+  findingOn(open: Case): CountingFinding | undefined {
+    const given = this.#givenOn(open);
+    if (given?.answer !== 'approve') return given;
+    return countingOf(given, this.#isStopped(open), this.#parts.vetoes.on(open, false));
+  }
+
+  /** The finding and the causes under today's rules and vetoes, the gravest cause first. `looked`: the checks' answer to this look. */
+  shown(open: Case, looked?: readonly Named[]): { finding: CountingFinding | undefined; causes: CaseCause[] } {
+    const { causes, isStopped } = this.#reviews.objections.viewOf(open, looked);
+    const refusal = this.#parts.vetoes.on(open, true);
+    if (refusal) causes.unshift({ type: refusal.code === 'RECORD_VETOED' ? 'VETO' : 'FAILURE', text: refusal.message });
+    const given = this.#givenOn(open);
+    return { finding: given?.answer === 'approve' ? countingOf(given, isStopped, refusal) : given, causes };
+  }
+
+  /** Computes rules and vetoes again, because a list or a window may have changed. An approval that still counts reserves its amount. */
+  confirm(open: Case): Answer | undefined {
+    const given = this.#givenOn(open);
+    if (given?.answer !== 'approve') return given?.answer;
+    const { vetoes } = this.#parts;
+    this.#reviews.objections.computeRules(open);
+    const isStopped = this.#isStopped(open);
+    const refusal = isStopped ? vetoes.renew(open, true) : vetoes.beforeApproval(open);
+    this.#storeVeto(open, refusal);
+    return countingOf(given, isStopped, refusal)?.answer;
+  }
+
+  /** Keeps the answers on an approved case up to date, and returns its finding. No event tells when a veto can be computed again. */
+  watch(open: Case): CountingFinding | undefined {
+    const { objections } = this.#reviews;
+    if (this.#givenOn(open)?.answer === 'approve') this.#storeVeto(open, this.#parts.vetoes.renew(open, false));
+    const finding = this.findingOn(open);
+    if (open.finding?.answer !== 'approve') return finding;
+    objections.watch(open, finding === undefined);
+    if (finding !== undefined) return finding;
+    this.#parts.lookIn(VETO_RETRY_MS);
+    if (!this.#objected.has(open) && stoppingIn(objections.factsOf(open)).some(({ type }) => type !== 'FAILURE')) {
+      this.#objected.add(open);
+      this.#parts.onObjected();
+    }
+    return undefined;
+  }
+
+  /** This node's answer to a proposed ruling. If its checks must be asked first, it has none, and makes an attempt of its own afterwards. */
+  voteOn(open: Case, proposed: Answer): Answer | undefined {
+    const answer = this.confirm(open);
+    if (proposed === 'reject' || answer === 'reject' || open.finding?.answer !== 'approve') return answer;
+    if (this.#reviews.objections.refresh(open, 'ruling') && answer !== undefined) return answer;
+    this.#reviews.attempts.hasten(open, 0);
+    return undefined;
+  }
+
+  /** True if only another member may propose to approve a case. */
+  awaitsSender(open: Case): boolean {
+    const { book, member } = this.#reviews;
+    return book.termsOf(open.kind)!.needsSender === true && senderOf(open) !== member?.name;
+  }
+
+  /**
+   * Replaces the finding on an open case by that of a person. Resolves when it is on disk, with the names of the overruled objections.
+   * `isNew`: it replaces no equal answer of a person. Throws `RECORD_VETOED`, `VETO_UNKNOWN`, `REVIEW_OBJECTION`, `REVIEW_ENDED`, `NODE_STOPPED`.
+   */
+  async answer(
+    open: Case,
+    { answer, by, note, overrule }: GivenAnswer,
+  ): Promise<{ overruled: string[]; isNew: boolean }> {
+    const reviews = this.#reviews;
+    const { clock, log, store, lookIn } = this.#parts;
+    const asking = answer === 'approve' ? reviews.objections.askForAnswer(open) : this.#asking.get(open);
+    if (asking !== undefined) {
+      this.#asking.set(open, asking);
+      await asking;
+      reviews.requireRunning();
+      if (!reviews.isOpen(open)) throw new PqError('REVIEW_ENDED', 'This case has just ended.', { id: open.id });
+    }
+    const overruled = answer === 'approve' ? this.#requireApprovable(open, overrule) : [];
+    const { finding: last } = open;
+    const isNew = last?.source !== 'PERSON' || last.answer !== answer;
+    const named = overruled.length > 0 && { overruled };
+    if (isNew || last.by !== by || last.note !== note || named) {
+      const facts = reviews.objections.factsOf(open);
+      const seen = answer === 'approve' && { seen: seenAfter(facts, overrule).slice(0, MAX_SEEN) };
+      reviews.setFinding(open, {
+        answer,
+        source: 'PERSON',
+        by,
+        atMs: clock.systemMs(),
+        ...(note && { note }),
+        ...seen,
+      });
+      reviews.findings.add({ ...findingIn(open)!, ...named });
+      const message = `A person has given the finding "${answer}" on the case ${open.id}.${named ? ` It overrules: ${overruled.join(', ')}.` : ''}`;
+      log({ level: 'info', code: 'REVIEW_FINDING', message, data: { id: open.id, answer, by, ...named } });
+    }
+    if (answer === 'approve') reviews.notices.tell('approved', open.id);
+    await store.sync();
+    reviews.attempts.restart(open, 0);
+    lookIn(LOOK_MS);
+    return { overruled, isNew };
+  }
+
+  noticed(open: Case, notice: Notice): void {
+    const { book, attempts, objections } = this.#reviews;
+    if (open.finding === undefined) return;
+    const { needsSender } = book.termsOf(open.kind)!;
+    if (open.finding.answer === 'reject') {
+      // The member that has approved may propose no ruling, so only a rejecting one can show that the findings are divided.
+      if (!needsSender || notice !== 'approved') return;
+      attempts.restart(open, 0);
+    } else {
+      if (notice === 'approved') objections.outdate(open);
+      else if (this.awaitsSender(open) || !needsSender) return;
+      else attempts.hasten(open, 0);
+      objections.refresh(open, 'ruling');
+    }
+    this.#parts.lookIn(LOOK_MS);
+  }
+
+  /** The finding before this member's objections and vetoes. */
+  #givenOn(open: Case): CountingFinding | undefined {
+    if (open.isVetoed) return { answer: 'reject', source: 'VETO' };
+    const { time, commitMs } = this.#parts;
+    const deadlineMs = this.#reviews.deadlineOf(open);
+    if (commitMs() < deadlineMs) return open.finding;
+    if (time.passedMs() >= deadlineMs) return { answer: 'reject', source: 'DEADLINE' };
+    // The deadline may have passed. That ends nothing, but it allows no approval either.
+    return time.latestMs() >= deadlineMs && open.finding?.answer === 'approve' ? undefined : open.finding;
+  }
+
+  #isStopped(open: Case): boolean {
+    return stoppingIn(this.#reviews.objections.factsOf(open)).length > 0;
+  }
+
+  /** Otherwise the approval would count again when the buckets behind the veto are deleted. */
+  #storeVeto(open: Case, refusal: Refusal | undefined): void {
+    if (refusal?.code === 'RECORD_VETOED' && open.finding?.answer === 'approve')
+      this.#reviews.setFinding(open, rejectionBy(refusal));
+  }
+
+  /** Returns the names of the overruled objections. Their texts may quote the record, which logs and findings must not keep. */
+  #requireApprovable(open: Case, overrule: readonly string[]): string[] {
+    const { vetoes } = this.#parts;
+    const { objections } = this.#reviews;
+    objections.computeRules(open);
+    const unseen = unseenIn(objections.factsOf(open));
+    const isStopped = unseen.some((each) => !isCovered(each, overrule));
+    const refusal = isStopped ? vetoes.renew(open, true) : vetoes.beforeApproval(open);
+    this.#storeVeto(open, refusal);
+    if (refusal !== undefined)
+      throw new PqError(refusal.code, refusal.message, refusal.isTemporary && { isTemporary: true });
+    if (isStopped) throw objectionError(unseen.map(offered));
+    return unseen.map(({ name, type }) => name ?? type);
+  }
+}
+
+/** A veto turns an approval into a rejection. After an objection, or a veto that cannot be computed, it counts as no finding. */
+function countingOf(approval: CountingFinding, isStopped: boolean, refusal?: Refusal): CountingFinding | undefined {
+  if (refusal === undefined) return isStopped ? undefined : approval;
+  return refusal.code === 'RECORD_VETOED' ? rejectionBy(refusal) : undefined;
+}
+
+function rejectionBy({ message }: Refusal): Finding {
+  return { answer: 'reject', source: 'VOTE', note: message };
+}
+
+function objectionError(unseen: readonly Named[]): PqError {
+  const overrule = [...new Set(unseen.map(({ id }) => id))];
+  const texts = unseen.map(({ text }) => (/[.!?]$/.test(text) ? text : `${text}.`));
+  const message = `This is new since the vote. ${texts.join(' ')} If a person has read this and still approves, overrule ${overrule.join(',')}.`;
+  return new PqError('REVIEW_OBJECTION', message, { overrule });
+}
