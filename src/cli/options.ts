@@ -1,5 +1,7 @@
 /** Parsers of option values that several commands share. */
+
 import type { EventEmitter } from 'node:events';
+import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import * as read from '../validator/setting-values.ts';
 import { UsageError } from './exit.ts';
@@ -44,4 +46,9 @@ export function addSpelling(command: Command, flags: string, name: string): Comm
   // Commander parses options through these events, but its types leave out `emit`.
   const events = command as unknown as EventEmitter;
   return command.addOption(option).on(`option:${option.name()}`, (text) => events.emit(`option:${name}`, text));
+}
+
+/** The files of one `--member`. A comma may also be part of a file's name. */
+export function filesIn(member: string): string[] {
+  return existsSync(member) ? [member] : member.split(',').filter((file) => file !== '');
 }

@@ -5,6 +5,7 @@
  */
 import { Screening } from '../node/admission/screening.ts';
 import type { Feature, FeatureHooks } from '../node/feature.ts';
+import { costsFeature } from './costs/feature.ts';
 import { createForests, forestsFeature } from './forests/feature.ts';
 import type { Forests } from './forests/forests.ts';
 import { FORESTS_PART } from './forests/home-part.ts';
@@ -67,6 +68,7 @@ const FEATURES: readonly ListedFeature[] = [
   { parts: [FORESTS_PART], connect: (core, { forests }) => forests && forestsFeature(core, forests) },
   { parts: [REVIEW_PART], connect: (_, { reviews }) => reviewsFeature(reviews) },
   { parts: [], connect: (_, { masks }) => masks },
+  { parts: [], connect: costsFeature },
 ];
 
 export const FEATURE_PARTS: readonly HomePart[] = FEATURES.flatMap(({ parts }) => parts);

@@ -11,6 +11,8 @@ export const OPERATOR = -1;
 export const REPEATED_VOTE = -2;
 /** Owner of the tests of a policy. Owners take turns, so the records of this member's clients do not wait behind a table. */
 export const POLICY_TESTS = -3;
+/** Owner of the work for an explanation. A language model remembers these answers, so that a second look costs nothing. */
+export const EXPLANATION = -4;
 
 /** Why a model or module has no answer on one proposal. */
 export interface Failure {

@@ -67,6 +67,15 @@ export function checkConfig(config: LLMModelConfig): void {
     refuse('answeredBy', `a list of 1 to ${MAX_NAMES} names, as pq model calibrate writes it`);
 }
 
+/** The text whose SHA-256 is that of the model. A field is added only if it is set, so that earlier files keep their hash. */
+export function hashedTextOf(config: LLMModelConfig): string {
+  const { model, question, kind, calibration, body, answer, answeredBy, maxCharacters } = config;
+  const form = body === undefined && answer === undefined ? [] : [body, answer];
+  const names = answeredBy === undefined ? [] : [answeredBy];
+  const limit = maxCharacters ? [maxCharacters] : [];
+  return JSON.stringify([model, question, kind, calibration, ...form, ...names, ...limit]);
+}
+
 /** True for a list that `answeredBy` can hold. */
 export function areNames(names: unknown): names is string[] {
   const isName = (name: unknown): boolean => typeof name === 'string' && name.length <= MAX_NAME_LENGTH;

@@ -1,6 +1,7 @@
 /** One call to an OpenAI-compatible `/chat/completions`: the request, and the reading of its answer. */
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
+import type { CostListener } from '../model.ts';
 import { ModelServer } from '../model-server.ts';
 import { adviceOnRefusal, plainRequestAdvice } from './advice.ts';
 import { type Choice, probabilityOfYes, writtenUnsafe, writtenYes } from './answer.ts';
@@ -39,11 +40,12 @@ const ASKED = {
 /** Gets the name in an answer, in place of the comparison with `answeredBy`. */
 export type OnName = (name: unknown) => void;
 
-interface Call {
+export interface Call {
   readonly signal: AbortSignal;
   /** The number of earlier attempts. */
   readonly attempt: number;
   readonly onName?: OnName | undefined;
+  readonly onCost: (cost: Parameters<CostListener>[0], amount: number) => void;
 }
 
 /**
@@ -71,10 +73,11 @@ async function choiceFor(
 ): Promise<Choice> {
   const server = serverOf(endpoint);
   const { model, answeredBy } = endpoint;
-  const { signal, attempt, onName } = call;
-  const ask = (asked: readonly Message[]): Promise<string> => {
+  const { signal, attempt, onName, onCost } = call;
+  const ask = async (asked: readonly Message[]): Promise<string> => {
     const entries = Object.entries({ model, messages: asked, ...fields });
-    return server.call({
+    onCost('calls', 1);
+    const text = await server.call({
       path: (given) => given.replace(/(?:\/chat\/completions)?\/*$/, '/chat/completions'),
       body: Object.fromEntries(entries.filter(([, value]) => value !== null)),
       maxBytes: MAX_ANSWER_BYTES,
@@ -83,6 +86,10 @@ async function choiceFor(
       statusIn,
       explain: (status, refusal) => `: ${server.quoted(refusal)}${adviceOnRefusal(server, endpoint, status, refusal)}`,
     });
+    const { usage } = completionOf(text);
+    if (isCount(usage?.prompt_tokens)) onCost('input', usage.prompt_tokens);
+    if (isCount(usage?.completion_tokens)) onCost('output', usage.completion_tokens);
+    return text;
   };
   const text = await ask(messages);
   const { choices, usage, model: name, error } = completionOf(text);
@@ -100,6 +107,8 @@ async function choiceFor(
   throw new PqError('MODEL_NO_ANSWER', message);
 }
 
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+
 function otherModel(server: ModelServer, name: unknown): PqError {
   const now = typeof name === 'string' ? `as "${server.quoted(name)}"` : 'without a name';
   return server.error(`now answers ${now}, and is not the model that was calibrated: run pq model calibrate again`);
@@ -116,7 +125,7 @@ interface Completion {
   readonly error?: Choice['error'];
   readonly model?: unknown;
   readonly choices?: readonly (Choice | null)[];
-  readonly usage?: { readonly prompt_tokens?: unknown } | null;
+  readonly usage?: { readonly prompt_tokens?: unknown; readonly completion_tokens?: unknown } | null;
 }
 
 function completionOf(text: string): Completion {

@@ -1,8 +1,9 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
+import { BoundedMap } from '../../bounded-map.ts';
 import { readBounded } from '../../disk/read-bounded.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
-import { type Budget, errorText, failureText, OPERATOR, withinDeadline } from '../../records/budget.ts';
+import { type Budget, EXPLANATION, errorText, failureText, OPERATOR, withinDeadline } from '../../records/budget.ts';
 import { FieldReader, type Row, type Unread, WHOLE_RECORD } from '../../records/fields.ts';
 import { ANY_KIND, type ProposalData } from '../../records/proposals.ts';
 import { decodeText } from '../../text.ts';
@@ -11,7 +12,7 @@ import { calibrate, parseCalibration } from '../calibration.ts';
 import { CallQueue, type Outcome, Retry, type Task } from '../call-queue.ts';
 import { hidesText } from '../features/long-text.ts';
 import { MAX_CARD_BYTES, MAX_LLM_VARIANTS, MAX_RECORD_CHARACTERS } from '../limits.ts';
-import type { Model } from '../model.ts';
+import type { CostListener, Model, Question } from '../model.ts';
 import { brierOfCard, parseCard, parseModelJson } from '../onnx/card.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
@@ -20,10 +21,11 @@ import {
   checkConfig,
   DEFAULT_CALLS,
   type GuardModelConfig,
+  hashedTextOf,
   type LLMModelConfig,
   unknownFieldsText,
 } from './config.ts';
-import { askYesOrNo, type OnName } from './endpoint.ts';
+import { askYesOrNo, type Call, type OnName } from './endpoint.ts';
 import { fitOf, highestScoreOf } from './fit.ts';
 import { promptOf } from './prompt.ts';
 import { ServerWatch } from './server-watch.ts';
@@ -34,6 +36,8 @@ const MIN_LABELLED = 20;
 const OFFLINE_CALL_MS = 60_000;
 /** Time for the call that makes a server load its model, milliseconds. */
 const WARM_UP_MS = 120_000;
+/** Answers for explanations that are kept in memory. */
+const MAX_EXPLAINED = 16_384;
 const RECORD_FIELD = { path: WHOLE_RECORD, wants: 'text', isOptional: false } as const;
 
 /** The records behind a calibration. */
@@ -58,8 +62,11 @@ export class LLMModel implements Model {
   readonly #reader = new FieldReader([RECORD_FIELD], (row) => tooLong(row, this.#config.maxCharacters));
   readonly #calls: CallQueue;
   readonly #server = new ServerWatch((signal) => this.#probe(signal));
-  /** The record that each task asks about. */
-  readonly #records = new WeakMap<Task<unknown>, string>();
+  /** The record that each task asks about, and its owner. */
+  readonly #records = new WeakMap<Task<unknown>, { readonly record: string; readonly owner: number }>();
+  /** The answers that explanations have asked for, by the hash of the record. */
+  readonly #explained = new BoundedMap<string, number>(MAX_EXPLAINED);
+  #onCost: CostListener = () => undefined;
   #config: LLMModelConfig;
   #thresholds: Thresholds | undefined;
   #warmingUp: Promise<void> | null = null;
@@ -86,7 +93,10 @@ export class LLMModel implements Model {
         return this.wakeServer(signal);
       },
       isLoading: () => this.#warmingUp !== null,
-      control: (tasks) => this.#taskOf(fillerLike(tasks.map((task) => this.#records.get(task)!))),
+      control: (tasks) => {
+        const asked = tasks.map((task) => this.#records.get(task)!);
+        return this.#taskOf(fillerLike(asked.map(({ record }) => record)), asked[0]!.owner);
+      },
     });
   }
 
@@ -118,22 +128,21 @@ export class LLMModel implements Model {
 
   /** Hash of the configuration without the address, because the same model may run elsewhere. */
   get sha256(): string {
-    const { model, question, kind, calibration, body, answer, answeredBy, maxCharacters } = this.#config;
-    const form = body === undefined && answer === undefined ? [] : [body, answer];
-    const names = answeredBy === undefined ? [] : [answeredBy];
-    return createHash('sha256')
-      .update(
-        JSON.stringify([
-          model,
-          question,
-          kind,
-          calibration,
-          ...form,
-          ...names,
-          ...(maxCharacters ? [maxCharacters] : []),
-        ]),
-      )
-      .digest('hex');
+    return hash('sha256', hashedTextOf(this.#config));
+  }
+
+  /** @internal */
+  get question(): Question {
+    const { model, question, body = {} } = this.#config;
+    const isPlain = Object.values(body).every(
+      (value) => value === null || ['number', 'boolean'].includes(typeof value),
+    );
+    return { model, text: question, ...(isPlain && { hashed: hashedTextOf(this.#config) }) };
+  }
+
+  /** @internal */
+  onCost(listener: CostListener): void {
+    this.#onCost = listener;
   }
 
   get brier(): number | undefined {
@@ -183,7 +192,7 @@ export class LLMModel implements Model {
   /** @internal */
   scoreInBudget(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
     return this.#scoreRows(items, async (rows) => {
-      const outcomes = await this.#ask(rows, budget);
+      const outcomes = await (budget.owner === EXPLANATION ? this.#askOnce(rows, budget) : this.#ask(rows, budget));
       if (!reportFailures(outcomes, budget)) return null;
       return Float64Array.from(outcomes, ({ answer = Number.NaN }) => this.#calibrated(answer));
     });
@@ -203,7 +212,10 @@ export class LLMModel implements Model {
 
   #probe(signal: AbortSignal): Promise<number> {
     const context = { signal: AbortSignal.any([signal, AbortSignal.timeout(WARM_UP_MS)]), attempt: 0 };
-    return askYesOrNo(this.#config, promptOf(this.#config.question, '{}'), context);
+    return askYesOrNo(this.#config, promptOf(this.#config.question, '{}'), {
+      ...context,
+      onCost: this.#costsOf(OPERATOR),
+    });
   }
 
   async #askPatiently(signal: AbortSignal): Promise<void> {
@@ -296,7 +308,7 @@ export class LLMModel implements Model {
   }
 
   async #ask(rows: readonly Row[], budget: Budget, onName?: OnName): Promise<readonly Outcome<number>[]> {
-    const tasks = rows.map(([record]) => this.#taskOf(record as string, onName));
+    const tasks = rows.map(([record]) => this.#taskOf(record as string, budget.owner, onName));
     const outcomes = await this.#calls.each(tasks, budget);
     const missed = outcomes.find(({ answer }) => answer === undefined);
     this.#failure = missed === undefined ? null : missedText(missed, budget);
@@ -305,13 +317,29 @@ export class LLMModel implements Model {
     return outcomes;
   }
 
-  #taskOf(record: string, onName?: OnName): Task<number> {
+  /** Like `#ask`, but asks only about the records that no explanation has asked about. */
+  async #askOnce(rows: readonly Row[], budget: Budget): Promise<readonly Outcome<number>[]> {
+    const keys = rows.map(([record]) => hash('sha256', record as string));
+    const known = keys.map((key) => this.#explained.get(key));
+    const unknown = rows.filter((_, i) => known[i] === undefined);
+    const fresh = (unknown.length === 0 ? [] : await this.#ask(unknown, budget)).values();
+    const outcomes = known.map((answer) => (answer === undefined ? fresh.next().value! : { answer }));
+    for (const [i, { answer }] of outcomes.entries()) if (answer !== undefined) this.#explained.set(keys[i]!, answer);
+    return outcomes;
+  }
+
+  #taskOf(record: string, owner: number, onName?: OnName): Task<number> {
     const task: Task<number> = ({ signal, attempt }) => {
       this.#hasAskedSince = true;
-      return askYesOrNo(this.#config, promptOf(this.#config.question, record), { signal, attempt, onName });
+      const call = { signal, attempt, onName, onCost: this.#costsOf(owner) };
+      return askYesOrNo(this.#config, promptOf(this.#config.question, record), call);
     };
-    this.#records.set(task, record);
+    this.#records.set(task, { record, owner });
     return task;
+  }
+
+  #costsOf(owner: number): Call['onCost'] {
+    return (cost, amount) => this.#onCost(cost, amount, owner);
   }
 }
 

@@ -44,6 +44,16 @@ export function showReading(name: string, share: number): void {
   progress.show(name, share);
 }
 
+/** Shows a line of progress. The next remark removes it. */
+export function showStatus(text: string): void {
+  terminal ??= new Terminal(process.stderr, process.env);
+  terminal.status(text, performance.now());
+}
+
+export function clearStatus(): void {
+  terminal?.clearStatus();
+}
+
 /** Waits while the reader is slower, so that the lines do not pile up in memory. */
 export async function printLines(lines: readonly string[]): Promise<void> {
   if (process.stdout.isTTY) terminal?.clearStatus();

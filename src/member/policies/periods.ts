@@ -39,6 +39,8 @@ export function withPeriods<Result>(folder: string, read: (periods: Periods) => 
   }
 }
 
+const hasQuestions = ({ models }: Policy): boolean => models.some(({ question }) => question !== undefined);
+
 export class Periods {
   readonly #disk: ArchiveDisk;
   /** Oldest first. */
@@ -60,8 +62,10 @@ export class Periods {
     const last = this.#entries.at(-1);
     const [id, filesId] = [policy.id.slice(0, 16), policy.filesId.slice(0, 16)];
     if (last?.id === id) {
-      if (readJson(this.#disk, last.name) === undefined) writeJson(this.#disk, last.name, policy);
-      return;
+      const stored = readJson<Policy>(this.#disk, last.name);
+      if (stored === undefined) writeJson(this.#disk, last.name, policy);
+      // An earlier release has stored no questions. A whole file is never written again, so they get a new one.
+      if (stored === undefined || hasQuestions(stored) || !hasQuestions(policy)) return;
     }
     const fromMs = Math.max(nowMs, (last?.fromMs ?? 0) + 1);
     const name = `${String(fromMs).padStart(15, '0')}-${id}-${filesId}.policy`;

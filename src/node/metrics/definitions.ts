@@ -253,6 +253,16 @@ export const METRICS = {
     ({ windowGaps = [] }) => windowGaps.map(({ kind, cause, count }) => [kind, cause, count]),
     ['kind', 'cause'],
   ),
+  llm_calls_total: counter(
+    'Calls to a language model, by the member that proposed the record. The member is (none) for reviews, reasons, labels, shadow models and probes.',
+    undefined,
+    ['model', 'member'],
+  ),
+  llm_tokens_total: counter(
+    'Tokens of these calls, as far as the server reports them. The direction is input or output.',
+    undefined,
+    ['model', 'member', 'direction'],
+  ),
   model_restarts_total: counter(
     'Model processes started in place of one that died.',
     ({ stats }) => stats.opinions.restarts,

@@ -155,3 +155,16 @@ test('the explanation of a record with many fields tries none of them, and says 
   expect(notes).toEqual([expect.stringContaining('more than 32 calls')]);
   expect(requests).toHaveLength(1);
 });
+
+test('a second explanation of a record makes no call, and a vote always makes one', async () => {
+  const { url, requests } = await startService((_, text) => written(text.includes('rm') ? 'Yes' : 'No'));
+  const { agent, verdictOn } = agentWith(judgeAt(url));
+  const explain = () =>
+    agent.explainItem(explainedOf({ kind: 'tool-call', data: { command: 'rm' } }, [{ command: 'ls' }]));
+  const first = await explain();
+  expect(first.fields).toMatchObject([{ field: 'command' }]);
+  expect(await explain()).toEqual(first);
+  expect(requests).toHaveLength(2);
+  await verdictOn('rm');
+  expect(requests).toHaveLength(3);
+});

@@ -1,0 +1,24 @@
+/** Tells how many calls a command will make to language models, because each may cost money, and shows how many it has made. */
+import type { Model } from '../../agent/model.ts';
+import { singleModelsOf } from '../../agent/policy.ts';
+import { plural } from '../ui/format.ts';
+import { progressBar } from '../ui/progress.ts';
+import { printRemarks, showStatus } from './output.ts';
+
+export function languageModelsIn(models: readonly Model[]): Model[] {
+  return models.flatMap(singleModelsOf).filter(({ onCost }) => onCost !== undefined);
+}
+
+/** `asked`: the records that each of these language models will get. Retries and tests for a cut prompt add calls. */
+export function announceCalls(models: readonly Model[], asked: number): void {
+  const total = models.length * asked;
+  const to = models.length === 1 ? 'the language model' : `${models.length} language models`;
+  printRemarks([`This will make about ${plural(total, 'call')} to ${to}.`]);
+  let made = 0;
+  for (const model of models)
+    model.onCost?.((cost, amount) => {
+      if (cost !== 'calls') return;
+      made += amount;
+      showStatus(`  ${progressBar(made, total)}  ${made} of about ${total} calls`);
+    });
+}
