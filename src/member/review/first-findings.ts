@@ -1,33 +1,42 @@
 /** Gives a new case the finding that this member has already: that of a person on the same record, or its first vote. */
 import { equalBytes, toHex } from '../../bytes.ts';
+import type { Consensus } from '../../consensus/consensus.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import type { HandOverState } from '../host.ts';
-import type { AttemptsParts } from './attempts.ts';
-import { type Case, type Finding, recordName } from './case-book.ts';
-import type { Reviews } from './reviews.ts';
+import { type Case, type CaseBook, type Finding, recordName } from './case-book.ts';
+import type { FindingLog } from './finding-log.ts';
+import type { RulingsParts } from './rulings.ts';
 
-export interface FirstFindingsParts extends Pick<AttemptsParts, 'archive' | 'rules' | 'consensus'> {
+export interface FirstFindingsParts extends Pick<RulingsParts, 'archive' | 'rules'> {
+  readonly consensus: Pick<Consensus, 'committee'>;
   readonly committeeOf: (epoch: number) => Committee | undefined;
-  readonly handOver?: Pick<HandOverState, 'lacks'> | undefined;
+  readonly handOver?: { lacks(part: 'findings'): boolean } | undefined;
+}
+
+interface Cases {
+  readonly book: CaseBook;
+  readonly findings: FindingLog;
+  readonly member: Committee['validators'][number] | undefined;
+  readonly attempts: { restart(open: Case, delayMs: number): void };
+  setFinding(open: Case, finding: Finding | undefined, ask?: Case['ask']): void;
 }
 
 export class FirstFindings {
   readonly #parts: FirstFindingsParts;
-  readonly #reviews: Reviews;
+  readonly #cases: Cases;
   /** See {@link #knownFromMs}. */
   #known: { readonly epoch: number; readonly fromMs: number } | undefined;
 
-  constructor(parts: FirstFindingsParts, reviews: Reviews) {
+  constructor(parts: FirstFindingsParts, cases: Cases) {
     this.#parts = parts;
-    this.#reviews = reviews;
+    this.#cases = cases;
   }
 
   /** Call it when findings have come from another home. */
   findAgain(): void {
-    const { book, findings } = this.#reviews;
+    const { book, findings } = this.#cases;
     for (const open of book.all()) {
       const isOwn = open.finding?.source === 'PERSON' && findings.lastOn(recordName(open))?.via === undefined;
-      if (!isOwn) this.#reviews.setFinding(open, undefined, 'first');
+      if (!isOwn) this.#cases.setFinding(open, undefined, 'first');
     }
   }
 
@@ -36,14 +45,14 @@ export class FirstFindings {
    * person must answer. Otherwise the first vote counts. A node that is no member yet cannot tell, and waits.
    */
   find(open: Case): void {
-    const { member, findings, attempts } = this.#reviews;
+    const { member, findings, attempts } = this.#cases;
     const last = findings.lastOn(recordName(open));
     if (last !== undefined) {
       const { answer, by, atMs, note, seen, via } = last;
       if (answer === 'approve' && via !== undefined) {
         // Until the new keys count, the previous home may run again.
         if (member === undefined) return;
-        if (!this.#hasAllOf(via)) return this.#reviews.setFinding(open, undefined);
+        if (!this.#hasAllOf(via)) return this.#cases.setFinding(open, undefined);
       }
       const finding: Finding = {
         answer,
@@ -53,18 +62,18 @@ export class FirstFindings {
         ...(note && { note }),
         ...(seen && { seen }),
       };
-      return this.#reviews.setFinding(open, last.earlier === open.earlier ? finding : undefined);
+      return this.#cases.setFinding(open, last.earlier === open.earlier ? finding : undefined);
     }
     if (member === undefined) return;
     const { openedMs, priorMs = Number.POSITIVE_INFINITY } = open;
     if (Math.min(openedMs, priorMs) <= this.#knownFromMs(member) || priorMs <= findings.lostUpToMs)
-      return this.#reviews.setFinding(open, undefined);
+      return this.#cases.setFinding(open, undefined);
     const cast = this.#parts.archive.at(open.cursor)?.votes.find(({ validator }) => validator === member.name);
     const vote = cast?.verdict;
     if (vote === undefined || vote === 'ABSTAIN')
-      return this.#reviews.setFinding(open, undefined, vote ? 'slow' : 'voting');
+      return this.#cases.setFinding(open, undefined, vote ? 'slow' : 'voting');
     if (vote === 'APPROVE') open.approvedBy = cast!.model;
-    this.#reviews.setFinding(open, { answer: vote === 'APPROVE' ? 'approve' : 'reject', source: 'VOTE' });
+    this.#cases.setFinding(open, { answer: vote === 'APPROVE' ? 'approve' : 'reject', source: 'VOTE' });
     // Under the quorum rule, the counted votes would end a ruling as they ended the record. A member with a new finding proposes it.
     if (this.#parts.rules[open.kind] !== 'pooled') attempts.restart(open, Number.POSITIVE_INFINITY);
   }
@@ -88,6 +97,6 @@ export class FirstFindings {
 
   /** True if the home with this key has handed on all its findings. */
   #hasAllOf(publicKey: string): boolean {
-    return this.#reviews.findings.hasAllOf(publicKey) && !this.#parts.handOver?.lacks('findings');
+    return this.#cases.findings.hasAllOf(publicKey) && !this.#parts.handOver?.lacks('findings');
   }
 }
