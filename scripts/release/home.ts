@@ -6,6 +6,7 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { writeLearner } from './learner.ts';
 import { CASES, IMPORTED_CARDS, IMPORTS, TABLE_CARDS, VETOED } from './records.ts';
 import { ReleasedValidator, until } from './validator.ts';
 
@@ -53,12 +54,11 @@ export async function writeHome({ program, out, folder, port }: Options): Promis
   const alice = found(program, folder, ports[0]!);
   try {
     await alice.start(ports);
-    const ids = await makeHistory(alice);
+    const ids = await makeHistory(alice, folder);
     for (const [name, id] of Object.entries(ids))
       save(name, await alice.call('Get', { id, proof: true, votes: true, signedVotes: true }));
     save('ids', ids);
     save('imports', IMPORTS);
-    save('tokens', alice.tokens);
     save('calls', await callsOf(alice, ids));
     save('windows', await windowsOf(alice));
     writeFileSync(join(out, 'routes.txt'), await routesOf(alice, ids.approved!));
@@ -68,10 +68,11 @@ export async function writeHome({ program, out, folder, port }: Options): Promis
   alice.pq('backup --home alice --out backup');
   writeFileSync(join(out, 'audit.jsonl'), alice.pq('audit --home alice --json'));
   cpSync(join(folder, 'alice/genesis.json'), join(out, 'genesis.json'));
-  const archive = execFileSync('tar', ['-cf', '-', 'alice', 'backup', 'keyed.csv', 'keyless.csv'], {
-    cwd: folder,
-    maxBuffer: 2 ** 30,
-  });
+  const { token, ...learner } = await writeLearner(program, folder, ports);
+  save('learner', learner);
+  save('tokens', { ...alice.tokens, bob: token });
+  const packed = ['alice', 'backup', 'keyed.csv', 'keyless.csv', 'bob', 'loans.csv'];
+  const archive = execFileSync('tar', ['-cf', '-', ...packed], { cwd: folder, maxBuffer: 2 ** 30 });
   const params = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 };
   writeFileSync(join(out, 'home.tar.br'), brotliCompressSync(archive, { params }));
 }
@@ -79,7 +80,7 @@ export async function writeHome({ program, out, folder, port }: Options): Promis
 /** Founds a network of one validator. */
 function found(program: string, folder: string, port: number): ReleasedValidator {
   mkdirSync(folder);
-  const alice = new ReleasedValidator(program, folder);
+  const alice = new ReleasedValidator(program, folder, 'alice');
   alice.pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
   alice.pq('genesis create alice/validator.json --chain cards --max-record-bytes 1000000 --out alice/genesis.json');
   cpSync(join(import.meta.dirname, 'files'), folder, { recursive: true });
@@ -90,7 +91,7 @@ function found(program: string, folder: string, port: number): ReleasedValidator
   return alice;
 }
 
-async function makeHistory(alice: ReleasedValidator): Promise<Ids> {
+async function makeHistory(alice: ReleasedValidator, folder: string): Promise<Ids> {
   for (const request of IMPORTS) await alice.call('ImportWindows', request);
   for (const table of ['keyed.csv --key order', 'keyless.csv'])
     alice.pq(`windows import ${table} --kind card --label fraud --home alice`);
@@ -106,6 +107,7 @@ async function makeHistory(alice: ReleasedValidator): Promise<Ids> {
     ids[key] = answer.id;
   }
   await rejects(alice.call('Propose', { record: VETOED }), /RECORD_VETOED/);
+  await object(alice, ids, folder);
   await alice.call('AnswerReview', { id: ids.ruled, answer: 'APPROVE', note: 'The customer has confirmed it.' });
   await until(
     'the ruled record is approved',
@@ -117,12 +119,34 @@ async function makeHistory(alice: ReleasedValidator): Promise<Ids> {
   return ids;
 }
 
+/** A check begins to object to two open cases. A person overrules it on one of them. */
+async function object(alice: ReleasedValidator, ids: Ids, folder: string): Promise<void> {
+  writeFileSync(join(folder, 'alice/frozen.txt'), '');
+  const objectionTo = async (id: string): Promise<string> => {
+    const causeOf = async () =>
+      (await alice.call<{ causes?: { newId: string; type: string }[] }>('GetReview', { id })).causes?.find(
+        ({ type }) => type === 'REJECTION',
+      );
+    await until('the check objects', async () => (await causeOf()) !== undefined);
+    return (await causeOf())!.newId;
+  };
+  await objectionTo(ids.objected!);
+  const overrule = [await objectionTo(ids.overruled!)];
+  await alice.call('AnswerReview', { id: ids.overruled, answer: 'APPROVE', overrule });
+  await until(
+    'the overruled record is approved',
+    async () => (await alice.call<{ act: string }>('Get', { kind: 'payout', key: 'overruled' })).act === 'YES',
+  );
+}
+
 async function callsOf(alice: ReleasedValidator, ids: Ids): Promise<object[]> {
   const calls: [client: string, method: string, request: object][] = [
     ['desk', 'List', { after: '0' }],
     ['shop', 'List', { after: '0' }],
     ['desk', 'ListReviews', {}],
     ['desk', 'GetReview', { id: ids.ruled }],
+    ['desk', 'GetReview', { id: ids.objected }],
+    ['desk', 'GetReview', { id: ids.overruled }],
     ['desk', 'Mask', { records: [{ ...CASES.masked!.record, key: 'other' }] }],
   ];
   for (const id of Object.values(ids)) calls.push(['desk', 'Explain', { id }]);

@@ -1,4 +1,4 @@
-/** One validator of a built release, in the home `alice`. Its clock is in the past, so that the stored deadlines are always the same. */
+/** One validator of a built release, in a home of its own. Its clock is in the past, so that the stored deadlines are always the same. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,12 +18,14 @@ export async function until(event: string, hasHappened: () => Promise<boolean>):
 export class ReleasedValidator {
   readonly tokens: Record<string, string> = {};
   readonly #program: string;
+  readonly #home: string;
   readonly #options: { cwd: string; env: NodeJS.ProcessEnv };
   #child: ChildProcess | undefined;
   #url = '';
 
-  constructor(program: string, folder: string) {
+  constructor(program: string, folder: string, home: string) {
     this.#program = program;
+    this.#home = home;
     // No other variable is passed on, because it could be a setting.
     const env = {
       PQ_PASSWORD: 'fixture password',
@@ -43,13 +45,13 @@ export class ReleasedValidator {
   }
 
   addClient(name: string, flags: string): void {
-    this.tokens[name] = /pq_\w{64}/.exec(this.pq(`clients add ${name} --home alice ${flags}`))![0];
+    this.tokens[name] = /pq_\w{64}/.exec(this.pq(`clients add ${name} --home ${this.#home} ${flags}`))![0];
   }
 
-  async start(ports: readonly number[]): Promise<void> {
+  async start(ports: readonly number[], ...flags: string[]): Promise<void> {
     const [own, api] = ports.map((port) => `127.0.0.1:${port}`);
     this.#url = `http://${api}`;
-    const args = `start --home alice --listen ${own} --advertise ${own} --api ${api}`.split(' ');
+    const args = `start --home ${this.#home} --listen ${own} --advertise ${own} --api ${api}`.split(' ').concat(flags);
     const child = spawn(process.execPath, [this.#program, ...args], { ...this.#options, stdio: 'inherit' });
     this.#child = child;
     await until('the validator is ready', () => {

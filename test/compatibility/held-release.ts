@@ -1,11 +1,15 @@
 /** The tests of the files that `scripts/release.ts hold` writes. */
-import { expect, onTestFinished, test } from 'vitest';
+import { existsSync } from 'node:fs';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { checkBackup } from '../../src/home/backup-list.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { testReleasedHome } from './released-home.ts';
 
+const POLL = { timeout: 50_000, interval: 200 };
+const roundOf = (states) => Math.max(...states.map(({ round }) => round));
+
 export function testHeldRelease(version: string, commit: string): void {
-  const { files, call, start, stop, pathOf } = testReleasedHome(version, commit);
+  const { files, call, pq, start, stop, pathOf } = testReleasedHome(version, commit);
   const names = Object.keys(files.json('ids.json'));
 
   test.for(names)(`the answer %s of release ${version} verifies, with its record and its signed vote`, async (name) => {
@@ -15,7 +19,7 @@ export function testHeldRelease(version: string, commit: string): void {
     const signedVotes = [{ verdict: votes[0].verdict }];
     expect(await verifier.verifyAnswer(answer, { id })).toMatchObject({
       // No proof can show that a case is still open.
-      verified: name !== 'open',
+      verified: name !== 'open' && name !== 'objected',
       decision: { decision },
       record,
       signedVotes,
@@ -29,6 +33,8 @@ export function testHeldRelease(version: string, commit: string): void {
       const { id, act, decision, record, plain } = files.json(`${name}.json`);
       expect.soft(await call('Get', { id, proof: true, votes: true }), name).toMatchObject({ act, decision, record });
       const { kind, data } = plain?.record ?? record;
+      // A check has begun to reject payouts since then.
+      if (kind === 'payout') continue;
       const again = await call('Propose', { record: { kind, data, key: `${name} again` }, wait: '20s' });
       expect.soft(again.decision, name).toBe(decision);
       // The windows of a card have grown since then.
@@ -39,6 +45,39 @@ export function testHeldRelease(version: string, commit: string): void {
       expect.soft(judgementOf(await call('Explain', { id: again.id })), name).toEqual(judgementOf(answer));
     }
   });
+
+  // Releases before 0.9.0 were held without these parts.
+  test.runIf(names.includes('objected'))(`an objection that release ${version} stored keeps its id`, async () => {
+    await start('alice');
+    onTestFinished(stop);
+    const { id } = files.json('objected.json');
+    const { answer } = files
+      .json('calls.json')
+      .find(({ method, request }) => method === 'GetReview' && request.id === id);
+    const objection = answer.causes.find(({ type }) => type === 'REJECTION');
+    await expect(call('AnswerReview', { id, answer: 'APPROVE' })).rejects.toMatchObject({ code: 'REVIEW_OBJECTION' });
+    await call('AnswerReview', { id, answer: 'APPROVE', overrule: [objection.newId] });
+    await vi.waitFor(
+      async () => expect((await call('Get', { kind: 'payout', key: 'objected' })).act).toBe('YES'),
+      POLL,
+    );
+  });
+
+  test.runIf(existsSync(files.path('learner.json')))(
+    `a deep model of release ${version} keeps its states and its scores, and learns on`,
+    async () => {
+      const { record, p, states } = files.json('learner.json');
+      const statesNow = async () => JSON.parse(await pq('hallucinations', '--home', 'bob', '--json'));
+      onTestFinished(stop);
+      await start('bob');
+      expect(await statesNow()).toMatchObject(states);
+      const { id } = await call('Propose', { record: { ...record, key: 'again' }, wait: '20s' }, 'bob');
+      expect((await call('Explain', { id }, 'bob')).p).toBe(p);
+      await stop();
+      await start('bob', '--learn', 'loans.csv');
+      await vi.waitFor(async () => expect(roundOf(await statesNow())).toBeGreaterThan(roundOf(states)), POLL);
+    },
+  );
 
   test(`a backup of release ${version} is whole`, () => {
     expect(checkBackup(pathOf('backup'))).toMatchObject({ damaged: [], edited: [] });

@@ -41,10 +41,10 @@ export function testReleasedHome(version: string, commit: string) {
     execFileSync('tar', ['-x', '-C', to], { input: brotliDecompressSync(readFileSync(files.path('home.tar.br'))) });
   }
 
-  async function start(home: string): Promise<void> {
+  async function start(home: string, ...flags: string[]): Promise<void> {
     const [own, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     url = `http://${api}`;
-    node = new Running(['start', '--home', home, '--listen', own, '--advertise', own, '--api', api], folder);
+    node = new Running(['start', '--home', home, '--listen', own, '--advertise', own, '--api', api, ...flags], folder);
     await vi.waitFor(async () => expect((await fetch(`${url}/readyz`)).status).toBe(200), POLL);
   }
 
@@ -73,6 +73,8 @@ export function testReleasedHome(version: string, commit: string) {
     for (const { client, method, request, answer } of calls) {
       // A list's cursor moves with each commit.
       const { cursor: _, ...kept } = answer;
+      // After a restart, a case's proof may lead to a later certificate.
+      if (kept.proposal?.proof) kept.proposal = { ...kept.proposal, proof: expect.any(String) };
       expect.soft(await call(method, request, client), `${method} by ${client}`).toMatchObject(kept);
     }
   });

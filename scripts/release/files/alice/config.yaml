@@ -6,6 +6,7 @@ schemas:
   block: home:block.schema.json
   order: home:order.schema.json
   refund: home:refund.schema.json
+  payout: home:payout.schema.json
   card: home:card.schema.json
   masked.transfer: home:transfer.schema.json
 masks:
@@ -27,5 +28,8 @@ rules:
     - {when: "transactions.map(t, number(t.value)).sum() > 20000", verdict: reject}
   masked.transfer:
     - {otherwise: approve}
-review: {card: {}}
+  payout:
+    - {when: amount > 0, verdict: review}
+    - {otherwise: approve}
+review: {card: {}, payout: {sender: true}}
 clientAuth: required

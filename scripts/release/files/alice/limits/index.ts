@@ -1,5 +1,9 @@
+import { existsSync } from 'node:fs';
 import type { Plugin } from 'photon-quasar';
 import { MAX_ITEMS } from './max-items.ts';
+
+/** While this file exists, a check objects to all payouts. Its path begins at the validator's working folder. */
+const FROZEN = 'alice/frozen.txt';
 
 const plugin: Plugin = ({ agent }) => {
   agent.configure({ thresholds: { order: { approveBelow: 0.05, rejectAbove: 0.1 } } });
@@ -9,5 +13,6 @@ const plugin: Plugin = ({ agent }) => {
     ['order'],
   );
   agent.addCheck('paid', ({ data }) => Number(data.amount) > 0 || 'Nothing was paid.', ['refund']);
+  agent.addCheck('frozen', () => !existsSync(FROZEN) || 'The account is frozen.', ['payout']);
 };
 export default plugin;

@@ -1,0 +1,53 @@
+/** Lets a built release train a model with hidden layers and local steps, in the home `bob` of a second network. */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ReleasedValidator, until } from './validator.ts';
+
+/** `pq learn --deep` takes local steps only on a table of this size. */
+const ROWS = 4_000;
+const ROUNDS = 3;
+const RECORD = { kind: 'loan', data: { income: 10, debt: 20, years: 3 } };
+
+/** A loan is bad if exactly one of two values is high. */
+function loans(): string {
+  const rows = Array.from({ length: ROWS }, (_, i) => {
+    const income = (i * 37) % 101;
+    const debt = (i * 53) % 103;
+    return [income, debt, i % 30, Number(income > 70 !== debt > 70)].join();
+  });
+  return `income,debt,years,label\n${rows.join('\n')}\n`;
+}
+
+interface Learned {
+  readonly token: string;
+  readonly record: object;
+  /** The record's score. */
+  readonly p: number;
+  /** The output of `pq hallucinations --json`. */
+  readonly states: readonly object[];
+}
+
+export async function writeLearner(program: string, folder: string, ports: readonly number[]): Promise<Learned> {
+  const bob = new ReleasedValidator(program, folder, 'bob');
+  writeFileSync(join(folder, 'loans.csv'), loans());
+  bob.pq(`init --home bob --name bob --address 127.0.0.1:${ports[0]}`);
+  // The nodes of this command do not inherit the shifted clock, so it runs on the real one.
+  const learn = 'learn loans.csv --kind loan --deep --members 1 --rounds 20 --out bob/learned.json';
+  execFileSync(process.execPath, [program, ...learn.split(' ')], { cwd: folder, env: {}, stdio: 'pipe' });
+  bob.pq('genesis create bob/validator.json --chain loans --shared-model bob/learned.json --out bob/genesis.json');
+  writeFileSync(join(folder, 'bob/config.yaml'), 'models: [home:learned.json]\n');
+  bob.addClient('desk', '--role propose,read,review --scope all');
+  const statesOf = (): { round: number }[] => JSON.parse(bob.pq('hallucinations --home bob --json'));
+  try {
+    await bob.start(ports, '--learn', 'loans.csv');
+    await until('the model has learned', async () => statesOf().some(({ round }) => round >= ROUNDS));
+    await bob.stop();
+    await bob.start(ports);
+    const { id } = await bob.call<{ id: string }>('Propose', { record: RECORD, wait: '20s' });
+    const { p } = await bob.call<{ p: number }>('Explain', { id });
+    return { token: bob.tokens.desk!, record: RECORD, p, states: statesOf() };
+  } finally {
+    await bob.stop();
+  }
+}
