@@ -6,3 +6,4 @@ review: {card: {}}
 schemas: {card: card.schema.json}
 windows: [windows.json]
 rules: {card: [{when: terminal_reports > 0, verdict: reject}]}
+tests: {card: tests.csv}

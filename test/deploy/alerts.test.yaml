@@ -270,6 +270,19 @@ tests:
               summary: The models of a cannot judge well, or are late.
               runbook_url: docs/operate.md#failing-models
 
+  - name: a test of the policy that has not passed raises an alert
+    interval: 1m
+    input_series:
+      - { series: 'pq_problems{instance="a",code="TESTS_FAILED",about="tests",level="warn"}', values: _ 1x15 }
+    alert_rule_test:
+      - alertname: PqLastingProblem
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning, code: TESTS_FAILED, about: tests, level: warn }
+            exp_annotations:
+              summary: 'a has the problem TESTS_FAILED: see pq status.'
+              runbook_url: docs/operate.md#when-something-is-wrong
+
   - name: a problem of windows is not blamed on the models
     interval: 1m
     input_series:
