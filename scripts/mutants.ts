@@ -20,6 +20,7 @@ import { LAW_MUTANTS } from './mutants/laws.ts';
 import { LEARNING_MUTANTS } from './mutants/learning.ts';
 import { LIMIT_MUTANTS } from './mutants/limits.ts';
 import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
+import { POLICY_TEST_MUTANTS } from './mutants/policy-tests.ts';
 import { RECORD_MUTANTS } from './mutants/records.ts';
 import { REVIEW_MUTANTS } from './mutants/reviews.ts';
 import { RULE_MUTANTS } from './mutants/rules.ts';
@@ -47,6 +48,7 @@ const MUTANTS = [
   ...RECORD_MUTANTS,
   ...REVIEW_MUTANTS,
   ...LAW_MUTANTS,
+  ...POLICY_TEST_MUTANTS,
   ...WINDOW_MUTANTS,
   ...LIMIT_MUTANTS,
 ];

@@ -3,7 +3,7 @@ import { renameSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { Agent } from '../../../src/validator/agent.ts';
 import { devnetGenesis, devnetSeed } from '../../../src/validator/devnet.ts';
@@ -40,15 +40,15 @@ function workspace(rows = ['T-1,stop', 'T-2,approve']) {
       stop: validator.stop,
       problems: () => validator.node.status().problems.filter(({ code }) => code === 'TESTS_FAILED'),
       pay: async (terminal) => (await node.propose({ kind: 'card', data: { terminal } })).act,
-      reload: (changes = {}, isForced = false) =>
-        reload(config, () => ({ ...settings, ...changes }), validator, isForced),
+      reload: (changes = {}, isForced = false, kept = undefined) =>
+        reload(config, () => ({ ...settings, ...changes }), validator, isForced, kept),
     };
   };
   return { home, usual, write, writeTests, start };
 }
 
 /** A language model that objects to the terminal T-9, until a test replaces `answer`. An answer of undefined is an outage. */
-async function hostedModel(write, name = 'judge.json') {
+async function hostedModel(write, name = 'judge.json', more = {}) {
   const host = { answer: (text) => (text.includes('T-9') ? 'Yes' : 'No') };
   const server = createServer(async (request, response) => {
     const content = await host.answer((await json(request)).messages.at(-1).content);
@@ -58,7 +58,7 @@ async function hostedModel(write, name = 'judge.json') {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close().closeAllConnections());
   const url = `http://127.0.0.1:${server.address().port}`;
-  const card = { type: 'llm', url, model: 'm', kind: 'card', question: 'Is it fraud?', answer: 'text' };
+  const card = { type: 'llm', url, model: 'm', kind: 'card', question: 'Is it fraud?', answer: 'text', ...more };
   return Object.assign(host, { settings: { models: [write(name, JSON.stringify(card))] } });
 }
 
@@ -206,4 +206,35 @@ test('startNode takes tests, which change neither its policy nor its windows', a
     ids.push(agent.policy.id);
   }
   expect(ids[0]).toBe(ids[1]);
+});
+
+test('forests do not make the last policy look new', async () => {
+  const { start, home } = workspace();
+  const before = await start();
+  await before.stop();
+  const node = await start({ forests: { card: {} } });
+  await expect.poll(() => node.agent.policy.forests).toHaveLength(1);
+  await node.stop();
+  expect(changeAtStart(home, before.agent)).toBe('none');
+});
+
+test("a client's record does not wait behind the rows of a reload", async () => {
+  const { start, write } = workspace(Array(40).fill('T-2,approve'));
+  const host = await hostedModel(write, 'judge.json', { calls: 1 });
+  const node = await start(host.settings);
+  const calls = [];
+  let paid = Promise.resolve('');
+  host.answer = async (text) => {
+    if (text.includes('T-')) calls.push(text.includes('T-5'));
+    if (calls.length === 1) {
+      paid = node.pay('T-5');
+      await vi.waitFor(() => expect(asked).toHaveBeenCalled(), SOON);
+    }
+    return 'No';
+  };
+  const asked = vi.spyOn(node.agent, 'opine');
+  // A new model would have a queue of its own, so the test reloads as for the models of a plugin.
+  expect(await node.reload({ models: [] }, false, new Set(node.agent.models()))).toMatchObject({ isReplaced: true });
+  expect(await paid).toBe('YES');
+  expect(calls.indexOf(true)).toBeLessThan(4);
 });
