@@ -169,6 +169,13 @@ export class CallQueue {
     return (await this.#add([task], budget, batchLimitMs(budget)))[0]!;
   }
 
+  /** True if no call runs or waits, and the server has asked for no pause. */
+  get isIdle(): boolean {
+    return (
+      this.#lists.size + this.#running.size + this.#abandoned.size === 0 && performance.now() >= this.#pausedUntilMs
+    );
+  }
+
   /** Notes that a call outside of this queue was answered after `tookMs`. The running calls may have waited for it until now. */
   noteAnswer(tookMs: number): void {
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);

@@ -6,6 +6,7 @@ import { connectQzmq } from '../../src/client.ts';
 import { Agent, connect, createGenesis, initHome, startNode, validatorEntry } from '../../src/index.ts';
 import { addClient } from '../../src/node/access/clients-file.ts';
 import { ROLES } from '../../src/node/access/rules.ts';
+import { startService, written } from '../agent/llm/endpoint.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { call } from './calls.ts';
 
@@ -21,11 +22,21 @@ test('reasons, votes and events give a client with a scope no score that a windo
     writeFileSync(join(folder, name), JSON.stringify(content));
     return join(folder, name);
   };
+  const { url } = await startService(() => written('No. The customer has spent much.'));
   const models = [
+    file('note.json', {
+      type: 'llm',
+      url,
+      model: 'any',
+      kind: 'note',
+      question: 'Fraud?',
+      answer: 'text',
+      reason: true,
+    }),
     file('card.json', { kind: 'card', input: ['amount', 'max_1d'], weights: [0.00001, 0.0001], bias: -6 }),
     file('loan.json', { kind: 'loan', input: ['amount'], weights: [0.1], bias: -6 }),
   ];
-  const windows = ['card', 'loan'].map((kind) =>
+  const windows = ['card', 'loan', 'note'].map((kind) =>
     file(`${kind}-windows.json`, { kind, windows: { max_1d: { by: 'customer', over: '1d', value: 'max(amount)' } } }),
   );
   const node = await startNode({
@@ -66,6 +77,10 @@ test('reasons, votes and events give a client with a scope no score that a windo
   expect(JSON.stringify([await ask('Get', { id: ids[0] }), await ask('List', {}), events])).not.toContain(
     'recordConfidence',
   );
+  // A language model's words may quote a window.
+  const id = await send('note', 7);
+  expect(JSON.stringify(await ask('Explain', { id }, head))).toContain('has spent much');
+  expect(JSON.stringify(await ask('Explain', { id }))).not.toContain('has spent much');
   // This model reads no window, so its reasons stay.
   const reasons = await ask('Explain', { id: await send('loan', 7) });
   expect([reasons.p, reasons.windows]).toEqual([expect.any(Number), undefined]);

@@ -4,6 +4,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { addClient } from '../../src/node/access/clients-file.ts';
 import { startTestNetwork } from '../../src/testing.ts';
+import { startService, written } from '../agent/llm/endpoint.ts';
+import { judgeAt } from '../agent/llm/judge.ts';
 import { FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
 import { LARGE, listing, screenedNetwork } from '../member/review/screened-network.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -185,6 +187,38 @@ test("the page shows each member's forest, and a case shows the rarities of its 
   await reads(page, '.pairs td', 'rarity 601');
   await reads(page, '.contributions th', 'age = 5');
   await fits(page, 'forest-reasons');
+});
+
+test("a case shows a language model's reason as text, and a second look makes no call", async ({ skip }) => {
+  const page = await browse(skip);
+  const words = '<img src=x> It may delete files.';
+  const { url, requests } = await startService(({ max_tokens }) => written(max_tokens > 16 ? words : 'Yes'));
+  const thresholds = { approveBelow: 0.1, rejectAbove: 0.99 };
+  const judging = () => {
+    const made = new Agent();
+    made.configure({ timeoutPhase: 5000 });
+    made.addModel(judgeAt(url, { kind: 'loan', reason: true, thresholds }));
+    return made;
+  };
+  const network = await startTestNetwork({
+    validators: 1,
+    api: true,
+    agent: judging,
+    openMs: 10_000,
+    review: REVIEW,
+    log: () => {},
+  });
+  onTestFinished(() => network.stop());
+  await network.propose({ kind: 'loan', data: { amount: 10 } });
+  await page.goto(`${network.urls[0]}/#/reviews`);
+  await page.click('.rows a');
+  await reads(page, '[data-section="reasons"]', words);
+  await reads(page, '[data-section="reasons"]', 'may have steered');
+  expect(await page.locator('[data-section="reasons"] img').count()).toBe(0);
+  const calls = requests.length;
+  await page.reload();
+  await reads(page, '[data-section="reasons"]', words);
+  expect(requests).toHaveLength(calls);
 });
 
 test('the reasons begin with the check that has rejected a record, and name the checks of an approved one', async ({

@@ -13,7 +13,7 @@ import { askAsReviewer } from './review.js';
  * @property {number} rejectAbove
  * @property {boolean} [changed]
  * @property {string[]} [notes]
- * @property {{ name: string, p?: number }[]} [models]
+ * @property {{ name: string, p?: number, reason?: string }[]} [models]
  * @property {{ name: string, verdict: string, reason?: string, rule?: string, isCheck?: boolean }[]} [modules]
  * @property {{ rarity: number, approveBelow: number, rejectAbove: number, members: { member?: string, isOwn?: boolean, rarity: number }[] }} [forests]
  * @property {Field[]} [contributions]
@@ -35,7 +35,10 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   const { p, approveBelow, rejectAbove, changed, policy, forests } = reasons;
   const { models = [], modules = [], contributions = [], windows = [], notes = [] } = reasons;
   const rows = [
-    ...models.map((model) => [`model ${model.name}`, scoreText(model.p)]),
+    ...models.flatMap((model) => [
+      [`model ${model.name}`, scoreText(model.p)],
+      ...(model.reason === undefined ? [] : [['it writes', `“${model.reason}”`]]),
+    ]),
     ...(forests?.members ?? []).map(({ member, isOwn, rarity }) => [
       isOwn ? 'own forest' : `forest of ${member}`,
       `rarity ${rarityText(rarity)}`,

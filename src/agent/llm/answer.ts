@@ -79,6 +79,13 @@ export function writtenUnsafe(choice: Choice): number {
   throw new PqError('MODEL_NO_ANSWER', message);
 }
 
+/** The text of an answer without the model's thoughts. Throws like {@link probabilityOfYes}. */
+export function writtenWords(choice: Choice, advice?: string): string {
+  const { said, isCut } = writingOf(choice);
+  if (said !== '' && !said.startsWith('<think>')) return isCut ? `${said}…` : said;
+  throw new PqError('MODEL_NO_ANSWER', `The language model wrote no reason.${thinkingText(advice)}`);
+}
+
 /** `thoughts`: the texts before each `</think>`. Some templates put the opening tag into the prompt. Throws `MODEL_NO_ANSWER`. */
 function writingOf(choice: Choice): { thoughts: string[]; said: string; isCut: boolean } {
   requireNoRefusal(choice);
@@ -119,6 +126,12 @@ function tokensOf({ logprobs }: Choice): readonly Token[] | null {
 const quoted = (text: string): string => JSON.stringify(text.slice(0, QUOTED_CHARACTERS));
 
 function noAnswer(reason: string, advice?: string): PqError {
-  const next = advice === undefined ? '' : ` It may think before it answers. ${advice}.`;
-  return new PqError('MODEL_NO_ANSWER', `The language model answered neither yes nor no: ${reason}.${next}`);
+  return new PqError(
+    'MODEL_NO_ANSWER',
+    `The language model answered neither yes nor no: ${reason}.${thinkingText(advice)}`,
+  );
+}
+
+function thinkingText(advice: string | undefined): string {
+  return advice === undefined ? '' : ` It may think before it answers. ${advice}.`;
 }

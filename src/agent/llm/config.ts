@@ -16,6 +16,8 @@ export interface LLMModelConfig extends Endpoint {
   readonly calls?: number;
   /** It abstains on a record whose JSON is longer; default 8 000. The server's context must hold so many characters. */
   readonly maxCharacters?: number;
+  /** With `true`, an explanation asks the model once for its reason in words, and tries no fields. */
+  readonly reason?: boolean;
   /** The calibration that {@link LLMModel.calibrate} fits. */
   readonly calibration?: Calibration;
   readonly thresholds?: Thresholds;
@@ -31,7 +33,7 @@ export interface GuardModelConfig extends Omit<LLMModelConfig, 'question'> {
 export const DEFAULT_CALLS = 4;
 const FIELDS: readonly string[] = [
   ...['type', 'url', 'model', 'question', 'kind', 'calls', 'keyVariable', 'keyHeader', 'body', 'answer'],
-  ...['calibration', 'thresholds', 'metrics', 'answeredBy', 'maxCharacters'],
+  ...['calibration', 'thresholds', 'metrics', 'answeredBy', 'maxCharacters', 'reason'],
 ];
 /** Whoever wrote a model's file chose the endpoint, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_LLM_KEY\w*$/;
@@ -85,7 +87,8 @@ export function areNames(names: unknown): names is string[] {
 /** Continues a sentence that begins with the model; null if all fields are known. */
 export function unknownFieldsText(config: LLMModelConfig): string | null {
   const unknown = Object.keys(config).filter((field) => !FIELDS.includes(field));
-  if (unknown.length === 0) return null;
+  if (unknown.length === 0)
+    return typeof (config.reason ?? false) === 'boolean' ? null : 'ignores "reason", which must be true or false';
   const names = unknown.map((field) => JSON.stringify(field)).join(', ');
   return `ignores the unknown ${unknown.length === 1 ? 'field' : 'fields'} ${names}: fields of the request belong into "body"`;
 }

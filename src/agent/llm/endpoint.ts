@@ -4,7 +4,7 @@ import { parseUserJson } from '../../json.ts';
 import type { CostListener } from '../model.ts';
 import { ModelServer } from '../model-server.ts';
 import { adviceOnRefusal, plainRequestAdvice } from './advice.ts';
-import { type Choice, probabilityOfYes, writtenUnsafe, writtenYes } from './answer.ts';
+import { type Choice, probabilityOfYes, writtenUnsafe, writtenWords, writtenYes } from './answer.ts';
 import { type Message, mayBeCut } from './prompt.ts';
 
 /** An OpenAI-compatible endpoint. */
@@ -37,6 +37,11 @@ const ASKED = {
   guard: { max_tokens: 16, temperature: 0 },
 } as const;
 
+const REASON_TOKENS = 200;
+const MAX_REASON_CHARACTERS = 800;
+/** Fields of `body` that shape a verdict, and would spoil a reason. */
+const FOR_VERDICTS = /logprobs|logit_bias|^stop$|grammar|response_format|guided_|structured_outputs/;
+
 /** Gets the name in an answer, in place of the comparison with `answeredBy`. */
 export type OnName = (name: unknown) => void;
 
@@ -60,6 +65,18 @@ export async function askYesOrNo(endpoint: Endpoint, messages: readonly Message[
   const p = answer === 'text' ? writtenYes(choice, advice) : probabilityOfYes(choice, advice);
   if (p === null) throw serverOf(endpoint).error(`gave no log-probabilities. ${advice}`);
   return p;
+}
+
+/** Asks once, and returns the model's words as one line. Throws like {@link askYesOrNo}. */
+export async function askForWords(endpoint: Endpoint, messages: readonly Message[], call: Call): Promise<string> {
+  const fields = Object.entries({ ...ASKED.text, ...endpoint.body })
+    .filter(([name]) => !FOR_VERDICTS.test(name))
+    .map(([name, value]) => {
+      const isLimit = /^max_(?:completion_)?tokens$/.test(name) && typeof value === 'number';
+      return [name, isLimit ? Math.max(value, REASON_TOKENS) : value];
+    });
+  const choice = await choiceFor(endpoint, messages, Object.fromEntries(fields), call);
+  return serverOf(endpoint).quoted(writtenWords(choice, plainRequestAdvice(endpoint)), MAX_REASON_CHARACTERS);
 }
 
 const serverOf = (endpoint: Endpoint): ModelServer => new ModelServer(endpoint, 'The language model');

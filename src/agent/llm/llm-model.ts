@@ -12,7 +12,7 @@ import { calibrate, parseCalibration } from '../calibration.ts';
 import { CallQueue, type Outcome, Retry, type Task } from '../call-queue.ts';
 import { hidesText } from '../features/long-text.ts';
 import { MAX_CARD_BYTES, MAX_LLM_VARIANTS, MAX_RECORD_CHARACTERS } from '../limits.ts';
-import type { CostListener, Model, Question } from '../model.ts';
+import type { CostListener, Model, Question, Reason } from '../model.ts';
 import { brierOfCard, parseCard, parseModelJson } from '../onnx/card.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
@@ -25,9 +25,10 @@ import {
   type LLMModelConfig,
   unknownFieldsText,
 } from './config.ts';
-import { askYesOrNo, type Call, type OnName } from './endpoint.ts';
+import { askForWords, askYesOrNo, type Call, type OnName } from './endpoint.ts';
 import { fitOf, highestScoreOf } from './fit.ts';
-import { promptOf } from './prompt.ts';
+import { GIVE_REASON, promptOf } from './prompt.ts';
+import { ReasonWriter } from './reason-writer.ts';
 import { ServerWatch } from './server-watch.ts';
 
 /** Minimum number of labelled records for each label. */
@@ -62,6 +63,13 @@ export class LLMModel implements Model {
   readonly #reader = new FieldReader([RECORD_FIELD], (row) => tooLong(row, this.#config.maxCharacters));
   readonly #calls: CallQueue;
   readonly #server = new ServerWatch((signal) => this.#probe(signal));
+  readonly #reasons = new ReasonWriter({
+    write: (record, call) => {
+      const messages = promptOf(this.#config.question, record, GIVE_REASON);
+      return askForWords(this.#config, messages, { ...call, onCost: this.#costsOf(EXPLANATION) });
+    },
+    isIdle: () => this.#calls.isIdle && this.#warmingUp === null,
+  });
   /** The record that each task asks about, and its owner. */
   readonly #records = new WeakMap<Task<unknown>, { readonly record: string; readonly owner: number }>();
   /** The answers that explanations have asked for, by the hash of the record. */
@@ -156,6 +164,12 @@ export class LLMModel implements Model {
   /** The reader of a record may understand invisible letters that this model does not. @internal */
   isPartial(item: ProposalData): boolean {
     return hidesText(item.text);
+  }
+
+  /** @internal */
+  reasonFor(item: ProposalData, budget: Budget): Promise<Reason> | undefined {
+    const isWanted = this.#config.reason === true && this.#reader.missing(item).length === 0;
+    return isWanted ? this.#reasons.reasonFor(item.text, budget) : undefined;
   }
 
   /** @internal */
@@ -309,6 +323,7 @@ export class LLMModel implements Model {
 
   async #ask(rows: readonly Row[], budget: Budget, onName?: OnName): Promise<readonly Outcome<number>[]> {
     const tasks = rows.map(([record]) => this.#taskOf(record as string, budget.owner, onName));
+    this.#reasons.giveWay();
     const outcomes = await this.#calls.each(tasks, budget);
     const missed = outcomes.find(({ answer }) => answer === undefined);
     this.#failure = missed === undefined ? null : missedText(missed, budget);

@@ -36,7 +36,7 @@ export interface JsonReasons {
   readonly p?: number;
   readonly approveBelow: number;
   readonly rejectAbove: number;
-  readonly models?: readonly { readonly name: string; readonly p?: number }[];
+  readonly models?: readonly { readonly name: string; readonly p?: number; readonly reason?: string }[];
   readonly forests?: {
     readonly rarity: number;
     readonly approveBelow: number;
@@ -100,7 +100,10 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   if (reasons.changed === true)
     say(`Its models or rules have changed since it voted ${vote}. These reasons are those of the present ones.`);
   if (vote === undefined && reasons.unrecorded !== true) say('No vote of this validator was counted for this record.');
-  for (const model of models) say(`  model ${model.name}: ${scoreText(model.p)}`);
+  for (const { name, p, reason } of models) {
+    say(`  model ${name}: ${scoreText(p)}`);
+    if (reason !== undefined) say(`    it writes: ${JSON.stringify(reason)}`);
+  }
   for (const { member = '', isOwn, rarity } of forests?.members ?? [])
     say(`  ${isOwn ? 'own forest' : `forest of ${member}`}: rarity ${rarityText(rarity)}`);
   for (const module of modules)

@@ -38,7 +38,7 @@ export async function withoutWindows(policies: Policies, kind: string, whole: Vo
   return {
     ...reasons,
     p: null,
-    models: reasons.models.map((model) => ({ ...model, p: null })),
+    models: reasons.models.map(({ name, sha256 }) => ({ name, sha256, p: null })),
     fields: [],
     contributions: [],
     notes: [HIDDEN, ...reasons.notes],
