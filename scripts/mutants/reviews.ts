@@ -364,6 +364,27 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
     tests: ['member/review/reading.system'],
   },
   {
+    name: 'reviews: each notice causes an attempt',
+    file: 'member/review/approvals.ts',
+    from: 'leftMs > 0 ? leftMs + pauseMs : 0',
+    to: '0',
+    tests: ['member/review/asking-again.system'],
+  },
+  {
+    name: 'reviews: each notice asks the checks',
+    file: 'member/review/approvals.ts',
+    from: 'if (leftMs > 0) return;',
+    to: '',
+    tests: ['member/review/asking-again.system'],
+  },
+  {
+    name: 'reviews: a stranger can send notices',
+    file: 'member/review/notices.ts',
+    from: 'member === undefined',
+    to: 'false',
+    tests: ['member/review/notices'],
+  },
+  {
     name: 'verifier: the winner of another key proves a no',
     file: 'client/http/answer-verifier.ts',
     from: "keyHash === '' || keyHash !== own.keyHash",

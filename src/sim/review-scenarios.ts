@@ -48,9 +48,15 @@ export const REVIEW_SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   'reviews-lists': {
     about:
-      'as reviews, while lists change and checks fail; people overrule some objections, and an approval may need its sender',
+      'as reviews, while lists change and checks fail; people overrule some objections, and an approval may need its sender, and a member may send false notices',
     settings: (random) => ({
-      ...reviewing(random, { records: 8, withinMs: 13_000, isScreened: true, needsSender: random.chance(0.5) }),
+      ...reviewing(random, {
+        records: 8,
+        withinMs: 13_000,
+        isScreened: true,
+        needsSender: random.chance(0.5),
+        liar: random.pick(['none', 'notices']),
+      }),
       hostileMs: 11_000,
       pooled: false,
       faults: { ...CALM.faults, restarts: 1, partitions: 1, lastMs: [100, 900] },

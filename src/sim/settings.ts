@@ -107,8 +107,8 @@ export interface ReviewSettings {
   /** Members have lists and checks, which change and fail. */
   readonly isScreened?: boolean;
   readonly needsSender?: boolean;
-  /** The last member lies in reviews and to the follower. `fills`: it also fills its share of the queue. */
-  readonly liar: 'none' | 'votes' | 'fills';
+  /** The last member lies in reviews and to the follower. `fills`: it also fills its share of the queue. `notices`: it only sends false notices. */
+  readonly liar: 'none' | 'votes' | 'fills' | 'notices';
   /** A member gets the keys of the last process. */
   readonly newKeys?: { readonly member: number; readonly atMs: number; readonly isHomeLost: boolean };
 }

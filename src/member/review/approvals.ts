@@ -10,11 +10,11 @@ import { type Case, type Finding, senderOf } from './case-book.ts';
 import type { Named } from './causes.ts';
 import { findingIn } from './finding-log.ts';
 import { isCovered, offered, seenAfter, stoppingIn, unseenIn } from './law.ts';
-import { LOOK_MS, MAX_SEEN, VETO_RETRY_MS } from './limits.ts';
+import { LOOK_MS, MAX_SEEN, NOTICE_ROUNDS, TURN_MS, VETO_RETRY_MS } from './limits.ts';
 import type { Notice } from './notices.ts';
 import type { Reviews, ReviewsParts } from './reviews.ts';
 
-interface ApprovalsParts extends Pick<ReviewsParts, 'clock' | 'time' | 'store' | 'log' | 'vetoes'> {
+interface ApprovalsParts extends Pick<ReviewsParts, 'clock' | 'time' | 'store' | 'log' | 'vetoes' | 'consensus'> {
   readonly commitMs: () => number;
   readonly lookIn: (delayMs: number) => void;
   /** Called once for each case whose approval an objection stops. */
@@ -37,6 +37,8 @@ export class Approvals {
   readonly #objected = new WeakSet<Case>();
   /** The checks that a person's approval waits for. A later answer must not overtake it. */
   readonly #asking = new WeakMap<Case, Promise<void>>();
+  /** The time of the last notice of each member and type that has acted at once. */
+  readonly #noticedMs = new WeakMap<Case, Map<string, number>>();
 
   constructor(parts: ApprovalsParts, reviews: Reviews) {
     this.#parts = parts;
@@ -145,21 +147,31 @@ export class Approvals {
     return { overruled, isNew };
   }
 
-  noticed(open: Case, notice: Notice): void {
+  /**
+   * A notice may be false, so each member's notices on a case act at once only after a pause. A pause for all members together would let a
+   * liar delay true notices until the answers of the checks are too old.
+   */
+  noticed(open: Case, notice: Notice, member: number): void {
     const { book, attempts, objections } = this.#reviews;
-    if (open.finding === undefined) return;
+    const { clock, consensus, lookIn } = this.#parts;
+    const answer = open.finding?.answer;
     const { needsSender } = book.termsOf(open.kind)!;
-    if (open.finding.answer === 'reject') {
-      // The member that has approved may propose no ruling, so only a rejecting one can show that the findings are divided.
-      if (!needsSender || notice !== 'approved') return;
-      attempts.restart(open, 0);
-    } else {
-      if (notice === 'approved') objections.outdate(open);
-      else if (this.awaitsSender(open) || !needsSender) return;
-      else attempts.hasten(open, 0);
-      objections.refresh(open, 'ruling');
-    }
-    this.#parts.lookIn(LOOK_MS);
+    if (answer === undefined) return;
+    if (notice === 'ready' && (answer !== 'approve' || !needsSender || this.awaitsSender(open))) return;
+    const noticedMs = this.#noticedMs.get(open) ?? new Map<string, number>();
+    const source = `${member} ${notice}`;
+    const pauseMs = NOTICE_ROUNDS * consensus.committee.size * TURN_MS;
+    const leftMs = (noticedMs.get(source) ?? Number.NEGATIVE_INFINITY) + pauseMs - clock.now();
+    // The member that has approved may propose no ruling, so only a rejecting one can show that the findings are divided.
+    // A notice that comes too early is not lost. Its attempt waits for a second pause, so that the next notice can act at once.
+    if (notice === 'ready' || (needsSender && answer === 'reject'))
+      attempts.hasten(open, leftMs > 0 ? leftMs + pauseMs : 0);
+    lookIn(LOOK_MS);
+    if (leftMs > 0) return;
+    this.#noticedMs.set(open, noticedMs.set(source, clock.now()));
+    if (answer !== 'approve') return;
+    if (notice === 'approved') objections.outdate(open);
+    objections.refresh(open, 'ruling');
   }
 
   /** The finding before this member's objections and vetoes. */

@@ -33,6 +33,8 @@ export const PROPOSALS_PER_LOOK = 256;
 export const VETO_RETRY_MS = 2000;
 /** Time from one member's turn to the next one's. */
 export const TURN_MS = 500;
+/** Rounds of turns between two notices of one member that act on a case. An attempt can cause a second one, after checks have answered. */
+export const NOTICE_ROUNDS = 2;
 /**
  * Growth and limit of the pauses between the attempts of one node. While findings differ, each attempt leaves an expired record in the
  * archive, and seldom helps: a member that gets a finding, or starts again, makes attempts of its own.

@@ -5,10 +5,10 @@ import type { BeginningParts } from './beginning.ts';
 import { PROPOSALS_PER_LOOK } from './limits.ts';
 
 /** `approved`: a person has approved here, so a ruling may follow. `ready`: this member would vote for the sender's approving ruling. */
-const FEATURES = { approved: 'review-approved/1', ready: 'review-ready/1' } as const;
+export const NOTICE_FEATURES = { approved: 'review-approved/1', ready: 'review-ready/1' } as const;
 const ID_DIGITS = 64;
 
-export type Notice = keyof typeof FEATURES;
+export type Notice = keyof typeof NOTICE_FEATURES;
 
 export class Notices {
   readonly #parts: Pick<BeginningParts, 'clock' | 'channel' | 'consensus'>;
@@ -17,13 +17,15 @@ export class Notices {
 
   constructor(
     parts: Pick<BeginningParts, 'clock' | 'channel' | 'consensus'>,
-    take: (notice: Notice, id: string) => void,
+    take: (notice: Notice, id: string, member: number) => void,
   ) {
     this.#parts = parts;
-    for (const notice of Object.keys(FEATURES) as Notice[]) {
-      parts.channel.offer(FEATURES[notice], (_, body) => {
+    for (const notice of Object.keys(NOTICE_FEATURES) as Notice[]) {
+      parts.channel.offer(NOTICE_FEATURES[notice], (peer, body) => {
+        const [member] = parts.consensus.authorsOf([peer]);
+        if (member === undefined) return undefined;
         const ids = toHex(body.subarray(0, (PROPOSALS_PER_LOOK * ID_DIGITS) / 2));
-        for (let at = 0; at < ids.length; at += ID_DIGITS) take(notice, ids.slice(at, at + ID_DIGITS));
+        for (let at = 0; at < ids.length; at += ID_DIGITS) take(notice, ids.slice(at, at + ID_DIGITS), member);
         return undefined;
       });
     }
@@ -44,13 +46,13 @@ export class Notices {
     const ids = this.#unsent[notice];
     while (ids.length > 0) {
       const body = fromHex(ids.splice(0, PROPOSALS_PER_LOOK).join(''));
-      for (const peer of this.#peersFor(notice)) void this.#parts.channel.request(peer, FEATURES[notice], body);
+      for (const peer of this.#peersFor(notice)) void this.#parts.channel.request(peer, NOTICE_FEATURES[notice], body);
     }
   }
 
   /** A peer that is no member must not learn how people here have answered. */
   #peersFor(notice: Notice): PeerNumber[] {
     const { channel, consensus } = this.#parts;
-    return channel.peersWith(FEATURES[notice]).filter((peer) => consensus.authorsOf([peer]).length > 0);
+    return channel.peersWith(NOTICE_FEATURES[notice]).filter((peer) => consensus.authorsOf([peer]).length > 0);
   }
 }

@@ -1,14 +1,26 @@
 /** A member that keeps to the consensus, and abuses reviews. It votes on rulings at random, and proposes whatever might end a case. */
 import { type JsonRecord, RULING_KIND, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import { CLIENT_OVERFLOW, rulingRecord } from '../../app/ruling-format.ts';
-import { utf8 } from '../../bytes.ts';
+import { fromHex, utf8 } from '../../bytes.ts';
+import { NOTICE_FEATURES } from '../../member/review/notices.ts';
 import { ABSTAIN, AGAINST, FOR } from '../../member/review/votes.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import { encodeChannelMessage } from '../../protocol/channel-messages.ts';
 import { parseCursor } from '../../protocol/cursor.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';
 import { queueAt } from './queue.ts';
+
+/** Tells all members before the liar that people have approved each open case, and that it is ready for their rulings. */
+export function sendFalseNotices(liar: SimValidator): void {
+  const ids = queueAt(liar)?.cases.map(({ id }) => id) ?? [];
+  if (ids.length === 0) return;
+  for (const feature of Object.values(NOTICE_FEATURES)) {
+    const bytes = encodeChannelMessage({ type: 'request', id: 0xffff_ffff, feature, body: fromHex(ids.join('')) });
+    for (let to = 0; to < liar.index; to++) liar.whisper(to, bytes);
+  }
+}
 
 export class LyingMember {
   readonly #world: SimWorld;

@@ -14,7 +14,7 @@ import type { Stage } from '../stage.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';
 import { Follower } from './follower.ts';
-import { LyingMember } from './lying-member.ts';
+import { LyingMember, sendFalseNotices } from './lying-member.ts';
 import { queueAt } from './queue.ts';
 import { PAYEES, ScreeningPlay } from './screening.ts';
 
@@ -52,7 +52,7 @@ export class ReviewPlay {
     this.#parts = parts;
     this.#settings = settings;
     this.#members = stage.validators.slice(0, world.settings.validators);
-    const lying = settings.liar === 'none' ? undefined : this.#members.at(-1);
+    const lying = settings.liar === 'none' || settings.liar === 'notices' ? undefined : this.#members.at(-1);
     this.#liar = lying && new LyingMember(world, lying, () => parts.callers.nextExpiryMs());
     this.rules = new ReviewRules(world, invariants, lying?.index);
     this.#follower = new Follower(world, invariants, this.#members, lying?.index);
@@ -111,6 +111,7 @@ export class ReviewPlay {
     for (; world.isHostile; await this.#sleep(VISIT_MS)) {
       this.#visit(random.below(this.honest.length));
       this.#liar?.act();
+      if (this.#settings.liar !== 'none') sendFalseNotices(this.#members.at(-1)!);
     }
   }
 

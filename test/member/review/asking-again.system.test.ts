@@ -1,7 +1,8 @@
 /** How often open cases are judged again, and who proposes their rulings. The clock is virtual, so counts and times are exact. */
 import { expect, test } from 'vitest';
-import { ASKS, CASES_PER_TURN } from '../../../src/member/review/limits.ts';
-import { loan, reviewNetwork } from './network.ts';
+import { ASKS, CASES_PER_TURN, TURN_MS } from '../../../src/member/review/limits.ts';
+import { sendFalseNotices } from '../../../src/sim/reviews/lying-member.ts';
+import { LIAR, loan, reviewNetwork } from './network.ts';
 
 const CASES = 150;
 
@@ -232,4 +233,62 @@ test('an overruled text does not cover the next one, and an overruled doubt neve
     answer = next;
     expect(await refusalOf(net, id, overrule)).toMatchObject({ code: 'REVIEW_OBJECTION' });
   }
+});
+
+const ROUND_MS = 4 * TURN_MS;
+
+async function floodFor(net, ms) {
+  for (let passedMs = 0; passedMs < ms; passedMs += 50) {
+    sendFalseNotices(net.validators[LIAR]);
+    await net.run(50);
+  }
+}
+
+test.for([
+  ['APPROVE', [0]],
+  ['APPROVE', [0, 1]],
+  ['REJECT', [0]],
+])(
+  'false notices on a case with the finding %s at %j cause at most one attempt and one call of a check in a round of turns',
+  async ([answer, members]) => {
+    let calls = 0;
+    const check = (i) => i > 0 || ++calls > 0;
+    const net = await reviewNetwork({ terms: () => ({ needsSender: true }), check });
+    const id = await net.propose(0, loan());
+    await net.answer(id, answer, members);
+    await net.run(60_000);
+    const before = proposersOn(net, id).length;
+    calls = 0;
+    await floodFor(net, 20 * ROUND_MS - 100);
+    expect(calls).toBeLessThanOrEqual(20);
+    // An attempt enters the archive when it is decided.
+    await net.run(3_000);
+    expect(proposersOn(net, id).length - before).toBeGreaterThan(0);
+    expect(proposersOn(net, id).length - before).toBeLessThanOrEqual(20);
+  },
+);
+
+test('a notice that comes soon after another one of its member is not lost', async () => {
+  const net = await reviewNetwork({ terms: () => ({ needsSender: true }) });
+  const id = await net.propose(0, loan());
+  await net.answer(id, 'APPROVE', [0, 1]);
+  await net.run(200_000);
+  sendFalseNotices(net.validators[LIAR]);
+  await net.run(1_500);
+  net.lie = 'a';
+  sendFalseNotices(net.validators[LIAR]);
+  await net.run(5 * ROUND_MS);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
+});
+
+test('false notices do not keep members with slow checks from their ruling', async () => {
+  const check = () => new Promise((resolve) => net.world.clock.after(450, () => resolve(true)));
+  const net = await reviewNetwork({ terms: () => ({ needsSender: true }), check });
+  const id = await net.propose(0, loan());
+  for (const i of [0, 1, 2]) {
+    void net.reviews(i).answer(id, 'APPROVE', 'desk');
+    await floodFor(net, 230 + ROUND_MS);
+  }
+  await floodFor(net, 3 * ROUND_MS);
+  expect(await net.get(id)).toMatchObject({ act: 'YES' });
 });
