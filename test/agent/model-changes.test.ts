@@ -5,6 +5,7 @@ import { DRIFT_PROPOSALS } from '../../src/agent/pooling/track-record.ts';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { Agent, LLMModel, SimpleModel } from '../../src/index.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { REPEATED_VOTE } from '../../src/records/budget.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { namedColumns, write } from './fixtures.ts';
 
@@ -95,6 +96,16 @@ describe('a shadow model', () => {
     agent.noteLabel(recordData(loan({ x: 0 })), true);
     await vi.waitFor(() => expect(standing(agent)).toMatchObject({ compared: 4, disagreed: 1, brier: 0.25 }), 30_000);
     expect(agent.modelId()).toEqual(id);
+  });
+
+  test('is not asked when a review repeats a vote', async () => {
+    const agent = agentOf(model(-5));
+    const score = vi.fn(async (items) => new Float64Array(items.length));
+    await agent.addShadowModel({ name: 'paid', kind: 'loan', sha256: '00', score });
+    await agent.opine([recordData(loan({ x: 3 }))], undefined, REPEATED_VOTE);
+    await agent.opine([-3, -3].map((x) => recordData(loan({ x }))));
+    await vi.waitFor(() => expect(standing(agent).compared).toBeGreaterThan(0), 30_000);
+    expect(score.mock.calls.flatMap(([items]) => items.map(({ data }) => data.x))).not.toContain(3);
   });
 
   test('that hangs delays no vote, and is skipped meanwhile', async () => {
