@@ -385,6 +385,27 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
     tests: ['member/review/notices'],
   },
   {
+    name: 'reviews: a failure at the vote covers the outage of another check',
+    file: 'member/review/causes.ts',
+    from: '.exec(text)?.[1]',
+    to: '.exec(text)?.[2]',
+    tests: ['member/review/law'],
+  },
+  {
+    name: 'reviews: the log of votes keeps only the first failed check',
+    file: 'agent/reasons/grounds.ts',
+    from: 'otherProblems.length > 0',
+    to: 'false',
+    tests: ['member/review/objections.system'],
+  },
+  {
+    name: 'reviews: a repeated vote counts for a shadow model',
+    file: 'agent/agent.ts',
+    from: 'if (owner !== REPEATED_VOTE) for (',
+    to: 'for (',
+    tests: ['agent/model-changes'],
+  },
+  {
     name: 'verifier: the winner of another key proves a no',
     file: 'client/http/answer-verifier.ts',
     from: "keyHash === '' || keyHash !== own.keyHash",

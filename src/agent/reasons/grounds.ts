@@ -45,6 +45,8 @@ export interface Details {
   readonly failed?: true;
   /** A sentence about a module or check that failed. */
   readonly problem?: string;
+  /** The same about further ones. Releases up to 0.9.0 did not note them. */
+  readonly otherProblems?: readonly string[];
   /** The values of the policy's windows for the kind, in their order. */
   readonly windows?: readonly WindowValue[];
   readonly forests?: ForestFacts;
@@ -134,6 +136,7 @@ export function detailsOf(
     const isOwn = policy.models.some((each) => each.key === key);
     return { key, p: numberOr(p), weight, ...(!isOwn && { name: model.name, sha256: model.sha256 }) };
   };
+  const [problem, ...otherProblems] = failed?.map((each) => each.problem) ?? [];
   const isByAll = by === undefined || by.singles.length === voices.filter(({ p }) => p >= 0).length;
   return {
     ...(!isPlain && { scores: voices.map(scoreOf), thresholds: (by ?? models).thresholds }),
@@ -142,7 +145,7 @@ export function detailsOf(
     ...(fired.length > 0 && { modules: fired }),
     ...(rules && { rules }),
     ...(forests && { forests }),
-    ...(hasFailed && { failed: true, ...(failed && { problem: failed[0]!.problem }) }),
+    ...(hasFailed && { failed: true, ...(problem && { problem }), ...(otherProblems.length > 0 && { otherProblems }) }),
   };
 }
 

@@ -34,7 +34,8 @@ export async function askChecks(
       problems.push(`The check "${checks[i]!.name}" ${failureText(answer, deadlineMs).slice(0, MAX_NOTE_BYTES)}.`);
     else if (isFired(answer, true)) modules.push(answer);
   }
-  const details = { modules, ...(problems.length > 0 && { problem: problems.join(' ') }) };
+  const [problem, ...otherProblems] = problems;
+  const details = { modules, otherProblems, ...(problem && { problem }) };
   return objectionsIn(item.kind, { details, rules: [] });
 }
 

@@ -7,7 +7,7 @@
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
 import type { CaseCause } from '../../client/review.ts';
 import type { Finding } from './case-book.ts';
-import { isOfCheck, isSame, type Named, type Objection } from './causes.ts';
+import { isOfCheck, isSame, type Named, type Objection, silences } from './causes.ts';
 
 /** The state of a case at its vote. `objections` is undefined if this member's opinion is not known. */
 export interface Start {
@@ -73,9 +73,11 @@ export function afterAnswer(before: readonly Named[], answer: readonly Named[]):
   const lastOf = (name: string | undefined): Named | undefined =>
     before.find((each) => isOfCheck(each) && each.name === name);
   // A failure must not take back an objection, or a repeated approval would pass during an outage.
-  const hasFailed = answer.some(({ type }) => type === 'FAILURE');
   const standing = before.filter(
-    (each) => hasFailed && each === lastOf(each.name) && answer.every(({ name }) => name !== each.name),
+    (each) =>
+      each === lastOf(each.name) &&
+      answer.some((now) => silences(now, each.name)) &&
+      !answer.some(({ name }) => name === each.name),
   );
   const marked = answer.map((now): Named => {
     const last = lastOf(now.name);

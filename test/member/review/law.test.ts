@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { VERDICT } from '../../../src/agent/opinion.ts';
+import { objectionsIn } from '../../../src/member/review/causes.ts';
 import { afterAnswer, causesIn, seenAfter, stoppingIn } from '../../../src/member/review/law.ts';
 
 const named = (type, name, key, more = {}) => ({ type, name, key, text: `${key}.`, id: key, ...more });
@@ -11,6 +12,11 @@ const OTHER_HIT = named('REJECTION', 'names', 'entry 2', { wideId: 'any entry' }
 const CHANGING = { ...OTHER_HIT, isChanging: true };
 const DOUBT = named('REVIEW', 'names', 'resembles', { wideId: 'any doubt' });
 const FAILED = named('FAILURE', undefined, 'failed');
+const [NAMES_DOWN, CREDIT_DOWN] = ['names', 'credit'].map((name) => ({
+  ...objectionsIn('loan', { details: { problem: `The check "${name}" failed: Down.` }, rules: [] })[0],
+  id: name,
+  wideId: FAILED.id,
+}));
 const MODELS = named('MODELS', undefined, 'models');
 const CAUSE = { type: 'MODELS', text: 'Unsure.' };
 
@@ -31,6 +37,9 @@ test.for([
   ['a person has overruled all texts', { asked: [CHANGING], seen: [HIT.wideId] }, []],
   ['a person has overruled all doubts of a check that now rejects', { asked: [HIT], seen: [DOUBT.wideId] }, [HIT]],
   ['a failure is new', { asked: [FAILED] }, [FAILED]],
+  ['another check fails than at the vote', { atVote: [NAMES_DOWN], asked: [NAMES_DOWN, CREDIT_DOWN] }, [CREDIT_DOWN]],
+  ['a person has seen the failure of another check', { asked: [CREDIT_DOWN], seen: [NAMES_DOWN.id] }, [CREDIT_DOWN]],
+  ['a person has overruled all failures under release 0.9.0', { asked: [CREDIT_DOWN], seen: [FAILED.id] }, []],
   ['the models object to a person', { asked: [MODELS] }, []],
   ['the models object to an old vote', { source: 'VOTE', asked: [MODELS] }, [MODELS]],
   ["a slow model's approval meets an objection of the vote", { source: 'MODEL', atVote: [HIT], asked: [HIT] }, [HIT]],
@@ -47,6 +56,8 @@ test.for([
   ['the text changes', [HIT], [OTHER_HIT], [CHANGING]],
   ['a changed text stays', [CHANGING], [OTHER_HIT], [CHANGING]],
   ['a doubt becomes a rejection', [DOUBT], [HIT], [HIT]],
+  ['the check fails', [HIT], [NAMES_DOWN], [HIT, NAMES_DOWN]],
+  ['the check passes, and another one fails', [HIT], [CREDIT_DOWN], [CREDIT_DOWN]],
   ['no check could be asked', [OTHER_HIT, HIT, MODELS, FAILED], [FAILED], [OTHER_HIT, FAILED]],
 ])("the checks' objections follow from the earlier ones and the new answer if %s", ([, before, answer, after]) => {
   expect(afterAnswer(before, answer)).toEqual(after);

@@ -1,4 +1,5 @@
 /** The law of reviews, on real validators whose lists and checks change while a case is open. */
+import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/connect.ts';
 import { runPq } from '../../cli/members.ts';
@@ -108,6 +109,25 @@ test('a check that had failed is asked again, and only an approval that names it
   // The check passes the other payment now, which still waits for its people.
   expect((await net.shown(3, clean)).causes).toEqual([{ ...failure, isPast: true }]);
   expect(await unanswered(net, 3)).toEqual([clean]);
+});
+
+test('each failed check is an objection of its own, and the id of release 0.9.0 still stands for all', async () => {
+  const net = await screenedNetwork();
+  let failing = () => ['names'];
+  const checkOf = (name, i) => (failing(i).includes(name) ? down() : true);
+  net.check = (_, i) => checkOf('names', i);
+  for (const i of ALL) net.agents[i].addCheck('credit', () => checkOf('credit', i), ['payment']);
+  failing = (i) => (i === 0 ? ['names', 'credit'] : ['names']);
+  const id = await net.open('Elm');
+  failing = () => ['names', 'credit'];
+  expect(await net.answer(0, id)).toBe('given');
+  expect(await net.answer(1, id)).toBe('REVIEW_OBJECTION');
+  const fresh = (await net.shown(1, id)).causes.filter(({ newId }) => newId);
+  expect(fresh).toMatchObject([{ type: 'FAILURE', text: expect.stringContaining('"credit"') }]);
+  const released = createHash('sha3-256').update(`${id} failed`).digest('hex').slice(0, 12);
+  expect(await net.answer(2, id, 'APPROVE', { overrule: [released] })).toBe('given');
+  expect(await net.overrule(1, id)).toBe('given');
+  await expect.poll(() => net.act(id), SOON).toBe('YES');
 });
 
 test('objections from the vote need no second click, also if a new rule has shifted their names', async () => {
