@@ -35,13 +35,13 @@ test('the lists and schemas of a file of rules count after options, and before c
   expect(read({ rules: [file], lists: ['{blocked: [flag]}'] }).lists.blocked).toEqual(['flag']);
 });
 
-test('the thresholds of a file of rules count after options, and before config.yaml', () => {
+test('the thresholds of a file of rules count after options, and if they are stricter than those of config.yaml', () => {
   const home = temporaryDirectory();
   const of = (approveBelow) => JSON.stringify({ approveBelow, rejectAbove: 0.9 });
   const file = join(home, 'rules.yaml');
   writeFileSync(
     join(home, 'config.yaml'),
-    `thresholds: {card: ${of(0.1)}, loan: ${of(0.1)}}\nconfidenceThreshold: 0.6`,
+    `thresholds: {card: ${of(0.3)}, loan: ${of(0.1)}}\nconfidenceThreshold: 0.6`,
   );
   writeFileSync(file, `rules: {}\nthresholds: {card: ${of(0.2)}}\nconfidenceThreshold: 0.8\nmodels: [m.json]`);
   const given = (options) => givenSettings(home, { rules: [file], ...options }, {});
@@ -50,8 +50,8 @@ test('the thresholds of a file of rules count after options, and before config.y
     confidenceThreshold: 0.8,
   });
   expect(parseSettings(given({ confidenceThreshold: ['0.9'] })).confidenceThreshold).toBe(0.9);
-  expect(rulesFileWarnings(given(), home)).toEqual([expect.stringContaining('does not take models')]);
-  expect(rulesFileWarnings(given({ models: ['m.json'] }), home)).toEqual([]);
+  expect(rulesFileWarnings(given(), home)).toContainEqual(expect.stringContaining('does not take models'));
+  expect(rulesFileWarnings(given({ models: ['m.json'] }), home).join()).not.toContain('does not take');
 });
 
 const VETO = '{when: payee == "X", verdict: veto}';
