@@ -166,6 +166,28 @@ test('a history without earlier rows or without labels is refused, and its unusa
   expect(await withHistory([row(0, 1), row(0, '9')])).toMatch(/The history .*line 2, because amount is text/);
 });
 
+test('a part of a history without rows gets a remark, and a part without a readable row is refused', async () => {
+  const month = tableOf([row(0, 1)]);
+  const withParts = (...parts) => features(ROWS, ...parts.flatMap((part) => ['--history', part]));
+  const quiet = fileOf('time,card,amount,label\n');
+  const misdated = tableOf([{ ...row(0, 1), time: '13/02/2024 08:00' }]);
+  const linesOf = (text) => text.match(/^2026.*/gm);
+  for (const isFirst of [true, false]) {
+    const beside = (part) => (isFirst ? withParts(part, month) : withParts(month, part));
+    for (const empty of [quiet, json([])]) {
+      const text = await beside(empty);
+      expect(text).toContain('It has no rows.');
+      expect(linesOf(text)).toEqual(linesOf(await withParts(month)));
+    }
+    await expect(beside(misdated)).rejects.toMatchObject({
+      code: 'USAGE_WINDOWS',
+      message: expect.stringContaining(misdated),
+    });
+    await expect(beside(fileOf(''))).rejects.toMatchObject({ code: 'RECORD_NONE' });
+  }
+  await expect(withParts(quiet, quiet)).rejects.toMatchObject({ code: 'RECORD_NONE' });
+});
+
 test('the order of a history does not change the windows', async () => {
   const history = [row(-5000, 1, 1), row(-3000, 2), row(-600, 4, 1), row(-1, 8, 1)];
   const sorted = await features(ROWS, '--history', tableOf(history));
