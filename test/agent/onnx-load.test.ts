@@ -132,7 +132,10 @@ describe('a file that is refused', () => {
   test('is too new', async () => {
     const newer = (change: (model: ReturnType<typeof parseModel>) => void): Promise<unknown> =>
       refusal(write(changed(torchMlp('Sigmoid'), change)));
-    expect(await newer((model) => (model.irVersion = 14n))).toEqual(code('MODEL_VERSION'));
+    expect(await newer((model) => (model.irVersion = 14n))).toMatchObject({
+      code: 'MODEL_VERSION',
+      message: expect.stringContaining('model.ir_version = 13'),
+    });
     expect(await newer((model) => (model.opsetImport[0]!.version = 27n))).toEqual(code('MODEL_VERSION'));
     expect(
       await newer((model) =>

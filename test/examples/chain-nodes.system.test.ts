@@ -30,7 +30,7 @@ async function follow(chain) {
   const server = createServer(async (request, response) => {
     const { id, method, params } = JSON.parse(Buffer.concat(await request.toArray()));
     const answers = {
-      eth_syncing: () => chain.isSyncing && { currentBlock: '0x1' },
+      eth_syncing: () => chain.isSyncing && { currentBlock: '0x1', ...chain.progress },
       eth_getBlockByNumber: ([tag]) => blocks[tag === 'latest' ? chain.head : Number(tag)],
       eth_getBlockByHash: ([hash]) => blocks.find((block) => block.hash === hash),
     };
@@ -78,6 +78,12 @@ test('a first start waits until the chain node has synchronised, also if that ha
   Object.assign(chain, { head: HEAD, isSyncing: false });
   await expect.poll(decided).toContain(hashAt(HEAD));
   expect(await decided()).not.toContain(hashAt(HEAD - 1));
+});
+
+test('a first start does not wait for a chain node that has the newest block, and only builds its indexes', async () => {
+  const progress = { currentBlock: '0x32', highestBlock: '0x32', txIndexRemainingBlocks: '0x20' };
+  const { decided } = await follow({ head: HEAD, isSyncing: true, progress });
+  await expect.poll(decided).toEqual([hashAt(HEAD)]);
 });
 
 test.each([

@@ -106,6 +106,10 @@ export function tryTeaching(
 async function teachTable(node: Learners, file: string, options: ReadingOptions): Promise<Taught> {
   const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
   const kinds = new Set(node.learning.models.map(({ spec }) => spec.kind));
+  if (kinds.size === 0 && node.forests === undefined) {
+    const message = `This network has no shared model, and this validator has no forests, so nothing can learn from ${file}. Remove the setting learn, or see docs/learning.md.`;
+    throw new UsageError('RECORD_LEARN', message, { file });
+  }
   const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));
   const { expects: ofModels, needs } = readingFor(fields);
   // A shared model must not learn a label for the wrong category because of a stray blank.
@@ -142,7 +146,7 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
       warnings: [...new Set(leftOut.map(harmless))],
     };
   }
-  const message = `No record of ${file} has a label and ${fields.map(fieldText).join(', ') || 'a shared model or forests to learn for'}: name the columns so.${node.forests === undefined ? '' : ` ${leftOut.join(' ')}`}`;
+  const message = `No record of ${file} has a label and ${fields.map(fieldText).join(', ') || 'a kind that has forests'}: name the columns so.${node.forests === undefined ? '' : ` ${leftOut.join(' ')}`}`;
   throw new UsageError('RECORD_LEARN', message, { file });
 }
 

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
-import { teach } from '../../../src/cli/learning/member.ts';
+import { teach, tryTeaching } from '../../../src/cli/learning/member.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { ORIGINS } from '../../../src/validator/devnet.ts';
 import { parseSettings } from '../../../src/validator/settings.ts';
@@ -56,5 +56,12 @@ describe('a member reads its table as pq learn does', () => {
   test('warns of rows that are left out, and counts those to reject', async () => {
     const { warnings } = await taught(`amount,label\n${'5,0\n'.repeat(30)}6,1\n$900,1`);
     expect(warnings[0]).toMatch(/1 of 32 rows.*At least 1 of them should be rejected/);
+  });
+});
+
+test('a table to learn from is refused with the reason if there is no shared model', async () => {
+  await expect(tryTeaching([], 'labels.csv', {})).rejects.toMatchObject({
+    code: 'RECORD_LEARN',
+    message: expect.stringContaining('no shared model'),
   });
 });
