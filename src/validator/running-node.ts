@@ -122,6 +122,11 @@ export class RunningNode {
     return this.#core.consensus.self;
   }
 
+  /** For the simulator: true if the windows will ask for rounds within this time, in milliseconds. */
+  hasOverdueFlight(withinMs: number): boolean {
+    return this.#core.features.windows.hasOverdueFlight(withinMs);
+  }
+
   /** The voting window of the current epoch, milliseconds. */
   get openMs(): number {
     return this.#core.consensus.committee.parameters.openMs;

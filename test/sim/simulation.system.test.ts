@@ -111,6 +111,8 @@ test.each([
   ['a validator whose windows are damaged stops cleanly', 'windows', 46],
   ['a case names the earlier ruling after a power cut', 'windows', 89],
   ['a case keeps its copies after a crash', 'windows-return', 48],
+  ['a few rounds end the flight of a record that was never ordered', 'windows-return', 42],
+  ['a few rounds end the flight of a record that was seen after its decision', 'windows-return', 3],
 ])('%s', async (_, name, seed) => {
   await expect(scenario(name, seed)).resolves.toHaveProperty('digest');
 });
