@@ -116,6 +116,8 @@ describe('pq committee', { timeout: 480_000 }, () => {
       [[], 2, /error USAGE_UPGRADE: /],
       [['--stake', '3'], 2, /error USAGE_STAKE: /],
       [['--parameter', 'speed=9'], 2, /error USAGE_PARAMETER: /],
+      [['--parameter', 'maxExpiryMs=120'], 2, /error COMMITTEE_PAUSE: /],
+      [['--parameter', 'maxExpiryMs=30s', '--dry-run'], 0, /warning UPGRADE_PARAMETERS: /],
       [['--rotate', 'five.json'], 2, /error USAGE_ROTATE: /],
       [['--join', 'rubbish.json'], 2, /error FILE_KEYS: /],
       [['--leave', '4'], 2, /error USAGE_VALIDATOR: .*node-1, node-2, node-3/],

@@ -53,6 +53,11 @@ function signingNames(status: NodeStatus): Set<string> {
   return new Set(signersOf(status).map((index) => status.members[index]!.name));
 }
 
+export function absentNames(status: NodeStatus): string[] {
+  const signing = signingNames(status);
+  return status.members.flatMap(({ name }) => (signing.has(name) ? [] : name));
+}
+
 function isNewTo({ validators }: Committee, { publicKey }: Validator): boolean {
   return !validators.some((each) => equalBytes(each.publicKey, publicKey));
 }

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { addApproval, checkedLine } from '../../../src/cli/commands/committee-approve.ts';
+import { addApproval, changeOfLine } from '../../../src/cli/commands/committee-approve.ts';
 import { changeOf } from '../../../src/cli/commands/committee-changes.ts';
 import { withConsensus } from '../../../src/home/new-genesis.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
@@ -12,6 +12,7 @@ import { devnetGenesis, devnetIdentity } from '../../../src/validator/devnet.ts'
 import { temporaryDirectory } from '../../node/temporary.ts';
 
 const committee = committeeOf(loadKernels(), devnetGenesis(4));
+const checkedLine = (of, given) => changeOfLine(of, given).line;
 const KEY = 'ab'.repeat(16);
 
 async function consentFile(place) {

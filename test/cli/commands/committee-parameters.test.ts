@@ -1,0 +1,55 @@
+import { expect, test, vi } from 'vitest';
+import { changeOfLine } from '../../../src/cli/commands/committee-approve.ts';
+import { changeOf } from '../../../src/cli/commands/committee-changes.ts';
+import { reportRisks, risksOf } from '../../../src/cli/commands/committee-parameters.ts';
+import { loadKernels } from '../../../src/kernels/load.ts';
+import { committeeOf } from '../../../src/protocol/committee/committee.ts';
+import { devnetGenesis, withOpenMs } from '../../../src/validator/devnet.ts';
+
+const committee = committeeOf(loadKernels(), devnetGenesis(4));
+const changeTo = (parameter, of = committee) => changeOf(of, { leave: [], stake: [], parameter: [parameter] });
+
+test.each([
+  ['maxExpiryMs=120', [true]],
+  ['maxExpiryMs=5999', [true]],
+  ['maxExpiryMs=30s', [false]],
+  ['maxExpiryMs=50s', []],
+  ['maxExpiryMs=1d', []],
+  ['openMs=20', [true]],
+  ['openMs=500', [false]],
+  ['openMs=1s', []],
+  ['openMs=1d', []],
+  ['requiredVotesPerMille=750', []],
+  ['requiredVotesPerMille=751', [false]],
+])('%s has risks that are final: %j, also when it is approved by its line', async (parameter, areFinal) => {
+  const { next, line } = await changeTo(parameter);
+  const risks = risksOf(committee, next);
+  expect(risks.map(({ isFinal }) => isFinal)).toEqual(areFinal);
+  expect(risksOf(committee, changeOfLine(committee, line).next)).toEqual(risks);
+});
+
+test('a share of the votes that needs an absent member is final', async () => {
+  const { next } = await changeTo('requiredVotesPerMille=1000');
+  expect(risksOf(committee, next, ['node-4'])).toEqual([{ isFinal: true, message: expect.stringContaining('node-4') }]);
+});
+
+test('a change that leaves a short window as it is, or widens it, has no risk', async () => {
+  const hasty = committeeOf(loadKernels(), withOpenMs(devnetGenesis(4), 50));
+  for (const parameter of ['openMs=100', 'maxExpiryMs=2min'])
+    expect(risksOf(hasty, (await changeTo(parameter, hasty)).next)).toEqual([]);
+});
+
+test('a final risk needs the flag, and is then a warning', async () => {
+  const risks = risksOf(committee, (await changeTo('maxExpiryMs=120')).next);
+  expect(() => reportRisks(risks, false)).toThrow(expect.objectContaining({ code: 'COMMITTEE_PAUSE' }));
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  reportRisks(risks, true);
+  expect(write.mock.calls.join()).toContain('maxExpiryMs=120s');
+  write.mockRestore();
+});
+
+test('only a duration may have a unit', async () => {
+  expect((await changeTo('openMs=20s')).line).toBe((await changeTo('openMs=20000')).line);
+  for (const parameter of ['openMs=2m', 'openMs=', 'requiredVotesPerMille=1s', 'requiredVotesPerMille=900ms'])
+    await expect(changeTo(parameter), parameter).rejects.toMatchObject({ code: 'USAGE_PARAMETER' });
+});
