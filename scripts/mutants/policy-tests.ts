@@ -134,8 +134,8 @@ export const POLICY_TEST_MUTANTS: readonly Mutant[] = [
   {
     name: 'tests: a reload goes untested if its table is unreadable',
     file: 'validator/policy/tests.ts',
-    from: 'if (!isForced && !hasSameJudges) throw error;',
-    to: '',
+    from: '!isForced && !hasSameJudges',
+    to: 'false',
     tests: OF_CHANGES,
   },
   {
@@ -178,6 +178,13 @@ export const POLICY_TEST_MUTANTS: readonly Mutant[] = [
     file: 'records/budget.ts',
     from: 'POLICY_TESTS = -3',
     to: 'POLICY_TESTS = -1',
+    tests: OF_CHANGES,
+  },
+  {
+    name: 'tests: a stop of the validator lets a reload pass its tests',
+    file: 'agent/agent.ts',
+    from: "if (budget.signal.aborted) throw new PqError('NODE_STOPPED'",
+    to: "if (false) throw new PqError('NODE_STOPPED'",
     tests: OF_CHANGES,
   },
   {

@@ -79,13 +79,14 @@ test('the column expect is no part of the record, also where the schema limits f
   const schema = { ...SCHEMA, additionalProperties: { type: 'number' } };
   const judge = await policyWith({ rules: { card: RULES }, schema });
   expect(statesOf(await judge(['amount,tip,expect', '1,2,approve']))).toEqual(['passed']);
+  expect(statesOf(await judge(['amount,Expect', '1,Approve']))).toEqual(['passed']);
   expect(statesOf(await judge(['{"kind":"card","data":{"amount":1},"expect":"approve"}']))).toEqual(['passed']);
 });
 
 test.for([
   [['amount,expect', '1,aprove'], 'line 2'],
   [['amount,expect', '1,approve', '2,'], 'line 3'],
-  [['amount,expect', '1,toString'], 'line 2'],
+  [['amount,expect', '1,constructor'], 'line 2'],
   [['amount,expect', '1,earlier'], 'only history'],
   [['amount,label', '1,0'], 'no column "expect"'],
   [['amount,expect'], 'no records'],
@@ -151,6 +152,15 @@ test('a failing check leaves unjudged only the tests that its answer could chang
   const states = ['unjudged', 'unjudged', 'unjudged', 'passed', 'passed', 'failed', 'failed'];
   expect(statesOf(await judge(['amount,expect', ...rows]))).toEqual(states);
   expect(agent.stats()).toMatchObject({ scored: 0, failed: 0, modulesLeftOut: 0, lastError: null });
+});
+
+test('the abstention of a failing model is no stop, and the result says why', async () => {
+  const agent = new Agent();
+  agent.addModel({ name: 'broken', kind: 'card', score: () => Promise.reject(new Error('It is down.')) });
+  const judge = await policyWith({}, agent);
+  expect(await judge(['amount,expect', '1,stop'])).toEqual([
+    { state: 'unjudged', text: 'tests, line 2: expected stop, got no answer (The model broken failed: It is down).' },
+  ]);
 });
 
 test.for([undefined, 'items'])('tests neither cause nor hide the problem of a model with each: %s', async (each) => {

@@ -53,8 +53,10 @@ export async function readTests(path: string, kind: string, policy: PolicyReader
     // A validator must not wait for its standard input.
     const file = path === '-' ? './-' : path;
     const table = await openTable(file, { expects, uses, schema, label: COLUMN, limits: LIMITS });
-    table.require(COLUMN);
-    for await (const row of table.rows()) rows.push(testRowOf(row, kind));
+    // Spreadsheets add capitals by themselves.
+    const column = [COLUMN, 'Expect', 'EXPECT'].find(table.has) ?? COLUMN;
+    table.require(column);
+    for await (const row of table.rows()) rows.push(testRowOf(row, column, kind));
     if (rows.every(({ meets }) => meets.length === 0)) refuse('It has only history: add a row that is judged.');
     return rows;
   } catch (error) {
@@ -64,21 +66,22 @@ export async function readTests(path: string, kind: string, policy: PolicyReader
   }
 }
 
-function testRowOf(row: TableRow, kind: string): TestRow {
+function testRowOf(row: TableRow, column: string, kind: string): TestRow {
   const { line } = row;
   // The table's reader has checked the schema with the column of the word, which no record has.
-  const problem = row.problems.find(({ code, field }) => code !== 'RECORD_SCHEMA' && field !== COLUMN);
-  const word = valueIn(row, COLUMN);
-  if (word === undefined && problem?.field === null) refuse(problem.message);
+  const problem = row.problems.find(({ code, field }) => code !== 'RECORD_SCHEMA' && field !== column);
+  const cell = valueIn(row, column);
+  const word = typeof cell === 'string' ? cell.toLowerCase() : '';
+  if (cell === undefined && problem?.field === null) refuse(problem.message);
   if (!isWord(word)) refuse(`In line ${line}, ${COLUMN} must be one of ${Object.keys(MEANINGS).join(', ')}.`);
   if ((kindIn(row) ?? kind) !== kind) refuse(`The record in line ${line} must have the table's kind, ${kind}.`);
   const key = keyOf(row.envelope?.key);
-  const record = { kind, data: without(row.data, COLUMN), ...(key !== '' && { key }) };
+  const record = { kind, data: without(row.data, column), ...(key !== '' && { key }) };
   return { ...MEANINGS[word], line, word, record, problem };
 }
 
-function isWord(value: unknown): value is TestRow['word'] {
-  return typeof value === 'string' && Object.hasOwn(MEANINGS, value);
+function isWord(text: string): text is TestRow['word'] {
+  return Object.hasOwn(MEANINGS, text);
 }
 
 function refuse(message: string): never {

@@ -151,7 +151,13 @@ test('an outage leaves tests unjudged, and holds up neither a start nor a reload
   expect(node.problems()).toMatchObject([saying('TESTS_FAILED', '2 of 3 tests have not passed')]);
   expect(await node.reload({ confidenceThreshold: 0.8 })).toMatchObject(IN_FORCE);
   expect(await node.reload(listed('T-1', 'T-2'))).toMatchObject(KEPT);
-  host.answer = answer;
+  // The server comes back just after the new policy has asked it.
+  let isOut = true;
+  host.answer = (text) => {
+    if (!isOut || !text.includes('T-9')) return answer(text);
+    isOut = false;
+  };
+  expect(await node.reload({ confidenceThreshold: 0.75 })).toMatchObject(IN_FORCE);
   expect(await node.reload()).toMatchObject({ code: 'MODEL_RELOADED' });
   expect(node.problems()).toEqual([]);
 });
@@ -237,4 +243,12 @@ test("a client's record does not wait behind the rows of a reload", async () => 
   expect(await node.reload({ models: [] }, false, new Set(node.agent.models()))).toMatchObject({ isReplaced: true });
   expect(await paid).toBe('YES');
   expect(calls.indexOf(true)).toBeLessThan(4);
+});
+
+test('a reload that a stop interrupts during its tests changes nothing', async () => {
+  const { start, write } = workspace(['T-1,stop']);
+  const host = await hostedModel(write);
+  const node = await start(host.settings);
+  host.answer = (text) => (text.includes('T-1') ? node.stop({ drain: false }) : 'No');
+  expect(await node.reload(listed('T-3'))).toMatchObject({ isReplaced: false });
 });
