@@ -228,6 +228,8 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
   await network.node(2).answerReview(id, 'APPROVE');
   const findingAtFirst = async () => (await network.node(0).getReview(id)).finding;
   expect(await findingAtFirst()).toMatchObject({ answer: 'REJECT', note: expect.stringContaining('forbids') });
+  // A look stores nothing, and the other member's notice may still be on its way.
+  await expect(network.node(0).answerReview(id, 'APPROVE')).rejects.toMatchObject(VETOED);
   await network.restart(0);
   await expect.poll(findingAtFirst, SOON).toMatchObject({ answer: 'REJECT' });
 

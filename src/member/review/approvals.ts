@@ -153,7 +153,7 @@ export class Approvals {
    */
   noticed(open: Case, notice: Notice, member: number): void {
     const { book, attempts, objections } = this.#reviews;
-    const { clock, consensus, lookIn } = this.#parts;
+    const { clock, consensus, vetoes, lookIn } = this.#parts;
     const answer = open.finding?.answer;
     const { needsSender } = book.termsOf(open.kind)!;
     if (answer === undefined) return;
@@ -170,6 +170,8 @@ export class Approvals {
     if (leftMs > 0) return;
     this.#noticedMs.set(open, noticedMs.set(source, clock.now()));
     if (answer !== 'approve') return;
+    // A ruling may follow, so the last answers of vetoes and checks are renewed.
+    this.#storeVeto(open, vetoes.renew(open, true));
     if (notice === 'approved') objections.outdate(open);
     objections.refresh(open, 'ruling');
   }
