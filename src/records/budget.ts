@@ -13,6 +13,8 @@ export const REPEATED_VOTE = -2;
 export const POLICY_TESTS = -3;
 /** Owner of the work for an explanation. A language model remembers these answers, so that a second look costs nothing. */
 export const EXPLANATION = -4;
+/** Owner of the proposals of this node's clients. Other members' proposals have the index of their author. */
+export const OWN_CLIENTS = -5;
 
 /** Why a model or module has no answer on one proposal. */
 export interface Failure {

@@ -55,6 +55,8 @@ test('pq testnet start --member gives each node its judge and enough time, and e
     .poll(metrics, SOON)
     .toContain('pq_llm_tokens_total{model="1.json",member="node-3",direction="input"} 180');
   expect(await metrics()).toContain('pq_llm_calls_total{model="1.json",member="node-3"} 2');
+  const own = await (await fetch(`http://127.0.0.1:${port + 2}/metrics`)).text();
+  expect(own).toContain('pq_llm_calls_total{model="3.json",member="node-3"} 2');
   expect(JSON.stringify((await node(4).call('Status', {}, 0)).problems)).toContain('It can stop nothing');
   expect(JSON.stringify(await node(1).call('Status', {}, 0))).not.toContain('It can stop nothing');
   expect(readFileSync(join(folder, '.pq/testnet/node-4.log'), 'utf8')).toContain('It can stop nothing');
