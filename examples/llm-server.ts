@@ -1,7 +1,7 @@
 /**
  * A language model on this machine behind an OpenAI-compatible endpoint, for `LLMModel`: `node llm-server.ts MODEL.gguf [PORT]`.
  * Run it in a folder with `npm install node-llama-cpp@3.22.0` and the GGUF file of a small model, such as SmolLM2-135M-Instruct. Other servers,
- * such as llama.cpp's own, do the same and more: see docs/models.md#language-models.
+ * such as llama.cpp's own, do the same and more: see docs/language-models.md.
  */
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -136,6 +136,16 @@ install_lightgbm() {
   python_with lightgbm "$(dirname "$0")/../python" --requirement "$(dirname "$0")/../examples/policy/requirements.txt"
 }
 
+# The server of llama.cpp, and a small language model. Only the part `outside` needs them, so they are installed only when they are named.
+install_llama() {
+  conda_forge 'llama.cpp=*=cpu*'
+  [ -e "$folder/lib/small-model.gguf" ] && return
+  python_with gguf gguf==0.19.0 huggingface_hub
+  mkdir -p "$folder/lib"
+  "$folder/bin/python-gguf" "$(dirname "$0")/gguf-of-model.py" "$folder/lib/unfinished.gguf"
+  mv "$folder/lib/unfinished.gguf" "$folder/lib/small-model.gguf"
+}
+
 install_buildah() {
   debian buildah
 }

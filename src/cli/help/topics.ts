@@ -20,7 +20,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   testnet: { summary: 'run a development network in the background' },
   'testnet start': {
     example: '--model examples/loan.json',
-    usual: ['--reject', '--rules', '--windows', '--schema', '--plugin', '--review', '--first-port'],
+    usual: ['--member', '--reject', '--rules', '--windows', '--schema', '--plugin', '--review', '--first-port'],
   },
   'testnet init': { example: '--validators 7', usual: ['--first-port', '--pooled', '--force'] },
   'testnet stop': { example: '' },
@@ -47,7 +47,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   bench: { summary: 'compare WebAssembly with TypeScript' },
   'bench wasm': { example: '' },
 
-  model: { summary: 'check, try and reload models' },
+  model: { summary: 'check, try and reload models, also language models' },
   'model check': { example: 'examples/fraud.onnx' },
   'model score': { example: 'model.txt labelled.csv', usual: ['--label', '--expect', '--windows', '--history'] },
   'model calibrate': { example: 'model.onnx labelled.csv', usual: ['--label', '--windows', '--history'] },

@@ -272,3 +272,18 @@ test('a model reads a long record only if maxCharacters allows it', async () => 
   expect(await scoreWith({})).toBeNaN();
   expect(await scoreWith({ maxCharacters: 10_000 })).toBeCloseTo(0.05);
 });
+
+test('pq model score approves no record with invisible letters, and does not advise "longText"', async () => {
+  const folder = temporaryDirectory();
+  const [file, table] = [join(folder, 'llm.json'), join(folder, 'notes.csv')];
+  await modelAt((await startEndpoint()).url).save(file);
+  writeFileSync(table, 'text\nhello\u{e0041}\n');
+  const [stdout, stderr] = [process.stdout, process.stderr].map((stream) =>
+    vi.spyOn(stream, 'write').mockReturnValue(true),
+  );
+  onTestFinished(() => void vi.restoreAllMocks());
+  await scoreRecords(file, table, { allowOperator: [], label: 'label' });
+  expect(stdout.mock.calls.join('')).toContain('ABSTAIN');
+  expect(stderr.mock.calls.join('')).toMatch(/invisible letters.*Remove them/);
+  expect(stderr.mock.calls.join('')).not.toContain('longText');
+});
