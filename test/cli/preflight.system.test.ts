@@ -55,6 +55,8 @@ const wrongSettings = (port: number, api: number) => [
   { plugins: ['home:gone.ts'] },
   { shadowModels: Array(5).fill('home:loan.json') },
   { schemas: { loan: 'home:other.schema.json' } },
+  // Tests refuse only a new policy, and an earlier case may have left the usual one in the home.
+  { tests: { loan: 'home:missing.csv' }, confidenceThreshold: 0.8 },
   { masks: { 'masked.loan': { open: ['amount'], secret: 'home:junk' } } },
   { windows: ['home:long.json'], keepDecisions: '2d' },
   { allowOperator: [{}] },
