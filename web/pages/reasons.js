@@ -48,7 +48,7 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
       `${verdict === 'ABSTAIN' ? 'review' : verdict.toLowerCase()}${rule ? ` (${rule})` : ''}${reason ? `: ${reason}` : ''}`,
     ]),
     ...windows.map(({ name, value, unknown }) => [
-      `window ${name}`,
+      `window ${name} at the vote`,
       unknown ? 'unknown' : value === undefined ? 'missing' : String(Number(value.toPrecision(10))),
     ]),
     ...(policy === undefined ? [] : [[`policy ${policy.id.slice(0, 16)}`, periodText(policy)]]),

@@ -117,7 +117,7 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
     each.effect > 0 ? 'reject' : 'approve',
   ]);
   if (rows.length > 0) for (const line of table(['field', 'value', 'log-odds', 'speaks for'], rows)) say(`  ${line}`);
-  for (const line of windowLines(reasons.windows ?? [])) say(`  ${line}`);
+  for (const line of windowLines(reasons.windows ?? [], 'value at the vote')) say(`  ${line}`);
   for (const { field, code, text } of adverse)
     if (code ?? text) say(`  for the customer: ${code === undefined ? '' : `${code} `}${text ?? field}`);
   for (const note of notes) say(note);

@@ -14,11 +14,11 @@ const CAUSES = new Map([
   ['UNUSABLE', 'unknown: one of its fields cannot be used'],
 ]);
 
-export function windowLines(windows: readonly JsonWindow[]): string[] {
+export function windowLines(windows: readonly JsonWindow[], heading = 'value'): string[] {
   const textOf = ({ value, unknown }: JsonWindow): string => {
     if (unknown !== undefined) return CAUSES.get(unknown) ?? 'unknown';
     return value === undefined ? 'missing' : String(Number(value.toPrecision(10)));
   };
   const rows = windows.map((window) => [window.name, textOf(window)]);
-  return rows.length === 0 ? [] : table(['window', 'value'], rows);
+  return rows.length === 0 ? [] : table(['window', heading], rows);
 }

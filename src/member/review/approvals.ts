@@ -13,8 +13,10 @@ import { isCovered, offered, seenAfter, stoppingIn, unseenIn } from './law.ts';
 import { LOOK_MS, MAX_SEEN, NOTICE_ROUNDS, TURN_MS, VETO_RETRY_MS } from './limits.ts';
 import type { Notice } from './notices.ts';
 import type { Reviews, ReviewsParts } from './reviews.ts';
+import { toldWith, WITHOUT_TOTALS, type WithTotals } from './totals.ts';
 
-interface ApprovalsParts extends Pick<ReviewsParts, 'clock' | 'time' | 'store' | 'log' | 'vetoes' | 'consensus'> {
+interface ApprovalsParts
+  extends Pick<ReviewsParts, 'clock' | 'time' | 'store' | 'log' | 'vetoes' | 'totalsOn' | 'consensus'> {
   readonly commitMs: () => number;
   readonly lookIn: (delayMs: number) => void;
   /** Called once for each case whose approval an objection stops. */
@@ -29,6 +31,12 @@ interface GivenAnswer {
   readonly by: string;
   readonly note: string | undefined;
   readonly overrule: readonly string[];
+}
+
+/** `hidesWindows`: the client's scope hides their values. `looked`: the checks' answer to this look. */
+interface Viewer {
+  readonly hidesWindows: boolean;
+  readonly looked?: readonly Named[] | undefined;
 }
 
 export class Approvals {
@@ -52,11 +60,14 @@ export class Approvals {
     return countingOf(given, this.#isStopped(open), this.#parts.vetoes.on(open, false));
   }
 
-  /** The finding and the causes under today's rules and vetoes, the gravest cause first. `looked`: the checks' answer to this look. */
-  shown(open: Case, looked?: readonly Named[]): { finding: CountingFinding | undefined; causes: CaseCause[] } {
-    const { causes, isStopped } = this.#reviews.objections.viewOf(open, looked);
+  /** The finding and the causes under today's rules and vetoes, the gravest cause first. */
+  shown(open: Case, viewer: Viewer): { finding: CountingFinding | undefined; causes: CaseCause[] } {
+    const withTotals = this.#totalsFor(open, viewer);
+    const { causes, isStopped } = this.#reviews.objections.viewOf(open, withTotals, viewer.looked);
     const refusal = this.#parts.vetoes.on(open, true);
-    if (refusal) causes.unshift({ type: refusal.code === 'RECORD_VETOED' ? 'VETO' : 'FAILURE', text: refusal.message });
+    if (refusal?.code === 'RECORD_VETOED')
+      causes.unshift({ type: 'VETO', text: withTotals(refusal.message, refusal.rule) });
+    else if (refusal) causes.unshift({ type: 'FAILURE', text: refusal.message });
     const given = this.#givenOn(open);
     return { finding: given?.answer === 'approve' ? countingOf(given, isStopped, refusal) : given, causes };
   }
@@ -111,6 +122,7 @@ export class Approvals {
   async answer(
     open: Case,
     { answer, by, note, overrule }: GivenAnswer,
+    viewer: Viewer,
   ): Promise<{ overruled: string[]; isNew: boolean }> {
     const reviews = this.#reviews;
     const { clock, log, store, lookIn } = this.#parts;
@@ -121,7 +133,8 @@ export class Approvals {
       reviews.requireRunning();
       if (!reviews.isOpen(open)) throw new PqError('REVIEW_ENDED', 'This case has just ended.', { id: open.id });
     }
-    const overruled = answer === 'approve' ? this.#requireApprovable(open, overrule) : [];
+    const overruled =
+      answer === 'approve' ? this.#requireApprovable(open, overrule, this.#totalsFor(open, viewer)) : [];
     const { finding: last } = open;
     const isNew = last?.source !== 'PERSON' || last.answer !== answer;
     const named = overruled.length > 0 && { overruled };
@@ -187,6 +200,10 @@ export class Approvals {
     return time.latestMs() >= deadlineMs && open.finding?.answer === 'approve' ? undefined : open.finding;
   }
 
+  #totalsFor(open: Case, { hidesWindows }: Viewer): WithTotals {
+    return hidesWindows ? WITHOUT_TOTALS : this.#parts.totalsOn(open);
+  }
+
   #isStopped(open: Case): boolean {
     return stoppingIn(this.#reviews.objections.factsOf(open)).length > 0;
   }
@@ -198,7 +215,7 @@ export class Approvals {
   }
 
   /** Returns the names of the overruled objections. Their texts may quote the record, which logs and findings must not keep. */
-  #requireApprovable(open: Case, overrule: readonly string[]): string[] {
+  #requireApprovable(open: Case, overrule: readonly string[], withTotals: WithTotals): string[] {
     const { vetoes } = this.#parts;
     const { objections } = this.#reviews;
     objections.computeRules(open);
@@ -207,8 +224,12 @@ export class Approvals {
     const refusal = isStopped ? vetoes.renew(open, true) : vetoes.beforeApproval(open);
     this.#storeVeto(open, refusal);
     if (refusal !== undefined)
-      throw new PqError(refusal.code, refusal.message, refusal.isTemporary && { isTemporary: true });
-    if (isStopped) throw objectionError(unseen.map(offered));
+      throw new PqError(
+        refusal.code,
+        withTotals(refusal.message, refusal.rule),
+        refusal.isTemporary && { isTemporary: true },
+      );
+    if (isStopped) throw objectionError(unseen.map((each) => toldWith(withTotals, offered(each))));
     return unseen.map(({ name, type }) => name ?? type);
   }
 }

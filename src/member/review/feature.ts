@@ -1,9 +1,12 @@
 import { fromHex, toHex } from '../../bytes.ts';
 import type { Screening } from '../../node/admission/screening.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
+import { recordData } from '../../node/drive/described.ts';
 import type { Feature } from '../../node/feature.ts';
 import { REVIEW_CLIENT } from '../../qzmq/shares.ts';
-import { withWindows } from '../../records/windows/window-values.ts';
+import type { ReadRecord } from '../../records/reader.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
+import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
 import type { FeatureHost } from '../host.ts';
 import type { Owners } from '../owners/owners.ts';
 import type { Stop } from '../policies/outvoted-rules.ts';
@@ -15,6 +18,7 @@ import type { Case } from './case-book.ts';
 import { CaseVetoes } from './case-vetoes.ts';
 import type { Judged } from './causes.ts';
 import { Reviews } from './reviews.ts';
+import { totalsIn, WITHOUT_TOTALS } from './totals.ts';
 import { type ReviewVoter, ReviewVotes } from './votes.ts';
 
 interface OtherFeatures {
@@ -33,6 +37,11 @@ export function createReviews(
   const { kernels, store, agent, clock, log, handOver, identity, lastSigned, review = {} } = core.parts;
   const { reader: archive, keys } = core.archivist;
   const vetoes = new CaseVetoes(archive, screening, () => agent.readers.policy.rulebook);
+  const valuesNow = (decision: ArchivedDecision, record: ReadRecord, set: WindowSet): readonly WindowValue[] => {
+    // This lets the windows read the newest decisions.
+    windows.lackingIn(set);
+    return windows.updated(decision, record, policies?.windowsAtVote(decision, set) ?? []);
+  };
   return new Reviews({
     kernels,
     store,
@@ -48,9 +57,16 @@ export function createReviews(
       const record = agent.readers.one(item);
       const set = windows.setOf(item.kind);
       if (set === undefined || decision === undefined) return record;
-      // This lets the windows read the newest decisions.
-      windows.lackingIn(set);
-      return withWindows(record, set, windows.updated(decision, record, policies?.windowsAtVote(decision, set) ?? []));
+      return withWindows(record, set, valuesNow(decision, record, set));
+    },
+    totalsOn({ kind, cursor }) {
+      const set = windows.setOf(kind);
+      if (set === undefined) return WITHOUT_TOTALS;
+      return totalsIn(set, agent.readers.policy.rulebook, () => {
+        const decision = archive.at(cursor);
+        const record = decision?.record();
+        return record ? valuesNow(decision!, agent.readers.one(recordData(record)), set) : [];
+      });
     },
     hasWindows: (kind) => windows.setOf(kind) !== undefined,
     isWithheld,

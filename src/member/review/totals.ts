@@ -1,0 +1,47 @@
+/**
+ * Tells a reviewer the windows by which a rule judges a case now. The reasons of the vote lack the cases that were approved since.
+ * A window counts other clients' records too, so these sentences are added to single answers, and are never stored or logged.
+ */
+import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
+import { decimalSum } from '../../records/windows/decimal-sum.ts';
+import type { WindowSet } from '../../records/windows/window-set.ts';
+import { decidedOf, isOpen, type PlainValue, type WindowValue } from '../../records/windows/window-values.ts';
+import type { Named } from './causes.ts';
+
+/** Returns the text of a cause with the windows that its rule reads. */
+export type WithTotals = (text: string, rule: string | undefined) => string;
+
+export const WITHOUT_TOTALS: WithTotals = (text) => text;
+
+/** `valuesNow` gives the windows of one record. It is called at most once. */
+export function totalsIn(set: WindowSet, rulebook: Rulebook, valuesNow: () => readonly WindowValue[]): WithTotals {
+  const rules = rulebook.rules.filter(({ kind }) => kind === set.kind);
+  let values: readonly WindowValue[] | undefined;
+  return (text, name) => {
+    const named = rules.filter((rule) => rule.name === name);
+    // The rule `otherwise` fires because the other rules do not.
+    const read = (named[0]?.when === OTHERWISE ? rules : named).flatMap((rule) => rulebook.fieldsOf(rule));
+    const totals = set.windows.flatMap((window, place) => {
+      if (!read.some(({ path }) => path === window.name)) return [];
+      values ??= valuesNow();
+      return `${window.name} is ${totalText(values[place])}`;
+    });
+    return totals.length === 0 ? text : `${text.replace(/[^.!?]$/, '$&.')} Now ${totals.join(', and ')}.`;
+  };
+}
+
+/** Only the text changes, so the id for `overrule` stays while a total grows. */
+export function toldWith(withTotals: WithTotals, objection: Named): Named {
+  const { isRule, type, text, name } = objection;
+  return isRule && type !== 'FAILURE' ? { ...objection, text: withTotals(text, name) } : objection;
+}
+
+function totalText(value: WindowValue | undefined): string {
+  const decided = plainText(decidedOf(value));
+  return isOpen(value) ? `${decided} (${plainText(value.assumed)} with the records that are being decided)` : decided;
+}
+
+function plainText(value: PlainValue): string {
+  if (typeof value === 'number') return String(decimalSum(value));
+  return value === null ? 'missing' : 'unknown';
+}
