@@ -7,8 +7,9 @@ import { startTestNetwork } from '../../src/testing.ts';
 import { startService, written } from '../agent/llm/endpoint.ts';
 import { judgeAt } from '../agent/llm/judge.ts';
 import { FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
-import { LARGE, listing, screenedNetwork } from '../member/review/screened-network.ts';
+import { ALL, LARGE, listing, screenedNetwork } from '../member/review/screened-network.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { jsonFile } from '../records/policy-node.ts';
 import { findChromium } from '../verify/chromium.ts';
 
 const CHROMIUM = findChromium();
@@ -283,4 +284,30 @@ test('a failed check, a new objection and a new veto stand above the buttons, an
   await page.goto(`${net.network.urls[0]}/#/reviews?all`);
   await reads(page, '.rows tbody tr', 'Listed.');
   await fits(page, 'causes');
+});
+
+test("a case shows today's total beside that of the vote, and links to the queue beside its buttons", async ({
+  skip,
+}) => {
+  const page = await browse(skip);
+  const spent = { by: 'payee', over: '1d', value: 'sum(amount)', only: 'approved' };
+  const net = await screenedNetwork({ hasChecks: false, windows: [jsonFile({ kind: 'payment', windows: { spent } })] });
+  const limit = {
+    name: 'limit',
+    when: 'spent + amount > 1000',
+    verdict: 'review',
+    reason: 'The payee is over its limit.',
+  };
+  await net.useRules(ALL, [limit]);
+  await net.network.propose({ kind: 'payment', data: { payee: 'Oak', amount: 900 } });
+  const [first, second] = [await net.open('Oak', 500), await net.open('Oak', 501)];
+  await page.goto(`${net.network.urls[0]}/#/decisions/${second}`);
+  await reads(page, '.causes', 'Now spent is 900.');
+  for (const i of [0, 1, 2]) await net.answer(i, first);
+  await reads(page, '.causes', 'Now spent is 1400.');
+  await reads(page, '[data-section="reasons"]', 'window spent at the vote\t900');
+  await fits(page, 'total');
+  await page.focus('button[value="REJECT"]');
+  for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+  await reads(page, '.queue', 'Now spent is 1400.');
 });

@@ -138,3 +138,19 @@ test('pq review lists, answers and shows a case', async () => {
   expect(shown).toMatch(/ruling +REJECT, verified.*not certified/s);
   expect(shown).not.toContain('\u001b');
 });
+
+test('pq review list joins short pages into a list that is longer than one call allows', async () => {
+  const pq = async (...words) => {
+    const all = [mainFile(), 'review', 'list', '--json', ...words, '--api', network.urls[0]];
+    return JSON.parse((await promisify(execFile)(process.execPath, all, { maxBuffer: 1e8 })).stdout);
+  };
+  const openCount = async () => (await network.node(0).listReviews({ limit: 1 })).open;
+  const count = 1100 + (await openCount());
+  await Promise.all(Array.from({ length: 1100 }, (_, i) => network.node(i % 4).propose(loan(`many-${i}`))));
+  await expect.poll(openCount, SOON).toBe(count);
+  const first = await pq('--limit', '1050');
+  expect(first.cases).toHaveLength(1050);
+  const rest = await pq('--limit', '1000000', '--after', first.next);
+  expect(rest.next).toBeUndefined();
+  expect(new Set([...first.cases, ...rest.cases].map(({ proposal }) => proposal.id)).size).toBe(count);
+});
