@@ -156,3 +156,9 @@ test('a limit that lacks the record itself gets a warning, and a where that is n
 test('a JSON table with declared amounts as text needs no note', async () => {
   expect((await openTable(fileOf('{"gross":"60.00"}\n{"gross":"5.00"}'), { schema })).notes).toEqual([]);
 });
+
+test('an amount beyond 2^53 is refused for its size, and not for its form', () => {
+  const problemOf = (text) => new Column('amount', 'number').cellOf(text, schema.fields).problem;
+  expect(problemOf('600000000000000000')).toMatch(/^is too large.*2\^53/);
+  expect(problemOf('sixty')).toMatch(/^must be a decimal number/);
+});
