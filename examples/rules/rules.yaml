@@ -43,6 +43,7 @@ rules:
       # Only a veto is checked again when people approve an open case.
       verdict: veto
       reason: The payment exceeds the daily limit.
+    # Reviewers can overrule a rejection. Make it a veto if they must not.
     - name: cash-per-day
       when: is_cash && cash_today + amount > 500
       verdict: reject

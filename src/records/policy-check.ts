@@ -10,6 +10,7 @@ import { RULE_VERDICTS, type Rulebook, type RuleVerdict } from './rules/rulebook
 import type { RecordSchema, Schemas } from './schema.ts';
 import { MAX_AHEAD_MS } from './time.ts';
 import type { ValueType } from './values.ts';
+import { shortOfCalendar } from './windows/calendar.ts';
 import { computedNamed } from './windows/computed-fields.ts';
 import { addedNamesOf, countsLabels, lateMsOf, type Window, type WindowSet } from './windows/window-set.ts';
 
@@ -215,6 +216,7 @@ export function policyAdvice(policy: PolicyReaders): string[] {
         ({ kind }) =>
           `A rule limits a window of ${kind}, but its records state no time. A repeated record counts only once, so stopped records can wait until the window has passed, and then all pass. Add "time" and "late" to the file of windows.`,
       ),
+    ...windows.flatMap((set) => limitedIn(set, rulebook).flatMap((window) => shortOfCalendar(window, set) ?? [])),
     ...windows.flatMap((set) => {
       const reachMs = Math.max(MAX_AHEAD_MS, lateMsOf(set) ?? Number.POSITIVE_INFINITY);
       const names = limitedIn(set, rulebook).flatMap(({ name, overMs }) => (overMs < reachMs ? name : []));

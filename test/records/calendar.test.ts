@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { policyAdvice } from '../../src/records/policy-check.ts';
+import { Rulebook } from '../../src/records/rules/rulebook.ts';
+import { readWindowSets } from '../../src/records/windows/window-set.ts';
+import { jsonFile } from './policy-node.ts';
+
+/** The warnings about a window that groups by card and by the computed field `period`. */
+async function warningsOn(period, over, { fields = {}, when = 'spent + amount > 1000' } = {}) {
+  const spent = { by: ['card', 'period'], over, value: 'sum(amount)', only: 'approved' };
+  const file = { kind: 'card', time: 'time', late: '10min', fields: { ...fields, period }, windows: { spent } };
+  const windows = await readWindowSets([jsonFile(file)]);
+  const rulebook = await Rulebook.of([{ kind: 'card', name: 'limit', when, verdict: 'veto' }], new Map(), windows);
+  return policyAdvice({ models: [], rulebook, windows, schemas: new Map([['card', {}]]) });
+}
+
+test.each([
+  ["getMonth('Europe/Berlin')", '30d', '32d'],
+  ["getMonth('Europe/Berlin')", '31d', '32d'],
+  ['getMonth()', '30d', '32d'],
+  ['getMonth() + 12 * timestamp(time).getFullYear()', '4d', '32d'],
+  ["getDayOfYear('Europe/Berlin')", '1d', '2d'],
+  ['getDate ( "Australia/Sydney" )', '24h', '2d'],
+  ["getDayOfWeek('America/New_York')", '1d', '2d'],
+  ['getDayOfYear(zone)', '1d', '2d'],
+  ['getDayOfMonth()', '12h', '2d'],
+  ['getFullYear()', '365d', '367d'],
+])('a limit by %s over %s gets a warning that advises %s, which gets none', async (call, over, advised) => {
+  const period = `timestamp(time).${call}`;
+  expect(await warningsOn(period, over)).toEqual([expect.stringContaining(`Write "over": "${advised}".`)]);
+  expect(await warningsOn(period, advised)).toEqual([]);
+});
+
+test.each([
+  ['getDayOfYear()', '1d'],
+  ["getDayOfYear('UTC')", '1d'],
+  ["getDayOfYear('+05:30')", '1d'],
+  ["getDayOfYear('Asia/Tokyo')", '1d'],
+  ["getDayOfYear('Europe/Berlin')", '25h'],
+  ['getMonth()', '31d'],
+  ["getMonth('America/New_York')", '31d'],
+  ['getMonth() * 100 + timestamp(time).getDate()', '1d'],
+  ['getMonth() == 11', '1d'],
+  ['getDate() * 24 + timestamp(time).getHours()', '1h'],
+  ["getFullYear('Europe/Berlin')", '366d'],
+])('a limit by %s over %s is long enough, and gets no warning', async (call, over) => {
+  expect(await warningsOn(`timestamp(time).${call}`, over)).toEqual([]);
+});
+
+test('a period is found through an earlier field, and a window that no rule reads gets no warning', async () => {
+  const fields = { month: 'timestamp(time).getMonth()' };
+  expect(await warningsOn('month + 1', '30d', { fields })).toHaveLength(1);
+  expect(await warningsOn('month + 1', '30d', { fields, when: 'amount > 1000' })).toEqual([]);
+});
