@@ -17,7 +17,9 @@ import { areaUnderCurve, recallAt } from '../../src/cli/statistics.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { PRIVATE_ROUNDS, type Privacy } from '../../src/member/learning/privacy/accountant.ts';
 import type { TrainingItem } from '../../src/member/learning/private-labels.ts';
+import { SharedScorer } from '../../src/member/learning/shared-scorer.ts';
 import { trees } from '../robust/own-models.ts';
+import { backDoorMeasurements } from './back-door.ts';
 import { ruleMeasurements } from './decision-rules.ts';
 import { forestMeasurements } from './forests.ts';
 
@@ -48,6 +50,7 @@ export function measurementsOf(python: string | undefined): Record<string, (spli
     'one liar': (split) => split.withLiar(),
     'one liar, epsilon 8': (split) => split.withLiar({ epsilon: 8 }),
     ...forestMeasurements(),
+    ...backDoorMeasurements(),
   };
 }
 
@@ -118,6 +121,14 @@ export class Split {
       { lie: 'negated mean', published },
     );
     return figuresOf(new Evaluation(loadKernels(), spec, this.test).scores(weights));
+  }
+
+  /** The scores of `items` by a deep model that these members have learned. */
+  async deepScores(members: readonly Items[], items: Items): Promise<number[]> {
+    const { spec } = deepSpecOf(this.#train, this.#columns);
+    const { weights } = await this.#learn({ spec, members, liars: 0, rounds: DEFAULT_ROUNDS });
+    const records = items.map(({ kind, data }) => ({ kind, data, text: '' }));
+    return [...(await new SharedScorer(loadKernels(), spec).score(weights, records))];
   }
 
   pooledTrees(python: string): Figures {
