@@ -176,6 +176,16 @@ export class CallQueue {
     );
   }
 
+  /** True if all its calls and `more` could run at once, beside one call outside of this queue. */
+  hasSparePlace(more = 0): boolean {
+    const { maxCalls = Number.POSITIVE_INFINITY } = this.#options;
+    if (this.#lists.size >= maxCalls || this.#abandoned.size > 0 || performance.now() < this.#pausedUntilMs)
+      return false;
+    const wanted = [...this.#lists].reduce((sum, { open }) => sum + open, more);
+    const unwanted = [...this.#running].filter(({ call }) => !this.#isWanted(call)).length;
+    return wanted + unwanted < maxCalls;
+  }
+
   /** Notes that a call outside of this queue was answered after `tookMs`. The running calls may have waited for it until now. */
   noteAnswer(tookMs: number): void {
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);

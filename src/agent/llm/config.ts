@@ -16,8 +16,11 @@ export interface LLMModelConfig extends Endpoint {
   readonly calls?: number;
   /** It abstains on a record whose JSON is longer; default 8 000. The server's context must hold so many characters. */
   readonly maxCharacters?: number;
-  /** With `true`, an explanation asks the model once for its reason in words, and tries no fields. */
-  readonly reason?: boolean;
+  /**
+   * With `true`, an explanation asks the model once for its reason in words, and tries no fields. With `concurrent`, that call may run
+   * beside votes, as one of the `calls`.
+   */
+  readonly reason?: boolean | 'concurrent';
   /** The calibration that {@link LLMModel.calibrate} fits. */
   readonly calibration?: Calibration;
   readonly thresholds?: Thresholds;
@@ -35,6 +38,7 @@ const FIELDS: readonly string[] = [
   ...['type', 'url', 'model', 'question', 'kind', 'calls', 'keyVariable', 'keyHeader', 'body', 'answer'],
   ...['calibration', 'thresholds', 'metrics', 'answeredBy', 'maxCharacters', 'reason'],
 ];
+const REASONS: readonly unknown[] = [true, false, 'concurrent'];
 /** Whoever wrote a model's file chose the endpoint, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_LLM_KEY\w*$/;
 /** A server with more or longer names does not name its model in them. */
@@ -88,7 +92,9 @@ export function areNames(names: unknown): names is string[] {
 export function unknownFieldsText(config: LLMModelConfig): string | null {
   const unknown = Object.keys(config).filter((field) => !FIELDS.includes(field));
   if (unknown.length === 0)
-    return typeof (config.reason ?? false) === 'boolean' ? null : 'ignores "reason", which must be true or false';
+    return REASONS.includes(config.reason ?? false)
+      ? null
+      : 'ignores "reason", which must be true, false or "concurrent"';
   const names = unknown.map((field) => JSON.stringify(field)).join(', ');
   return `ignores the unknown ${unknown.length === 1 ? 'field' : 'fields'} ${names}: fields of the request belong into "body"`;
 }

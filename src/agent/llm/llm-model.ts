@@ -68,7 +68,7 @@ export class LLMModel implements Model {
       const messages = promptOf(this.#config.question, record, GIVE_REASON);
       return askForWords(this.#config, messages, { ...call, onCost: this.#costsOf(EXPLANATION) });
     },
-    isIdle: () => this.#calls.isIdle && this.#warmingUp === null,
+    mayStart: () => (this.#calls.isIdle || this.#hasPlaceForReason(0)) && this.#warmingUp === null,
   });
   /** The record that each task asks about, and its owner. */
   readonly #records = new WeakMap<Task<unknown>, { readonly record: string; readonly owner: number }>();
@@ -168,8 +168,13 @@ export class LLMModel implements Model {
 
   /** @internal */
   reasonFor(item: ProposalData, budget: Budget): Promise<Reason> | undefined {
-    const isWanted = this.#config.reason === true && this.#reader.missing(item).length === 0;
+    const { reason } = this.#config;
+    const isWanted = (reason === true || reason === 'concurrent') && this.#reader.missing(item).length === 0;
     return isWanted ? this.#reasons.reasonFor(item.text, budget) : undefined;
+  }
+
+  #hasPlaceForReason(newCalls: number): boolean {
+    return this.#config.reason === 'concurrent' && this.#calls.hasSparePlace(newCalls);
   }
 
   /** @internal */
@@ -323,7 +328,7 @@ export class LLMModel implements Model {
 
   async #ask(rows: readonly Row[], budget: Budget, onName?: OnName): Promise<readonly Outcome<number>[]> {
     const tasks = rows.map(([record]) => this.#taskOf(record as string, budget.owner, onName));
-    this.#reasons.giveWay();
+    if (!this.#hasPlaceForReason(tasks.length)) this.#reasons.giveWay();
     const outcomes = await this.#calls.each(tasks, budget);
     const missed = outcomes.find(({ answer }) => answer === undefined);
     this.#failure = missed === undefined ? null : missedText(missed, budget);

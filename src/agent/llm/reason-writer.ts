@@ -1,6 +1,7 @@
 /**
  * Asks a language model for its reason in words, once for each record. Words take far longer than a vote, and many servers answer one call
- * at a time. So a reason starts only while the model is idle, and is cancelled as soon as the model gets other work.
+ * at a time. So a reason starts only while the model is idle, and is cancelled as soon as the model gets other work. With
+ * `"reason": "concurrent"`, it gives way only when that work needs all of the model's `calls`.
  */
 import { hash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -21,11 +22,15 @@ const FAILED_MS = 60_000;
 const MARGIN_MS = 3000;
 const POLL_MS = 50;
 
-const UNFINISHED: Reason = { problem: 'is busy, or still writing: look again later' };
+const WRITING: Reason = { problem: 'is still writing: look again later' };
+const BUSY: Reason = {
+  problem:
+    'is busy: look again in a minute. If its server answers several calls at once, its file can say "reason": "concurrent", and raise "calls"',
+};
 
 interface WriterParts {
   readonly write: (record: string, call: { signal: AbortSignal; attempt: number }) => Promise<string>;
-  readonly isIdle: () => boolean;
+  readonly mayStart: () => boolean;
 }
 
 interface Entry {
@@ -47,11 +52,12 @@ export class ReasonWriter {
   /** Resolves within the budget, and never rejects. */
   async reasonFor(record: string, { signal, untilMs }: Budget): Promise<Reason> {
     const { promise: late, resolve } = Promise.withResolvers<Reason>();
-    const timer = setTimeout(resolve, Math.max(0, untilMs - MARGIN_MS - performance.now()), UNFINISHED);
+    const waitMs = Math.max(0, untilMs - MARGIN_MS - performance.now());
+    const timer = setTimeout(() => resolve(this.#running === undefined ? BUSY : WRITING), waitMs);
     return Promise.race([this.#entryFor(record, signal).reason, late]).finally(() => clearTimeout(timer));
   }
 
-  /** Cancels the running call. It is made again when the model is idle. */
+  /** Cancels the running call. It is made again when the model has room for it. */
   giveWay(): void {
     this.#running?.abort();
   }
@@ -65,7 +71,7 @@ export class ReasonWriter {
       reason: this.#write(record, end).catch((thrown: unknown) => {
         entry.askAgainMs = performance.now() + FAILED_MS;
         const error = thrown instanceof Retry ? thrown.cause : thrown;
-        if (end.aborted || (error as Error).name === 'AbortError') return UNFINISHED;
+        if (end.aborted || (error as Error).name === 'AbortError') return BUSY;
         return { problem: failureText({ cause: 'error', error }, REASON_MS) };
       }),
     };
@@ -77,7 +83,7 @@ export class ReasonWriter {
     let pauseMs = 0;
     for (let attempt = 0; ; attempt++) {
       await delay(pauseMs, undefined, { signal: end });
-      while (this.#running !== undefined || !this.#parts.isIdle()) await delay(POLL_MS, undefined, { signal: end });
+      while (this.#running !== undefined || !this.#parts.mayStart()) await delay(POLL_MS, undefined, { signal: end });
       this.#running = new AbortController();
       const { signal: cancelled } = this.#running;
       try {

@@ -67,6 +67,62 @@ test('a vote cancels a running reason, which is asked for again afterwards', asy
   expect((await explaining).models[0].reason).toBe('At last.');
 });
 
+test('a reason that votes keep cancelling costs three calls, and its note names the remedy', async () => {
+  const { explain, verdictOn, asked } = await reasoning(() => new Promise(() => undefined));
+  const explaining = explain();
+  for (const calls of [1, 2, 3]) {
+    await expect.poll(asked).toHaveLength(calls);
+    await verdictOn(`rm ${calls}`);
+  }
+  expect((await explaining).notes).toEqual([expect.stringContaining('"reason": "concurrent"')]);
+  await explain();
+  expect(asked()).toHaveLength(3);
+});
+
+test('a concurrent reason starts beside a running vote, and outlasts further votes', async () => {
+  const [words, held] = [Promise.withResolvers(), Promise.withResolvers()];
+  const votes = [held.promise];
+  const { model, verdictOn, requests, asked } = await reasoning(() => words.promise, {
+    reason: 'concurrent',
+    vote: () => votes.pop() ?? written('Yes'),
+  });
+  const voting = verdictOn('ls');
+  await expect.poll(() => requests).toHaveLength(1);
+  const looking = withinDeadline({ limitMs: 30_000 }, async (budget) => model.reasonFor(call('rm'), budget));
+  await expect.poll(asked).toHaveLength(1);
+  for (const n of [1, 2, 3, 4]) expect(await verdictOn(`rm ${n}`)).toBe('reject');
+  words.resolve(written('Words.'));
+  expect((await looking).result).toEqual({ words: 'Words.' });
+  expect(asked()).toHaveLength(1);
+  held.resolve(written('No'));
+  expect(await voting).toBe('approve');
+  expect(model.problem()).toBeNull();
+});
+
+test('a concurrent reason gives way when votes need all calls, and waits for a place', async () => {
+  const [cancelled, held] = [Promise.withResolvers(), Promise.withResolvers()];
+  const { model, verdictOn, requests, asked } = await reasoning(
+    (response) => {
+      if (asked().length > 1) return written('At last.');
+      response.once('close', cancelled.resolve);
+      return new Promise(() => undefined);
+    },
+    { reason: 'concurrent', calls: 2, vote: () => held.promise },
+  );
+  const look = async (limitMs) =>
+    (await withinDeadline({ limitMs }, async (budget) => model.reasonFor(call('rm'), budget))).result;
+  const looking = look(30_000);
+  await expect.poll(asked).toHaveLength(1);
+  const voting = Promise.all([verdictOn('ls'), verdictOn('pwd')]);
+  await cancelled.promise;
+  await expect.poll(() => requests).toHaveLength(3);
+  expect(await look(3200)).toEqual({ problem: expect.stringContaining('is busy') });
+  expect(asked()).toHaveLength(1);
+  held.resolve(written('No'));
+  await voting;
+  expect(await looking).toEqual({ words: 'At last.' });
+});
+
 test('a reason waits for a running vote, and outlasts the explanation that asked for it', async () => {
   const answer = Promise.withResolvers();
   const { model, verdictOn, requests, asked } = await reasoning(() => written('Words.'), {
