@@ -8,7 +8,7 @@ import { HttpNode } from '../../src/client/http/http-node.ts';
 import { startService, written } from '../agent/llm/endpoint.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { freeRange } from './free-range.ts';
-import { runPq, SOON } from './members.ts';
+import { runPq, SOON, startMembers } from './members.ts';
 
 const MEMBERS = [1, 2, 3, 4].map((n) => `--member ${n}.json`).join(' ');
 /** With this, a written yes gets p = 0.19. */
@@ -69,6 +69,23 @@ test('pq testnet start --member gives each node its judge and enough time, and e
   expect(stdout).toContain('judge-2: "Is it bad for 2?"');
   expect(stdout).not.toContain('sesame');
   expect(stdout).not.toContain(new URL(url).host);
+});
+
+test("the calls of a review's slow model count for the member that has sent the record", async () => {
+  const { folder } = await judges({ more: () => ({ kind: 'loan' }) });
+  const members = await startMembers(
+    { alice: {}, bob: {} },
+    {
+      review: `{models: [${join(folder, '1.json')}]}`,
+      configOf: () => 'rules: {loan: [{when: amount < 1, verdict: reject}]}',
+    },
+  );
+  const record = { kind: 'loan', data: { amount: 5 } };
+  await new HttpNode(members.apiOf('bob')).call('Propose', { record, wait: '60s' }, 90_000);
+  for (const name of members.names) {
+    const metrics = async () => (await fetch(`${members.apiOf(name)}/metrics`)).text();
+    await expect.poll(metrics, SOON).toContain('pq_llm_calls_total{model="1.json",member="bob"} 1');
+  }
 });
 
 test.each([

@@ -6,7 +6,7 @@ import type { Feature } from '../../node/feature.ts';
 import { OWN_CLIENTS } from '../../records/budget.ts';
 import type { FeatureHost } from '../host.ts';
 
-/** The label for calls that serve no vote. */
+/** The label for calls that serve neither a vote nor a review's slow model. */
 const NO_MEMBER = '(none)';
 
 export function costsFeature(core: FeatureHost): Feature {

@@ -254,7 +254,7 @@ export const METRICS = {
     ['kind', 'cause'],
   ),
   llm_calls_total: counter(
-    'Calls to a language model, by the member that proposed the record. The member is (none) for reviews, reasons, labels, shadow models and probes.',
+    'Calls to a language model, by the member that proposed the record. The member is (none) for repeated votes, reasons, labels, shadow models and probes.',
     undefined,
     ['model', 'member'],
   ),
