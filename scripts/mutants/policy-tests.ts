@@ -169,8 +169,15 @@ export const POLICY_TEST_MUTANTS: readonly Mutant[] = [
   {
     name: "tests: the late tests of a start undo a reload's result",
     file: 'validator/policy/tests.ts',
-    from: "signal.aborted || faults === ''",
-    to: "faults === ''",
+    from: 'signal.aborted || faults ===',
+    to: 'faults ===',
+    tests: OF_CHANGES,
+  },
+  {
+    name: 'tests: unjudged tests stay so after the outage',
+    file: 'validator/policy/tests.ts',
+    from: 'if (only.size === 0) return;',
+    to: 'return;',
     tests: OF_CHANGES,
   },
   {

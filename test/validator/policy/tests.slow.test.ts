@@ -93,6 +93,7 @@ test('a start with a new policy is refused for a wrong approval, and a forced re
   await expect(start(listed('T-4'))).rejects.toMatchObject({ code: 'TESTS_FAILED' });
   const restarted = await start(listed('T-3'));
   await expect.poll(restarted.problems, SOON).toMatchObject([saying('TESTS_FAILED', 'got approve')]);
+  expect(restarted.problems()[0].message).not.toContain('new policy');
 });
 
 test('a table that cannot be read holds back a changed rule, but neither a restart nor a new list', async () => {
@@ -160,6 +161,27 @@ test('an outage leaves tests unjudged, and holds up neither a start nor a reload
   expect(await node.reload({ confidenceThreshold: 0.75 })).toMatchObject(IN_FORCE);
   expect(await node.reload()).toMatchObject({ code: 'MODEL_RELOADED' });
   expect(node.problems()).toEqual([]);
+});
+
+test('after an outage, only the unjudged tests are asked again, and their problem ends without a reload', async () => {
+  const { start, write } = workspace(['T-2,approve', 'T-9,stop']);
+  const host = await hostedModel(write);
+  const { answer } = host;
+  host.answer = (text) => (text.includes('T-9') ? undefined : answer(text));
+  const node = await start(host.settings);
+  expect(node.problems()).toMatchObject([saying('TESTS_FAILED', 'line 3: expected stop, got no answer')]);
+  host.answer = vi.fn(answer);
+  await expect.poll(node.problems, SOON).toEqual([]);
+  expect(host.answer).not.toHaveBeenCalledWith(expect.stringContaining('T-2'));
+});
+
+test('a wrong approval that an outage has hidden shows when the outage ends', async () => {
+  const { start, write } = workspace(['T-9,stop']);
+  const host = await hostedModel(write);
+  host.answer = () => undefined;
+  const node = await start(host.settings);
+  host.answer = () => 'No';
+  await expect.poll(node.problems, SOON).toMatchObject([saying('TESTS_FAILED', 'expected stop, got approve')]);
 });
 
 test('a restart votes while its tests still wait, and their late result does not undo a reload', async () => {
