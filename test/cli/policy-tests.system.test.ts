@@ -42,6 +42,13 @@ test('pq policy test needs only a config.yaml, changes nothing, and tells failur
   expect(await run(tested, '--schemas', '{masked.card: empty.json}')).toMatchObject({ code: 2 });
 });
 
+test('pq config says why it shows a third pair of thresholds', async () => {
+  const thresholds = (rejectAbove) => `thresholds: {loan: {approveBelow: 0.02, rejectAbove: ${rejectAbove}}}\n`;
+  const folder = folderWith({ 'config.yaml': thresholds(0.1), 'agreed.yaml': `${thresholds(0.6)}rules: {}` });
+  const result = await runPq(folder, ['config', '--home', '.', '--rules', 'agreed.yaml']);
+  expect(result).toMatchObject({ code: 0, stderr: saying('must pass both') });
+});
+
 test('four validators with forests and a shared model upgrade, reload and restart with tests', async ({ skip }) => {
   const released = releasedProgram(BEFORE_TESTS, skip);
   const casino = { ...USUAL, ...FAMILIES[2] };

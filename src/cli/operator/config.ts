@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { homePaths } from '../../disk/home-layout.ts';
 import { parseSettings } from '../../validator/settings.ts';
+import { printRemarks } from '../model/output.ts';
 import { table } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { addSettings, givenSettings } from './settings.ts';
@@ -21,5 +22,6 @@ export function addConfigCommand(program: Command): void {
         return terminal.line(`Nothing is set in ${homePaths(options.home).config}: all settings have their defaults.`);
       const rows = given.map(({ name, values, source }) => [name, harmless(values.map(shown).join(', ')), source]);
       for (const line of table(['setting', 'value', 'from'], rows)) terminal.line(line);
+      printRemarks(given.flatMap(({ warning }) => warning ?? []));
     });
 }
