@@ -75,6 +75,8 @@ export async function connectQzmq(
  *
  * `genesis`: the document of the network, which is needed where `application.decide` names the kind of the record.
  *
+ * `maxRecordBytes`: the network's limit, which its status has under `terms`. Give it if an amendment has raised that of `genesis`.
+ *
  * For a masked kind, give the result of `Mask` at your own node's API. A node refuses the plain record with `RECORD_UNMASKED`, but has seen it then.
  *
  * Throws `RECORD_KIND`, `RECORD_KEY`, `RECORD_VALUE`, `RECORD_DEPTH`, `RECORD_BIG`.
@@ -83,10 +85,10 @@ export function encodeRecord(
   record: JsonRecord,
   expiryMs: number = Date.now() + EXPIRY_MS,
   genesis?: Pick<Genesis, 'application'>,
+  maxRecordBytes: number = genesis === undefined ? DEFAULT_RECORD_BYTES : statedRecordBytes(genesis),
 ): Uint8Array {
   kernels ??= loadKernels();
-  const maxBytes = genesis === undefined ? DEFAULT_RECORD_BYTES : statedRecordBytes(genesis);
   return encodeProposal(
-    recordProposal(kernels, record, randomBytes(SALT_BYTES), expiryMs, genesis?.application.decide, maxBytes),
+    recordProposal(kernels, record, randomBytes(SALT_BYTES), expiryMs, genesis?.application.decide, maxRecordBytes),
   );
 }

@@ -6,6 +6,7 @@ import {
   ARROWS,
   blank,
   breachesOf,
+  FIRST_TERMS_READERS,
   folderOf,
   importedBy,
   isKnownFolder,
@@ -39,6 +40,13 @@ describe('src/', () => {
   it('keeps every rule', () => {
     const breaches = files.flatMap((path) => breachesOf(path, readFileSync(join(SRC, path), 'utf8')));
     expect(breaches).toEqual([]);
+  });
+
+  it('reads the retention, the size of records and the shared models from a genesis document only to find the first terms', () => {
+    const reading =
+      /\bapplication\.state\b|\b(?:firstTerms|statedRecordBytes)\(|\bstate\b[^\n=]*\} = .*\.application\b/;
+    const readers = files.filter((path) => reading.test(blank(readFileSync(join(SRC, path), 'utf8'), true)));
+    expect(readers.filter((path) => !path.startsWith('sim/')).sort()).toEqual(Object.keys(FIRST_TERMS_READERS).sort());
   });
 
   it('has every file and folder that a rule names', () => {

@@ -9,6 +9,7 @@ import { highest, storedValues } from '../member/stored/stored-values.ts';
 import { copyArchive } from '../node/archive/stored-archive.ts';
 import { carryAudit } from '../node/audit-log.ts';
 import { mergeEvidence } from '../node/history/evidence-book.ts';
+import { RETENTION_NAME } from '../node/kept-retention.ts';
 import { giveNetwork, knownNetwork } from '../node/known-network.ts';
 import { CLOCK_NAME, rankOfKept } from '../node/time/kept-time.ts';
 import { CLIENTS_CARRIER } from './carried-clients.ts';
@@ -22,6 +23,7 @@ import {
   checkSettings,
 } from './file-checks.ts';
 import { checkArchiveFiles, checkStoreFiles } from './history-checks.ts';
+import { giveTerms } from './known-terms.ts';
 import { MASKS_PART } from './mask-notes.ts';
 
 /** The mark that they are agreed stays behind: it is true only together with the store. */
@@ -55,13 +57,14 @@ export const HOME_PARTS: readonly HomePart[] = [
   MASKS_PART,
   {
     name: 'network',
-    what: 'genesis, later committees, and addresses',
+    what: 'genesis, later committees and terms, and addresses',
     check: checkNetwork,
     travel: [
       { ...plainFiles(AT.genesis), isBackupOnly: true },
       { copy: copyNetwork, isBackupOnly: true },
+      { copy: giveTerms },
     ],
-    paths: [AT.genesis, AT.givenEpochs, AT.givenAddresses, AT.epochs, AT.members],
+    paths: [AT.genesis, AT.givenEpochs, AT.givenTerms, AT.givenAddresses, AT.epochs, AT.terms, AT.members],
   },
   {
     name: 'clients',
@@ -107,7 +110,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     check: checkStoreFiles,
     travel: { never: 'peers supply them' },
     paths: [AT.log, AT.index, AT.snapshots],
-    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch'],
+    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch', RETENTION_NAME],
   },
   {
     name: 'last-signed',

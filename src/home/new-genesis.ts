@@ -52,7 +52,7 @@ export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> &
     readonly parameters?: Partial<Parameters>;
     /** Consensus rules 3 answer sooner, and allow at most 12 validators. Default: 2. */
     readonly consensus?: 2 | 3;
-    /** The most bytes of one record's JSON, up to 1 000 000. It can never be changed. Default: 8 176. */
+    /** The most bytes of one record's JSON, up to 1 000 000. An amendment can raise it. Default: 8 176. */
     readonly maxRecordBytes?: number;
     /** Models of `SimpleModel.untrained`, which the members learn together. Default: none. */
     readonly sharedModels?: readonly UntrainedModel[];

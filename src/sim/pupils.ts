@@ -33,9 +33,10 @@ export class Pupils {
   readonly #world: SimWorld;
   readonly #clients: Clients;
   readonly #invariants: Invariants;
-  readonly #kernels: ReturnType<typeof kernelsFor>;
-  /** The head for which each process sent its last gradient. */
-  readonly #answered = new Map<number, string>();
+  /** By the name of the model. */
+  readonly #kernels = new Map<string, ReturnType<typeof kernelsFor>>();
+  /** The heads for which the processes have sent their gradients, each with the process's number. */
+  readonly #answered = new Set<string>();
   /** Gradients of honest members, which liars send again. */
   readonly #seen: Uint8Array[] = [];
 
@@ -43,24 +44,32 @@ export class Pupils {
     this.#world = world;
     this.#clients = clients;
     this.#invariants = invariants;
-    this.#kernels = kernelsFor(world.kernels, LEARNED, BATCH);
   }
 
-  /** Every honest member sends a gradient for the head. Every liar submits a false one at each of these members. */
+  /** Every honest member sends a gradient for the head of each model. Every liar submits a false one at each of these members. */
   study(honest: readonly SimValidator[], liars: readonly number[]): void {
     for (const validator of honest) {
-      const model = validator.node?.service.learning.models[0];
-      if (model === undefined) continue;
-      this.#world.counters.learningRounds = Math.max(this.#world.counters.learningRounds, model.head.state.round);
-      const head = toHex(model.head.hash);
-      if (this.#answered.get(validator.index) !== head) {
-        this.#answered.set(validator.index, head);
-        const code = this.#gradient(model, 1);
-        this.#seen.push(code);
-        this.#send(validator, validator.index, model, code);
+      for (const model of validator.node?.service.learning.models ?? []) {
+        this.#answer(validator, model);
+        for (const liar of liars) this.#send(validator, liar, model, this.#lie(model));
       }
-      for (const liar of liars) this.#send(validator, liar, model, this.#lie(model));
     }
+  }
+
+  #answer(validator: SimValidator, model: SharedModel): void {
+    this.#world.counters.learningRounds = Math.max(this.#world.counters.learningRounds, model.head.state.round);
+    const head = `${validator.index} ${toHex(model.head.hash)}`;
+    if (this.#answered.has(head)) return;
+    this.#answered.add(head);
+    const code = this.#gradient(model, 1);
+    this.#seen.push(code);
+    this.#send(validator, validator.index, model, code);
+  }
+
+  #kernelsOf({ spec }: SharedModel): ReturnType<typeof kernelsFor> {
+    const kernels = this.#kernels.get(spec.name) ?? kernelsFor(this.#world.kernels, spec, BATCH);
+    this.#kernels.set(spec.name, kernels);
+    return kernels;
   }
 
   /** `author`: the process whose key signs it. */
@@ -69,7 +78,8 @@ export class Pupils {
     const { publicKey } = seats[author]!;
     const place = this.#invariants.committee.validators.findIndex((each) => equalBytes(each.publicKey, publicKey));
     if (place < 0) return;
-    const body = { kind: GRADIENT_KIND, model: 0, state: model.head.hash, code } as const;
+    const index = validator.node!.service.learning.models.indexOf(model);
+    const body = { kind: GRADIENT_KIND, model: index, state: model.head.hash, code } as const;
     const proposal = learningProposal(body, place, Math.floor(clock.nowMs) + EXPIRY_MS);
     const digest = learningDigest(kernels, committee.chainId, proposal);
     const signature = cheapSignature(kernels, publicKey, digest, LEARNING_CONTEXT);
@@ -79,19 +89,20 @@ export class Pupils {
     if (author !== validator.index) smuggled.push(bytes);
   }
 
-  #gradient({ head }: SharedModel, scale: number): Uint8Array {
+  #gradient(model: SharedModel, scale: number): Uint8Array {
+    const { network, aggregator } = this.#kernelsOf(model);
     const random = this.#world.streams.learning;
     const examples = Array.from({ length: BATCH }, () => {
       const reject = random.chance(0.5);
       return { reject, source: [`${reject ? 'wallet-' : ''}${random.below(1_000_000)}.example`] };
     });
-    const { gradient } = this.#kernels.network.gradient(head.state.weights, batchOf(LEARNED, examples));
-    return this.#kernels.aggregator.encode(gradient.map((value) => scale * value));
+    const { gradient } = network.gradient(model.head.state.weights, batchOf(model.spec, examples));
+    return aggregator.encode(gradient.map((value) => scale * value));
   }
 
   #lie(model: SharedModel): Uint8Array {
     const random = this.#world.streams.learning;
-    const { codeBytes } = this.#kernels.aggregator;
+    const { codeBytes } = this.#kernelsOf(model).aggregator;
     const blocks = codeBytes - model.head.state.weights.length;
     switch (random.below(5)) {
       case 0:

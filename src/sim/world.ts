@@ -89,6 +89,9 @@ const ZERO_COUNTERS = {
   runsWithSwitch: 0,
   /** Switches without an approved gate that liars were given for their blocks. */
   forcedSwitches: 0,
+  /** Amendments that were approved, and bad ones that liars were given for their blocks. */
+  amendments: 0,
+  forcedAmendments: 0,
   /** Epochs that operators ended offline, and those in which a lost member had the newest certificate. */
   recoveries: 0,
   lostCertificates: 0,
@@ -207,5 +210,6 @@ function streamsOf(chance: SeededRandom) {
     byzantine: chance.fork('byzantine'),
     learning: chance.fork('learning'),
     switches: chance.fork('switches'),
+    amendments: chance.fork('amendments'),
   } as const;
 }

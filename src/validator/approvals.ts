@@ -2,9 +2,12 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import type { UpgradeGuard } from '../agent/modules.ts';
+import type { SharedModelSpec } from '../app/learning/model-spec.ts';
+import { modelHashOf } from '../app/terms.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { wholeNextKeys } from '../home/next-keys.ts';
+import { loadKernels } from '../kernels/load.ts';
 import { shortKey } from '../node/drive/upgrades.ts';
 import type { Log } from '../node/log.ts';
 import { PROTOCOL_DATA } from '../records/proposals.ts';
@@ -35,6 +38,26 @@ export function inPlaceLine(publicKey: Uint8Array): string {
 
 function inPlaceLineOf(key: string): string {
   return `# The key ${key} was made in next-keys/, and is approved only while it waits there.`;
+}
+
+/** The line by which an operator lets its member train a shared model that an amendment adds. It holds in every epoch. */
+export function consentLine(spec: SharedModelSpec): string {
+  return `send gradients for the model ${spec.name} ${modelHashOf(loadKernels(), spec)}`;
+}
+
+/** False too if the file cannot be read. */
+export function hasConsent(home: string, spec: SharedModelSpec): boolean {
+  try {
+    return hasApproval(approvalsOf(home), consentLine(spec));
+  } catch {
+    // The missing consent is a problem in the status, and its remedy names the file's fault.
+    return false;
+  }
+}
+
+/** True for the line of an amendment. It has only a hash, so operators approve it by its options. */
+export function isAmendmentLine(line: string): boolean {
+  return /^amendment [0-9a-f]{64}, ends epoch \d+$/.test(line);
 }
 
 /** Throws `NEXT_KEYS_MISSING` unless this key waits in the home. `key`: see `shortKey`. */
@@ -92,7 +115,7 @@ export function approvals(home: string, log: Log, waitingKeys?: WaitingKeys): Up
         const message = `This validator rejects a change of the committee. ${lost.error.message}`;
         return log({ level: 'warn', code: lost.error.code, message, data: { line } });
       }
-      const message = `This validator rejects a change of the committee, because ${file} lacks the line "${line}". If you agree to the change, give this line to pq committee approve.`;
+      const message = `This validator rejects a change of the committee, because ${file} lacks the line "${line}". If you agree to the change, give ${isAmendmentLine(line) ? "the proposer's options and files" : 'this line'} to pq committee approve.`;
       log({ level: 'warn', code: 'APPROVAL_MISSING', message, data: { line } });
     },
     onIgnored(module, { data }) {

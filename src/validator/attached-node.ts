@@ -10,8 +10,8 @@ export function attachedNode(
   { agent, genesis, settings, log }: Pick<ValidatorConfig, 'agent' | 'genesis' | 'settings' | 'log'>,
 ): OwnNode {
   const node = new LocalNode(validator, genesis, log);
-  const { reasons, learning } = validator.node.service;
-  agent.attach(node, reasons.references(), new Adoptions(learning, log), keepMsOf(settings, genesis));
+  const { reasons, learning, terms } = validator.node.service;
+  agent.attach(node, reasons.references(), new Adoptions(learning, log), keepMsOf(settings, terms));
   const kinds = agent.untrainedModels().map(({ kind }) => kind);
   watchUnconfirmed(agent, kinds, validator.node.service, log);
   return node;

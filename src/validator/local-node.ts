@@ -2,6 +2,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promi
 import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agent/training/labelled-records.ts';
 import { eventFeed } from '../api/event-feed.ts';
 import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
+import { recordBytesIn } from '../app/terms.ts';
 import { fromHex } from '../bytes.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { StreamSource } from '../client/http/decision-source.ts';
@@ -120,6 +121,11 @@ export class LocalNode implements OwnNode {
   lapsed(options: LapsedOptions = {}): AsyncGenerator<FinalOutcome, void> {
     const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
     return lapsedOf([(after) => this.#service.lapsed.list(after)], { ...options, signal });
+  }
+
+  /** The limit for records in today's terms. @internal */
+  get recordLimit(): number {
+    return recordBytesIn(this.#service.terms);
   }
 
   /** The bytes of a decided record's text, also after its deletion. Undefined if this node has never held it. @internal */

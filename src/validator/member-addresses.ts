@@ -1,7 +1,10 @@
 /** Dials the members at the addresses that the home knows, and keeps the home's knowledge current while the node runs. */
+
 import { readFileSync } from 'node:fs';
+import type { Terms } from '../app/terms.ts';
 import { toHex } from '../bytes.ts';
 import { isPqError } from '../errors.ts';
+import { noteTerms } from '../home/known-terms.ts';
 import {
   addressOf,
   chainFile,
@@ -70,7 +73,9 @@ function keepAddresses(
   const looksWithout = new Map<string, number>();
   let addresses = known;
   let [notedText, notedEpoch, hasFailed] = ['', 0, false];
+  let notedTerms: Terms | undefined;
   const look = (): void => {
+    const { terms } = node.service;
     const members = node
       .newestMembers()
       .map((each) => ({ ...each, endpoint: each.endpoint ?? addressOf(addresses, each.name) }));
@@ -86,9 +91,11 @@ function keepAddresses(
     try {
       if (epoch !== notedEpoch) noteChain(home, node.epochChain());
       if (text !== notedText) noteMembers(home, members);
+      if (terms !== notedTerms) noteTerms(home, terms);
+      notedTerms = terms;
       [notedText, notedEpoch, hasFailed] = [text, epoch, false];
     } catch (error) {
-      const message = `Cannot note the members and their addresses, so a restart and pq doctor may use old ones: ${(error as Error).message}`;
+      const message = `Cannot note the members, their addresses and the terms, so a restart and pq doctor may use old ones: ${(error as Error).message}`;
       if (!hasFailed) log({ level: 'warn', code: 'MEMBERS_FILE', message });
       hasFailed = true;
     }

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClientService } from '../api/client-service.ts';
+import { statusOfTerms } from '../app/terms.ts';
 import { equalBytes, toHex } from '../bytes.ts';
 import type { NodeStats } from '../client/events.ts';
 import type { NodeStatus } from '../client/messages.ts';
@@ -19,7 +20,9 @@ import type { Figures } from '../node/metrics/definitions.ts';
 import { type StatsSources, shownDoubtsOf, statsOf, statusOf } from '../node/monitor/stats.ts';
 import { problemsOf } from '../node/problem.ts';
 import { shareRounds } from '../node/round-requests.ts';
+import { AMENDMENTS_FEATURE } from '../protocol/committee/amendment-parts.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
+import { RULES_3_FEATURE } from '../protocol/committee/switch-gate.ts';
 import { encodeEpochChain, encodeEpochLink } from '../protocol/proofs/epoch-chain.ts';
 import type { AuthorIndex } from '../protocol/types.ts';
 import type { CommitteeChange, Transport, TransportHandlers } from '../qzmq/transport.ts';
@@ -339,7 +342,9 @@ export class RunningNode {
       memberVotes: this.#core.features.learning.memberVotes(),
       transport: this.#core.sessions.stats,
       peers: this.#core.consensus.authorsOf(this.#core.sessions.peers),
-      withoutRules3: this.#core.peerRules.lacking,
+      withoutRules3: this.#core.peerRules.without(RULES_3_FEATURE),
+      withoutAmendments: this.#core.peerRules.without(AMENDMENTS_FEATURE),
+      terms: statusOfTerms(this.#parts.kernels, this.#core.application.terms()),
       signerWatch: this.#core.signerWatch,
       isDiskStalled: this.#core.diskWatch?.isStalled === true,
       cpuAtStart: this.#cpuAtStart,

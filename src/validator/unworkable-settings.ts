@@ -1,25 +1,25 @@
-import { parseSpecs, type SharedModelSpec } from '../app/learning/model-spec.ts';
+import { retentionIn, sharedModelsIn, type Terms } from '../app/terms.ts';
 import { DEFAULT_WITHIN_MS } from '../member/review/limits.ts';
-import { keepBodiesMsIn } from '../node/drive/applications.ts';
-import type { Genesis } from '../protocol/committee/genesis.ts';
 import type { Settings } from './settings.ts';
 
 const DAY_MS = 24 * 60 * 60_000;
 const days = (ms: number): string => `${Number((ms / DAY_MS).toFixed(2))}d`;
 
 /** The time for which a validator has a decision with its record, in milliseconds. It may be infinite. */
-export function keepMsOf({ keepDecisions }: Settings, genesis: Genesis | undefined): number {
-  return Math.min(...[genesis && keepBodiesMsIn(genesis), keepDecisions].filter((limit) => typeof limit === 'number'));
+export function keepMsOf({ keepDecisions }: Settings, terms: Terms | undefined): number {
+  return Math.min(
+    ...[terms && retentionIn(terms).keepBodiesMs, keepDecisions].filter((limit) => typeof limit === 'number'),
+  );
 }
 
-/** Returns warnings. Without `genesis`, it leaves out those that depend on the network. */
-export function unworkableSettings(settings: Settings, genesis: Genesis | undefined): string[] {
-  return [...againstRetention(settings, genesis), ...withoutEffect(settings, genesis)];
+/** Returns warnings. Without `terms`, it leaves out those that depend on the network. */
+export function unworkableSettings(settings: Settings, terms: Terms | undefined): string[] {
+  return [...againstRetention(settings, terms), ...withoutEffect(settings, terms)];
 }
 
-function* againstRetention(settings: Settings, genesis: Genesis | undefined): Generator<string> {
+function* againstRetention(settings: Settings, terms: Terms | undefined): Generator<string> {
   const { review = {}, forests = {}, keepDecisions } = settings;
-  const [keepMs, recordsMs] = [keepMsOf(settings, genesis), keepMsOf({}, genesis)];
+  const [keepMs, recordsMs] = [keepMsOf(settings, terms), keepMsOf({}, terms)];
   for (const [kind, { within = DEFAULT_WITHIN_MS }] of Object.entries(review)) {
     const open = `A case of ${kind} may stay open for ${days(within)}`;
     if (within > recordsMs)
@@ -27,17 +27,12 @@ function* againstRetention(settings: Settings, genesis: Genesis | undefined): Ge
     else if (within > keepMs)
       yield `${open}, but keepDecisions deletes its decision and record after ${days(keepMs)}. Raise keepDecisions to ${days(within)} or more.`;
   }
-  const learns = Object.keys(forests).length > 0 || sharedModelsOf(genesis).length > 0;
+  const learns = Object.keys(forests).length > 0 || sharedModelsIn(terms).length > 0;
   if (learns && typeof keepDecisions === 'number' && keepMs < recordsMs && Number.isFinite(recordsMs))
     yield `keepDecisions deletes records after ${days(keepMs)}, although the network keeps them for ${days(recordsMs)}. A label that comes later teaches no forest or shared model here. Raise keepDecisions.`;
 }
 
-function* withoutEffect({ privacy }: Settings, genesis: Genesis | undefined): Generator<string> {
-  if (privacy !== undefined && genesis !== undefined && sharedModelsOf(genesis).length === 0)
+function* withoutEffect({ privacy }: Settings, terms: Terms | undefined): Generator<string> {
+  if (privacy !== undefined && terms !== undefined && sharedModelsIn(terms).length === 0)
     yield 'The setting privacy protects only the gradients of shared models, and this network has none. Records and labels are sent as they are. Remove the setting.';
-}
-
-export function sharedModelsOf(genesis: Genesis | undefined): readonly SharedModelSpec[] {
-  const { learning } = (genesis?.application.state ?? {}) as { readonly learning?: unknown };
-  return learning === undefined ? [] : parseSpecs(learning);
 }

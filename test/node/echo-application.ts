@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { firstTerms } from '../../src/app/terms.ts';
 import { toHex } from '../../src/bytes.ts';
 import type { Execution } from '../../src/consensus/io.ts';
 import type { NodeApplication } from '../../src/node/drive/application.ts';
@@ -6,6 +7,8 @@ import { protocolData } from '../../src/node/drive/described.ts';
 import type { ExecutionAnswer } from '../../src/node/drive/driver.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';
 import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
+
+const NO_TERMS = firstTerms({ application: { name: 'kv', state: {} } });
 
 /** Chains the bodies that it executes into its state root. Nothing conflicts, and nothing fails. */
 export class EchoApplication implements NodeApplication {
@@ -28,6 +31,10 @@ export class EchoApplication implements NodeApplication {
   paymentSources() {
     return {};
   }
+  terms() {
+    return NO_TERMS;
+  }
+
   modelRoots() {
     return [];
   }

@@ -71,6 +71,7 @@ describe('what a scenario is for happens in it', () => {
     ['learning', ['learningRounds', 'newcomers', 'epochs', 'crashes', 'snapshotStarts']],
     ['callers', ['calls', 'partitions']],
     ['large-records', ['bodyDeletions', 'synced', 'whispers', 'epochs']],
+    ['amendments', ['amendments', 'forcedAmendments', 'learningRounds', 'findings', 'newcomers', 'snapshotStarts']],
     ['reviews', ['findings', 'reviewLies', 'followed', 'bodyDeletions']],
     ['reviews-return', ['findings', 'newcomers', 'snapshotInstalls']],
     ['windows', ['windowValues', 'labels', 'findings', 'powerCuts']],

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
+import { firstTerms } from '../../src/app/terms.ts';
 import { unworkableSettings } from '../../src/validator/unworkable-settings.ts';
 
 const DAY = 86_400_000;
-const network = (days) => ({
-  application: { name: 'modules', state: { records: days ? { keepBodiesMs: days * DAY } : {} } },
-});
+const network = (days) =>
+  firstTerms({ application: { name: 'modules', state: { records: days ? { keepBodiesMs: days * DAY } : {} } } });
 const review = { loan: { within: 30 * DAY } };
 
 test.each([

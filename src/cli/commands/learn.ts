@@ -2,6 +2,7 @@ import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
 import { isLayers } from '../../app/learning/hidden-layers.ts';
+import { MODEL_NAME } from '../../app/learning/model-spec.ts';
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -94,9 +95,19 @@ export function addLearnCommand(program: Command): void {
     .option(...firstPortOption('the members take this port and the next ones; default: any free ports'))
     .option('--forests', 'compare own trees, forests and the shared model on the table, without a network')
     .option('--svg <file>', 'write the learning curve as a picture')
+    .option(
+      '--name <name>',
+      "the model's name, which no other model of its network may have; default: learned",
+      modelName,
+    )
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')
     .option(...JSON_OPTION)
     .action(withExitCode(runLearn));
+}
+
+function modelName(text: string): string {
+  if (MODEL_NAME.test(text)) return text;
+  throw new UsageError('MODEL_SHARED', '--name takes at most 32 small letters, digits and hyphens, such as cards-2.');
 }
 
 function parseLayers(text: string): readonly number[] {

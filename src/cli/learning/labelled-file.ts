@@ -40,6 +40,8 @@ export interface FileOptions extends TableFlags, WindowFlags {
   readonly without: readonly string[];
   /** Column whose values divide the records among the members; default: all members get records of the same kind. */
   readonly by?: string;
+  /** The model's name. Default: `learned`. */
+  readonly name?: string;
   /** The units of the model's hidden layers. Default: it has none. */
   readonly layers?: readonly number[];
   /** Chooses layers, local steps and finer bins. */
@@ -105,7 +107,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
     ? deepSpecOf(learning.map(itemOf), columns, { layers, isPrivate: privacy !== undefined })
     : { spec: specOf(learning.map(itemOf), columns, layers), notes: [] };
   const task = {
-    spec,
+    spec: { ...spec, name: options.name ?? spec.name },
     members: members.map((rows) => rows.map(itemOf)),
     liars: options.liars,
     heldOut: heldOut.map(itemOf),

@@ -4,6 +4,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
+import { isPqError } from '../../errors.ts';
+import type { KnownTerms } from '../../home/known-terms.ts';
 import type { LearningOptions } from '../../member/learning/learner.ts';
 import type { Privacy } from '../../member/learning/privacy/accountant.ts';
 import type { LearnData } from '../../member/learning/progress-log.ts';
@@ -81,6 +83,21 @@ export function teach(
   return node.forests?.whileReading(read) ?? read();
 }
 
+/** Turns `RECORD_LEARN` into a warning if the terms are not strict: the table's model may be retired, or not known here yet. */
+export async function unlessAmended(
+  taught: Promise<Taught>,
+  { isStrict }: Pick<KnownTerms, 'isStrict'>,
+  warn: (message: string) => void,
+): Promise<Taught> {
+  try {
+    return await taught;
+  } catch (error) {
+    if (isStrict || !isPqError(error, 'RECORD_LEARN')) throw error;
+    warn(`${error.message} If an amendment has added its model, restart this validator once it has caught up.`);
+    return { lines: [], warnings: [] };
+  }
+}
+
 /** Reads the file as {@link teach} does, without a node. */
 export function tryTeaching(
   specs: readonly SharedModelSpec[],
@@ -107,7 +124,7 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
   const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
   const kinds = new Set(node.learning.models.map(({ spec }) => spec.kind));
   if (kinds.size === 0 && node.forests === undefined) {
-    const message = `This network has no shared model, and this validator has no forests, so nothing can learn from ${file}. Remove the setting learn, or see docs/learning.md.`;
+    const message = `This network has no shared model, and this validator has no forests, so nothing can learn from ${file}. Remove the setting learn, or add a model with pq committee propose --shared-model.`;
     throw new UsageError('RECORD_LEARN', message, { file });
   }
   const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));

@@ -14,6 +14,7 @@ import { age, bytes, percent, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { runningAddress } from './running.ts';
 import { statusInFile } from './status-file.ts';
+import { termsText } from './terms-text.ts';
 
 const WATCH_MS = 2000;
 
@@ -127,6 +128,7 @@ function describe(status: NodeStatus): string[] {
     `${own}: ${problem === null ? 'ready' : CODES[problem].meaning}`,
     `commit ${commitIndex}, certified up to ${certifiedIndex}, consensus rules ${status.consensus ?? 2}`,
     ...(status.history ? [historyText(status.history)] : []),
+    ...(status.terms ? [termsText(status.terms)] : []),
     ...(snapshot
       ? [`snapshot of commit ${snapshot.commit}: ${bytes(snapshot.bytes)} of ${bytes(snapshot.totalBytes)} fetched`]
       : []),

@@ -34,6 +34,8 @@ const NAMES: Readonly<Partial<Record<CounterName, string>>> = {
   switches: 'switches of the consensus rules',
   runsWithSwitch: 'runs with such a switch',
   forcedSwitches: 'switches of liars without a gate',
+  amendments: 'amendments of the terms',
+  forcedAmendments: 'bad amendments of liars',
   newcomers: 'newcomers that signed',
 };
 const HEADER = [

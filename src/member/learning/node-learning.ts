@@ -101,7 +101,7 @@ export class NodeLearning {
   }
 
   teach(given: TrainingItem): number {
-    // The genesis document fixes the fields of a shared model, so a missing mask opens no further ones.
+    // The terms fix the fields of a shared model, so a missing mask opens no further ones.
     const data = learnableData(given, this.#parts.agent.readers?.policy) ?? given.data;
     const item = { ...given, data };
     const { models, isHeldOut } = this.learner.teach(item);

@@ -1,4 +1,4 @@
-/** The size of records in one network. It is in genesis, and no upgrade changes it. */
+/** The size of records in one network. Genesis has the first limit, and an amendment can raise it for later epochs. */
 import { PqError } from '../../errors.ts';
 import {
   DEFAULT_RECORD_BYTES,

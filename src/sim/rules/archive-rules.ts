@@ -50,7 +50,7 @@ export function checkArchives(invariants: Invariants, validators: readonly SimVa
     const fail = (what: string): void => invariants.fail('SIM_ARCHIVE', { validator, what });
     if (node === null) continue;
     const { service }: { readonly service: NodeService } = node;
-    const { history, commitIndex } = node.status();
+    const { history, commitIndex, epoch, terms } = node.status();
     const { decisionsFrom } = history!;
     const lost = (history!.wanted ?? []).filter(isLostEverywhere);
     const wanted = (history!.wanted ?? []).filter((each) => !lost.includes(each));
@@ -61,6 +61,15 @@ export function checkArchives(invariants: Invariants, validators: readonly SimVa
     const decisions = [...service.archive.after({ commit: 0, position: 0 })];
     if (decisions.map(({ decided }) => toHex(decided.id)).join() !== kept.map(({ id }) => toHex(id)).join())
       return fail('has other decisions');
+    const expected = invariants.terms.of(epoch);
+    const isExpected =
+      (terms!.keepRecordsMs ?? Number.POSITIVE_INFINITY) === expected.keepMs &&
+      terms!.sharedModels.map(({ name }) => name).join() === expected.models.map(({ name }) => name).join();
+    if (!isExpected) return invariants.fail('SIM_TERMS', { validator, terms });
+    const dueMs = invariants.terms.dueAt(decisions.at(-1)?.entry.timeMs ?? 0);
+    const isLost = (each: (typeof decisions)[number]): boolean =>
+      each.entry.timeMs > dueMs && each.kind === 'loan' && each.record() === undefined;
+    if (expected.firstEpoch > 0 && decisions.some(isLost)) return fail('has deleted a record too early');
     // A member that has left has an earlier time, and so has more records.
     const time = settings.keepBodiesMs === null ? '' : ` in commit ${commitIndex}`;
     const shown = [

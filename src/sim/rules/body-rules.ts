@@ -1,10 +1,4 @@
-import {
-  DEFAULT_RECORD_BYTES,
-  GC_DEPTH_MS,
-  GC_DEPTH_ROUNDS,
-  isRecordKind,
-  SALT_BYTES,
-} from '../../protocol/constants.ts';
+import { GC_DEPTH_MS, GC_DEPTH_ROUNDS, isRecordKind, SALT_BYTES } from '../../protocol/constants.ts';
 import type { AcceptedBlock, IdentifiedProposal } from '../../protocol/types.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';
@@ -32,7 +26,7 @@ export class BodyRules {
   committed(index: number, timestampMs: number, blocks: readonly AcceptedBlock[]): void {
     if (blocks.length === 0) return;
     const { header, ref } = blocks.at(-1)!;
-    const { maxRecordBytes = DEFAULT_RECORD_BYTES } = this.#world.settings;
+    const { maxRecordBytes } = this.#invariants.terms.of(header.epoch);
     if (blocks.some(({ payload }) => payload.kinds.some((_, i) => payload.bodyBytes(i) > SALT_BYTES + maxRecordBytes)))
       this.#invariants.fail('SIM_BODY_BIG', { commit: index });
     this.#commits[index - 1] ??= { epoch: header.epoch, round: ref.round, timestampMs, blocks };
@@ -43,7 +37,7 @@ export class BodyRules {
     const { keepBodiesMs } = this.#world.settings;
     const certified = this.#commits[this.#invariants.decisiveIndex - 1];
     if (keepBodiesMs === null || certified === undefined) return;
-    const youngMs = Math.min(certified.timestampMs, this.#world.clock.nowMs) - keepBodiesMs;
+    const youngMs = this.#invariants.terms.dueAt(Math.min(certified.timestampMs, this.#world.clock.nowMs));
     const [old, young] = [false, true].map((isYoung) =>
       this.#commits.filter(({ timestampMs }) => timestampMs > youngMs === isYoung),
     ) as [SeenCommit[], SeenCommit[]];

@@ -8,6 +8,8 @@ import { blindWarnings } from '../../agent/model-doubt.ts';
 import { isAsked, type PolicyModule } from '../../agent/modules.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
+import { firstTerms, sharedModelsIn, type Terms } from '../../app/terms.ts';
+import { isPqError } from '../../errors.ts';
 import { fieldsOf } from '../../member/learning/source-reader.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { PolicyReaders } from '../../records/kind-readers.ts';
@@ -18,7 +20,6 @@ import { Rulebook } from '../../records/rules/rulebook.ts';
 import { readWindowSets } from '../../records/windows/window-set.ts';
 import { Checks } from '../checks.ts';
 import type { Settings } from '../settings.ts';
-import { sharedModelsOf } from '../unworkable-settings.ts';
 import { checkForests } from './forest-settings.ts';
 import { guardWarnings } from './guard-warnings.ts';
 import { openSchemas, type Secrets } from './masks.ts';
@@ -36,6 +37,7 @@ export async function loadPolicy(
   genesis: Genesis | undefined,
   checks = new Checks(),
   secrets: Secrets = 'files',
+  terms: Terms | undefined = genesis && firstTerms(genesis),
 ): Promise<LoadedPolicy> {
   const { forests, review, thresholds = {} } = settings;
   const decide = genesis?.application.decide;
@@ -56,10 +58,9 @@ export async function loadPolicy(
     checks.warn(
       'POLICY_DOUBTFUL',
       'records',
-      checkPolicy({ ...parts, models: singles }, otherKindsOf(settings, genesis, modules)),
+      checkPolicy({ ...parts, models: singles }, otherKindsOf(settings, terms, modules)),
     );
-    for (const { name, kind, features } of sharedModelsOf(genesis))
-      requireOpenInputs([{ name, kind, reader: { fields: fieldsOf(features) } }], parts);
+    checks.warn('MASK_READ', 'models', hiddenInputsOf(terms, parts));
     checks.warn('POLICY_DOUBTFUL', 'models', kindlessWarnings(parts, models));
     checks.warn(
       'RULES_DOUBTFUL',
@@ -74,13 +75,26 @@ export async function loadPolicy(
   return { ...parts, checkWith };
 }
 
+/** Throws `MASK_READ` for a first shared model that reads a hidden field. An added one gives a warning, because it must not prevent a start. */
+function hiddenInputsOf(terms: Terms | undefined, parts: Omit<PolicyReaders, 'models'>): string[] {
+  return sharedModelsIn(terms).flatMap(({ name, kind, features }) => {
+    try {
+      requireOpenInputs([{ name, kind, reader: { fields: fieldsOf(features) } }], parts);
+      return [];
+    } catch (error) {
+      if (!isPqError(error) || !terms?.added.includes(name)) throw error;
+      return error.message;
+    }
+  });
+}
+
 /** Tells the kinds that forests, shared models or modules judge. */
 export function otherKindsOf(
   { forests = {} }: Settings,
-  genesis: Genesis | undefined,
+  terms: Terms | undefined,
   modules: readonly PolicyModule[],
 ): (kind: string) => boolean {
-  const kinds = [...Object.keys(forests), ...sharedModelsOf(genesis).map(({ kind }) => kind)];
+  const kinds = [...Object.keys(forests), ...sharedModelsIn(terms).map(({ kind }) => kind)];
   return (kind) => kinds.includes(kind) || modules.some((module) => isAsked(module, kind));
 }
 

@@ -133,10 +133,10 @@ test('a copy has one state of the windows, even if a merge deletes their files m
 });
 
 test('a window that is longer than records are kept is refused', () => {
-  expect(() => new Windows({ keepMs: HOUR - 1 }).check([SET])).toThrow(
+  expect(() => new Windows({ keepMs: () => HOUR - 1 }).check([SET])).toThrow(
     expect.objectContaining({ code: 'WINDOWS_INVALID' }),
   );
-  expect(() => new Windows({ keepMs: HOUR }).check([SET])).not.toThrow();
+  expect(() => new Windows({ keepMs: () => HOUR }).check([SET])).not.toThrow();
 });
 
 test('if the database cannot be opened, the windows are unknown and the operator is told', async () => {

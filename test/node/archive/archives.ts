@@ -82,7 +82,7 @@ export class Member {
   tamper = (_: Request, answer: Answer): Answer | Promise<Answer> => answer;
   /** Resolves when its block log is durable. */
   syncStore = () => Promise.resolve();
-  options: Partial<ArchivistParts> = {};
+  options: Partial<ArchivistParts> & { keepBodiesMs?: number } = {};
   #life = new Life();
   readonly #network: Archives;
   readonly #index: number;
@@ -165,7 +165,7 @@ export class Member {
       author: () => self,
       authorOf: (peer) => peer,
       verify: (...args) => verifier.verify(...args),
-      keepBodiesMs: undefined,
+      bodiesDueAt: (nowMs) => nowMs - (this.options.keepBodiesMs ?? Number.POSITIVE_INFINITY),
       keepDecisions: 'all',
       onFailed: fail,
       ...this.options,

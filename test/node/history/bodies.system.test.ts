@@ -64,7 +64,7 @@ async function lastRound(certified: number, keepBodiesMs: number | undefined = D
     passedMs: () => Number.POSITIVE_INFINITY,
     store,
     storedCertificate: () => certified,
-    keepBodiesMs,
+    bodiesUpToMs: (nowMs) => nowMs - (keepBodiesMs ?? Number.POSITIVE_INFINITY),
   });
   bodies.wake();
   clock.advance(60_000);

@@ -8,7 +8,7 @@ const END = { cursor: cursorOf(9999), decidedMs: 1, accepted: true };
 function sourceOf(count, note?, deletedBytes?) {
   const record = note && { kind: 'block', data: { note } };
   const node = {
-    genesis: { application: { state: { records: { maxRecordBytes: 1_000_000 } } } },
+    recordLimit: 1_000_000,
     list: () => Array.from({ length: count }, (_, i) => ({ accepted: true, cursor: cursorOf(i + 1), record })),
     status: () => ({ ready: true }),
     recordBytesOf: () => deletedBytes,
