@@ -6,10 +6,12 @@
  * A range chooses mutants by their numbers, and TEXT by their file, name or tests. Each job needs one core; the default is all cores.
  * Prints each mutant with its seconds, and the test that noticed it. Exits with 1 unless all were killed.
  */
+
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { runTestFile, type TestRun, testFilesOf } from './mutant-tests.ts';
+import { AMENDMENT_MUTANTS } from './mutants/amendments.ts';
 import { BODY_MUTANTS } from './mutants/bodies.ts';
 import { CORE_MUTANTS } from './mutants/core.ts';
 import { DURABILITY_MUTANTS } from './mutants/durability.ts';
@@ -51,6 +53,7 @@ const MUTANTS = [
   ...POLICY_TEST_MUTANTS,
   ...WINDOW_MUTANTS,
   ...LIMIT_MUTANTS,
+  ...AMENDMENT_MUTANTS,
 ];
 
 export interface Mutant extends Breakage {

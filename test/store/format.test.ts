@@ -36,6 +36,14 @@ const copy = (from, to) => async (database) => {
 const MIGRATIONS = [copy('a', 'b'), copy('b', 'c')];
 
 describe('migrations', () => {
+  test('the store of an amended network keeps its mark', async () => {
+    const database = crashingDatabase()(Number.POSITIVE_INFINITY);
+    database.write([{ key: FORMAT_KEY, value: Uint8Array.of(128 + 5) }]);
+    await migrate(database, '', MIGRATIONS);
+    expect([...database.get(FORMAT_KEY)]).toEqual([128 + 7]);
+    expect(() => requireFormat(database.get(FORMAT_KEY))).toThrow(expect.objectContaining({ code: 'STORE_FORMAT' }));
+  });
+
   test('after a crash at any step, the next start finishes them in order, and the older release refuses a changed store', async () => {
     for (let steps = 0; steps < 14; steps++) {
       const open = crashingDatabase();

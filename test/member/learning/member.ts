@@ -58,7 +58,7 @@ export function started(
   openMs = 2000,
   store = new CrashingStore(),
   rows = 20,
-  { spec = SPEC, kernels: own = kernels } = {},
+  { spec = SPEC, kernels: own = kernels, terms = { added: [], retired: [] } } = {},
 ) {
   const clock = new ManualClock();
   const model = new SharedModel(kernels, spec);
@@ -71,6 +71,7 @@ export function started(
     kernels: own,
     chainId: new Uint8Array(32),
     models: () => models,
+    terms: () => terms,
     author: () => 0,
     parameters: () => ({ openMs, maxExpiryMs: 60_000 }),
     sign: async () => new Uint8Array(SIGNATURE_BYTES),

@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { GRADIENT_KIND } from '../../../src/app/learning/learning-format.ts';
+import { addApproval } from '../../../src/cli/commands/committee-approve.ts';
+import { consentLine, hasConsent } from '../../../src/validator/approvals.ts';
+import { temporaryDirectory } from '../../node/temporary.ts';
+import { CrashingStore, SPEC, started } from './member.ts';
+
+const withTerms = (terms, options, store = new CrashingStore(), spec = SPEC) =>
+  started(options, 2000, store, 200, { spec, terms: { added: [], retired: [], ...terms } });
+
+test('a member sends gradients for an added model only while its operator approves it', async () => {
+  let isApproved = false;
+  const { clock, learner, said, endRound } = withTerms({ added: [SPEC.name] }, { isApproved: () => isApproved });
+  // The gradients of others do not make it join in.
+  endRound();
+  learner.wake();
+  clock.advance(10_000);
+  expect(await said()).toEqual([]);
+  expect(learner.problems).toMatchObject([{ code: 'MODEL_UNAPPROVED' }]);
+
+  isApproved = true;
+  clock.advance(2_000);
+  expect((await said())[0]).toMatchObject({ kind: GRADIENT_KIND });
+  expect(learner.problems).toEqual([]);
+
+  isApproved = false;
+  clock.advance(2_000);
+  await said();
+  endRound();
+  learner.wake();
+  clock.advance(10_000);
+  expect(await said()).toEqual([]);
+});
+
+test('a consent holds for one model, and not for another one of its name', async () => {
+  const home = temporaryDirectory();
+  expect(hasConsent(home, SPEC)).toBe(false);
+  await addApproval(home, consentLine(SPEC));
+  expect(hasConsent(home, SPEC)).toBe(true);
+  expect(hasConsent(home, { ...SPEC, features: { ...SPEC.features, field: 'diagnosis' } })).toBe(false);
+});
+
+test('records that a retired model has protected are not revealed to its successor', async () => {
+  const store = new CrashingStore();
+  const first = withTerms({}, { privacy: { epsilon: 8 } }, store);
+  first.clock.advance(200);
+  expect(await first.said()).toMatchObject([{ kind: GRADIENT_KIND }]);
+  const terms = { added: ['next'], retired: [SPEC.name] };
+  const next = withTerms(terms, { isApproved: () => true }, store, { ...SPEC, name: 'next' });
+  next.clock.advance(10_000);
+  expect(await next.said()).toEqual([]);
+  expect(next.logged).toContain('PRIVACY_SETTING_MISSING');
+});
