@@ -155,7 +155,7 @@ export const POLICY_TEST_MUTANTS: readonly Mutant[] = [
   {
     name: 'tests: a reload leaves the problems as they were',
     file: 'validator/policy/reload.ts',
-    from: 'tests.reloaded(faults);',
+    from: 'tests.reloaded(agent, settings.tests ?? {}, tested);',
     to: '',
     tests: OF_CHANGES,
   },

@@ -175,11 +175,12 @@ test('after an outage, only the unjudged tests are asked again, and their proble
   expect(host.answer).not.toHaveBeenCalledWith(expect.stringContaining('T-2'));
 });
 
-test('a wrong approval that an outage has hidden shows when the outage ends', async () => {
+test('a wrong approval that an outage has hidden from a reload shows when the outage ends', async () => {
   const { start, write } = workspace(['T-9,stop']);
   const host = await hostedModel(write);
-  host.answer = () => undefined;
   const node = await start(host.settings);
+  host.answer = () => undefined;
+  expect(await node.reload({ confidenceThreshold: 0.8 })).toMatchObject(IN_FORCE);
   host.answer = () => 'No';
   await expect.poll(node.problems, SOON).toMatchObject([saying('TESTS_FAILED', 'expected stop, got approve')]);
 });
