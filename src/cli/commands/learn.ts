@@ -8,6 +8,7 @@ import { isMaskedKind } from '../../app/masked-format.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { withConsensus } from '../../home/new-genesis.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { guardFor } from '../../member/learning/guard.ts';
 import { modelFile } from '../../member/learning/learned-model.ts';
 import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../member/learning/privacy/accountant.ts';
 import { fieldsOf } from '../../member/learning/source-reader.ts';
@@ -181,6 +182,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       if (out !== undefined)
         replaceFile(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
+      if (out !== undefined) showSettings(terminal, out, task);
       if (out !== undefined) terminal.line(terminal.paint('yellow', spentText(epsilon, rounds)));
       if (out !== undefined && options.rules === undefined && isMaskedKind(task.spec.kind))
         terminal.line(terminal.paint('yellow', UNMASKED));
@@ -190,6 +192,20 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       await testbed.stop();
     }
   });
+}
+
+/** A member's lines of `config.yaml`. They have a guard, because one liar can plant a back door in a shared model. */
+function showSettings(terminal: Terminal, out: string, { spec, privacy }: LearningTask): void {
+  const { needsOwnModel, lines } = guardFor(spec, privacy === undefined);
+  const model = needsOwnModel ? 'own.json' : JSON.stringify(out);
+  const noise = privacy === undefined ? [] : [`privacy: {epsilon: ${privacy.epsilon}}`];
+  terminal.line('If this becomes a shared model, give each member these settings with a guard (docs/learning.md):');
+  for (const line of [`models: [${model}]`, 'learn: labels.csv', ...noise, ...lines])
+    terminal.line(harmless(`  ${line}`));
+  if (needsOwnModel)
+    terminal.line(
+      `Each member makes own.json from its own table: pq learn labels.csv --kind ${spec.kind} --members 1 --out own.json`,
+    );
 }
 
 /** The weights of the written model have a price in privacy, which no validator's budget knows of. */

@@ -80,6 +80,11 @@ export class LearnedModel implements Model {
     return this.#scorer.sources.isPartial(item);
   }
 
+  /** True if a shared model begins with these weights. @internal */
+  isFirstOf({ weights }: SharedModelSpec): boolean {
+    return weights === this.#spec.weights;
+  }
+
   problem(): string | null {
     return this.reader.problem();
   }
