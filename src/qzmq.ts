@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { sha3_256, utf8 } from './crypto/bytes.ts';
 import { MASTER_SEED_BYTES } from './crypto/identity.ts';
 import { PqError } from './errors.ts';
-import { type Endpoint, requireEndpoint } from './qzmq/endpoint.ts';
+import { type Endpoint, formatEndpoint, parseEndpoint } from './qzmq/endpoint.ts';
 import { Group } from './qzmq/topics/group.ts';
 import { identityOf, keysOf, membersOf } from './qzmq/topics/identities.ts';
 import type { Qzmq, QzmqIdentity } from './qzmq/topics/qzmq.ts';
@@ -31,9 +31,9 @@ export interface QzmqOptions {
   readonly members: readonly string[];
   /** A name that all members share. Programs with different names get no session. */
   readonly network: string;
-  /** HOST:PORT to listen at. With port 0, the system chooses one. Other members learn this address, unless its host is `0.0.0.0` or `[::]`. */
+  /** HOST:PORT or tcp://HOST:PORT to listen at. With port 0, the system chooses one. Other members learn this address, unless its host is `0.0.0.0` or `[::]`. */
   readonly listen: string;
-  /** HOST:PORT of other members. One is enough if the members can learn the other addresses. Default: wait to be dialed. */
+  /** Addresses of other members, in the same forms. One is enough if the members can learn the other addresses. Default: wait to be dialed. */
   readonly peers?: readonly string[];
 }
 
@@ -62,18 +62,24 @@ export async function openQzmq(options: QzmqOptions): Promise<Qzmq> {
   if (!isTexts(peers)) throw badOption('peers', 'a list of HOST:PORT');
   const keys = keysOf(identity);
   if (keys === undefined) throw badOption('identity', 'a result of createIdentity');
-  for (const peer of peers) requireEndpoint(peer);
   return Group.open({
     identity: keys,
     members: membersOf(members, identity),
     chainId: sha3_256(utf8(`photon-quasar/qzmq/1 ${network}`)),
-    listen: listenEndpoint(listen),
-    peers,
+    listen: endpointOf(listen, true),
+    peers: peers.map((peer) => formatEndpoint(endpointOf(peer, false))),
   });
 }
 
-function listenEndpoint(text: string): Endpoint {
-  return text.endsWith(':0') ? { ...requireEndpoint(`${text.slice(0, -1)}1`), port: 0 } : requireEndpoint(text);
+/** Takes ZeroMQ's spelling too. Only a listener may have port 0, or `*` for the host or the port. Throws `QZMQ_BAD_ADDRESS`. */
+function endpointOf(given: string, isListener: boolean): Endpoint {
+  const plain = given.replace(/^tcp:\/\//, '');
+  const text = isListener ? plain.replace(/^\*:/, '0.0.0.0:') : plain;
+  const isAnyPort = isListener && /:[0*]$/.test(text);
+  const endpoint = parseEndpoint(isAnyPort ? `${text.slice(0, -1)}1` : text);
+  if (endpoint !== undefined) return isAnyPort ? { ...endpoint, port: 0 } : endpoint;
+  const message = `"${given.slice(0, 80)}" is not HOST:PORT or tcp://HOST:PORT, for example 127.0.0.1:5001`;
+  throw new PqError('QZMQ_BAD_ADDRESS', message, { endpoint: given });
 }
 
 function isTexts(value: unknown): value is readonly string[] {

@@ -106,6 +106,26 @@ it('a closed member ends its waits and refuses calls', async () => {
   }
 });
 
+it("ZeroMQ's spelling of addresses works, and a wrong address is quoted as it was given", async () => {
+  const a = await open(0, { members: members.slice(0, 2), listen: 'tcp://127.0.0.1:0' });
+  const b = await open(1, { members: members.slice(0, 2), listen: 'tcp://127.0.0.1:*', peers: [`tcp://${a.address}`] });
+  await Promise.all([a.ready, b.ready]);
+  await expect(open(2, { listen: 'udp://127.0.0.1:0' })).rejects.toThrow('"udp://127.0.0.1:0"');
+});
+
+it('the warning about a member with another network names the options, and no validators', async () => {
+  const warnings = [];
+  const note = (warning) => warnings.push(warning);
+  process.on('warning', note);
+  onTestFinished(() => void process.off('warning', note));
+  const a = await open(0);
+  await open(1, { network: 'another', peers: [a.address] });
+  const warning = () => warnings.find(({ code }) => code === 'QZMQ_NO_ANSWER')?.message;
+  await expect.poll(warning, { timeout: 60_000 }).toMatch(/network.*members/);
+  expect(warning()).toContain(a.address);
+  expect(warning()).not.toMatch(/validator|genesis|epoch/);
+});
+
 it('wrong options and messages get a code', async () => {
   const a = await open(0);
   const wrong: [object, string][] = [
@@ -116,7 +136,8 @@ it('wrong options and messages get a code', async () => {
     [{ peers: a.address }, 'QZMQ_BAD_OPTION'],
     [{ members: [members[2]!.slice(4)] }, 'QZMQ_BAD_MEMBER'],
     [{ members: Array.from({ length: 128 }, (_, i) => String(i)) }, 'QZMQ_BAD_MEMBER'],
-    [{ peers: [`tcp://${a.address}`] }, 'QZMQ_BAD_ADDRESS'],
+    [{ peers: [`ipc://${a.address}`] }, 'QZMQ_BAD_ADDRESS'],
+    [{ peers: ['tcp://127.0.0.1:0'] }, 'QZMQ_BAD_ADDRESS'],
     [{ listen: a.address }, 'QZMQ_PORT_IN_USE'],
   ];
   for (const [options, code] of wrong) await expect(open(1, options), code).rejects.toMatchObject({ code });

@@ -2,6 +2,7 @@
  * One member of a group. A message travels on the consensus channel as `length u8 ‖ topic ‖ bytes`. The sync channel carries the requests
  * for receipts that `close` waits for, and the receipts.
  */
+
 import { free } from '../../bytes.ts';
 import type { Identity } from '../../crypto/identity.ts';
 import { PqError } from '../../errors.ts';
@@ -19,6 +20,7 @@ import {
 } from './limits.ts';
 import type { Qzmq, QzmqMessage } from './qzmq.ts';
 import { Subscription } from './subscription.ts';
+import { warningOf } from './warnings.ts';
 
 const ASK_RECEIPT = 1;
 const RECEIPT = 2;
@@ -77,8 +79,9 @@ export class Group implements Qzmq {
         onPeerUp: (peer) => group.#onUp(peer),
         onPeerDown: (peer) => group.#onDown(peer),
         onClientUp: (client) => transport.closeClient(client),
-        onNotice: ({ code, message }) => {
-          if (code !== 'QZMQ_NOT_ADVERTISED') process.emitWarning(message, { code });
+        onNotice: (notice) => {
+          const warning = warningOf(notice);
+          if (warning !== undefined) process.emitWarning(warning, { code: notice.code });
         },
       },
     });
