@@ -57,7 +57,7 @@ function shortLifetime(ms: number): Risk | false {
 function shortWindow(ms: number): Risk | false {
   const limit = longestTimeoutPhase(ms);
   if (limit >= DEFAULT_AGENT_CONFIG.timeoutPhase) return false;
-  const message = `With openMs of ${ms} milliseconds, models get at most ${limit}, and a validator with the default timeoutPhase does not start.`;
+  const message = `With openMs of ${ms} milliseconds, models get at most ${limit} for a record, which is less than the default timeoutPhase.`;
   if (ms >= LEAST_OPEN_MS) return { message, isFinal: false };
   return { message: `${message} If you mean seconds, write openMs=${ms}s. ${NO_WAY_BACK}`, isFinal: true };
 }
