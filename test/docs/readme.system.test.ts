@@ -1,15 +1,19 @@
 /** Follows the README and the first tutorial in a clone. The package's tests run the README's programs. */
+
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { startService } from '../agent/llm/endpoint.ts';
 import { SOON } from '../cli/members.ts';
 import { inBackground } from './reader.ts';
 import { commandsOf, freshClone, openShell, strictestShell, wholePatternOf } from './transcript.ts';
 
 /** These take minutes, or cannot run inside a test. `.ci/run` runs the first three, and the benchmark's test the last. All shells read such plain words alike. */
 const RUN_ELSEWHERE = ['npm ci', 'npm start', 'npm test', './pq bench wasm'];
+
+const likely = (token) => ({ choices: [{ logprobs: { content: [{ top_logprobs: [{ token, logprob: -0.01 }] }] } }] });
 
 async function follow(page) {
   const ports = await freePorts(3);
@@ -20,6 +24,7 @@ async function follow(page) {
   expect(steps.length).toBeGreaterThan(3);
   const clone = freshClone();
   onTestFinished(() => void spawnSync(join(clone, 'pq'), ['testnet', 'stop'], { cwd: clone }));
+  await serveJudge(join(clone, 'examples/judge.json'));
   const enter = openShell(clone, strictestShell());
   /** Each function reads the terminal of one node. */
   const terminals = [];
@@ -41,6 +46,12 @@ async function follow(page) {
       expect.soft(`${output.trimEnd()}\n`.replaceAll(api, 'localhost:8101'), command).toMatch(wholePatternOf(shown));
     if (terminals.length > 0) await checkTerminals(terminals.splice(0), output, enter);
   }
+}
+
+/** An imitated language model, which objects to a request for a password, takes the place of the reader's server. */
+async function serveJudge(file) {
+  const { url } = await startService((_, text) => likely(text.includes('password') ? 'Yes' : 'No'));
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), url }));
 }
 
 /** The nodes must decide, measure and learn one state, without a warning. They are stopped afterwards. */

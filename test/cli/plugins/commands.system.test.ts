@@ -113,27 +113,24 @@ test('a plugin votes under pq start, through failures, a reload, a backup and a 
   await members.running.get('a').says(/POLICY_DOUBTFUL.*fewer plugins/);
 });
 
-test.for(['README.md', 'docs/plugins.md'])(
-  'the plugin of %s judges in a rehearsal and in a test network',
-  async (page) => {
-    const [, plugin] = /```ts\n(.*?)```/s.exec(readFileSync(join(ROOT, page), 'utf8'));
-    const folder = folderWith({
-      'fraud.ts': plugin,
-      'model.json': JSON.stringify({ kind: 'order', input: ['risk'], weights: [1], bias: 0 }),
-      'orders.csv': 'amount,risk\n50,-9\n50000,-9\n,-9\n50,-0.2\n50,3\n',
-    });
-    const pq = (words) => runPq(folder, words);
-    // The model doubts the fourth order and rejects the fifth. The plugin must not help either of them.
-    const expected = ['APPROVED', 'REJECTED', 'REJECTED', 'EXPIRED', 'REJECTED'].map((decision) => ({ decision }));
-    const policy = 'model.json --plugin fraud.ts';
-    expect(await pq(`rehearse orders.csv --kind order --member ${policy} --out tried.csv`)).toMatchObject({ code: 0 });
-    expect(rowsOf(readFileSync(join(folder, 'tried.csv')))).toMatchObject(expected);
-    onTestFinished(() => pq('testnet stop'));
-    expect((await pq(`testnet start --validators 1 --model ${policy}`)).stdout).toContain('--kind order');
-    expect(await pq('propose orders.csv --kind order --out decided.csv')).toMatchObject({ code: 0 });
-    expect(rowsOf(readFileSync(join(folder, 'decided.csv')))).toMatchObject(expected);
-  },
-);
+test.for(['docs/plugins.md'])('the plugin of %s judges in a rehearsal and in a test network', async (page) => {
+  const [, plugin] = /```ts\n(.*?)```/s.exec(readFileSync(join(ROOT, page), 'utf8'));
+  const folder = folderWith({
+    'fraud.ts': plugin,
+    'model.json': JSON.stringify({ kind: 'order', input: ['risk'], weights: [1], bias: 0 }),
+    'orders.csv': 'amount,risk\n50,-9\n50000,-9\n,-9\n50,-0.2\n50,3\n',
+  });
+  const pq = (words) => runPq(folder, words);
+  // The model doubts the fourth order and rejects the fifth. The plugin must not help either of them.
+  const expected = ['APPROVED', 'REJECTED', 'REJECTED', 'EXPIRED', 'REJECTED'].map((decision) => ({ decision }));
+  const policy = 'model.json --plugin fraud.ts';
+  expect(await pq(`rehearse orders.csv --kind order --member ${policy} --out tried.csv`)).toMatchObject({ code: 0 });
+  expect(rowsOf(readFileSync(join(folder, 'tried.csv')))).toMatchObject(expected);
+  onTestFinished(() => pq('testnet stop'));
+  expect((await pq(`testnet start --validators 1 --model ${policy}`)).stdout).toContain('--kind order');
+  expect(await pq('propose orders.csv --kind order --out decided.csv')).toMatchObject({ code: 0 });
+  expect(rowsOf(readFileSync(join(folder, 'decided.csv')))).toMatchObject(expected);
+});
 
 test('a test network keeps a plugin that decides alone, and says when another one replaces it', async () => {
   const plugin =
