@@ -214,13 +214,18 @@ describe('the state', () => {
       const before = toHex(running.info().stateRoot);
       expect(toHex(commit(running, [part]).stateRoot)).not.toBe(before);
       const restored = application(state);
-      // A snapshot must leave the state able to give another one.
-      piecesOf(running);
       restored.restore(piecesOf(running), running.info());
       expect(restored.terms).toEqual(running.terms);
       expect(commit(restored)).toEqual(commit(running));
     }
     expect(running.sharedModels.map(({ spec }) => spec.name)).toEqual(names);
+  });
+
+  test('long terms go into one snapshot after another', () => {
+    const modules = application();
+    const addModels = [...'abcdefg'].map((name) => ({ ...LARGE, name }));
+    for (const part of partsIn(JSON.stringify({ addModels }))) commit(modules, [part]);
+    expect(piecesOf(modules)).toEqual(piecesOf(modules));
   });
 
   test('the state root covers the terms', () => {
