@@ -112,6 +112,8 @@ test.each([
   ['a validator whose windows are damaged stops cleanly', 'windows', 46],
   ['a case names the earlier ruling after a power cut', 'windows', 89],
   ['a case keeps its copies after a crash', 'windows-return', 48],
+  ['a case that is read again after a crash keeps its deadline', 'reviews-return', 189],
+  ['a follower gets the answer of a record whose earlier row a liar has left out', 'reviews', 156],
   ['a few rounds end the flight of a record that was never ordered', 'windows-return', 42],
   ['a few rounds end the flight of a record that was seen after its decision', 'windows-return', 3],
 ])('%s', async (_, name, seed) => {

@@ -79,7 +79,13 @@ export class Follower {
     const got = spelled(
       this.rows.filter(({ id, act }) => act !== 'NOT_YET' || ids.has(id) || !this.#toldInGap.has(id)),
     );
-    const expected = spelled(stream);
+    // The witness lists a record that has its ruling only once, with the answer. So a liar can leave out the earlier row, which says to wait.
+    const isOutdated = (row: FinalOutcome): boolean =>
+      row.act === 'NOT_YET' && stream.some(({ id, cursor }) => id === row.id && cursor > row.cursor);
+    const cursors = new Set(this.rows.map(({ cursor }) => cursor));
+    const expected = spelled(
+      stream.filter((row) => cursors.has(row.cursor) || this.#liar === undefined || !isOutdated(row)),
+    );
     const wrong = expected.findIndex((row, i) => row !== got[i]);
     if (wrong >= 0 || got.length > expected.length)
       this.#fail('has other rows', { got: got[wrong], expected: expected[wrong] });
