@@ -32,7 +32,7 @@ import { addBudgetOptions } from '../model/budget-options.ts';
 import { collect, integer } from '../options.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { showBudgets } from '../ui/budgets.ts';
-import { percent, plural } from '../ui/format.ts';
+import { percent, plural, shellWord } from '../ui/format.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import { addWindowOptions } from '../windows/options.ts';
 
@@ -182,7 +182,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       if (out !== undefined)
         replaceFile(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
-      if (out !== undefined) showSettings(terminal, out, task);
+      if (out !== undefined) showSettings(terminal, out, read);
       if (out !== undefined) terminal.line(terminal.paint('yellow', spentText(epsilon, rounds)));
       if (out !== undefined && options.rules === undefined && isMaskedKind(task.spec.kind))
         terminal.line(terminal.paint('yellow', UNMASKED));
@@ -195,17 +195,17 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
 }
 
 /** A member's lines of `config.yaml`. They have a guard, because one liar can plant a back door in a shared model. */
-function showSettings(terminal: Terminal, out: string, { spec, privacy }: LearningTask): void {
-  const { needsOwnModel, lines } = guardFor(spec, privacy === undefined);
+function showSettings(terminal: Terminal, out: string, { task, unused }: FileTask): void {
+  const { spec, privacy } = task;
+  const { needsOwnModel, lines } = guardFor(spec, privacy === undefined, unused);
   const model = needsOwnModel ? 'own.json' : JSON.stringify(out);
   const noise = privacy === undefined ? [] : [`privacy: {epsilon: ${privacy.epsilon}}`];
   terminal.line('If this becomes a shared model, give each member these settings with a guard (docs/learning.md):');
   for (const line of [`models: [${model}]`, 'learn: labels.csv', ...noise, ...lines])
     terminal.line(harmless(`  ${line}`));
-  if (needsOwnModel)
-    terminal.line(
-      `Each member makes own.json from its own table: pq learn labels.csv --kind ${spec.kind} --members 1 --out own.json`,
-    );
+  const without = unused.map((name) => ` --without ${shellWord(name)}`).join('');
+  const command = `pq learn labels.csv --kind ${spec.kind}${without} --members 1 --out own.json`;
+  if (needsOwnModel) terminal.line(harmless(`Each member makes own.json from its own table: ${command}`));
 }
 
 /** The weights of the written model have a price in privacy, which no validator's budget knows of. */

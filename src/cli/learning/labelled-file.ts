@@ -56,6 +56,8 @@ export interface FileTask {
   readonly task: LearningTask;
   readonly label: string;
   readonly columns: readonly Column[];
+  /** The columns of `--without` and `--by`. */
+  readonly unused: readonly string[];
   /** Records without a label. */
   readonly unlabelled: number;
   /** Lines for the user about how the file was read. */
@@ -115,7 +117,8 @@ export async function readTask(path: string, options: FileOptions): Promise<File
     privacy,
   };
   if (task.privacy !== undefined) requirePrivateRows(task);
-  return { task, label, columns, unlabelled: records.length - withLabel.length, notes: tableNotes, leftOut, deepNotes };
+  const unlabelled = records.length - withLabel.length;
+  return { task, label, columns, unused, unlabelled, notes: tableNotes, leftOut, deepNotes };
 }
 
 /** Undefined if the file serves only for its lists. Throws `USAGE_KIND`, `MASK_READ`, and the errors of the settings. */

@@ -41,11 +41,16 @@ export function unguardedWarning(spec: SharedModelSpec, facts: GuardFacts): stri
   return `One lying member can make the shared model ${name} approve bad records, and this validator has no guard against that. Add ${advice} (docs/learning.md#one-liar-can-plant-a-back-door).`;
 }
 
-/** The guard that suits a model, with its lines of `config.yaml`. */
-export function guardFor(spec: SharedModelSpec, mayUseForests: boolean): { needsOwnModel: boolean; lines: string[] } {
+/** The guard that suits a model, with its lines of `config.yaml`. `unused`: columns of the table that live records may lack. */
+export function guardFor(
+  spec: SharedModelSpec,
+  mayUseForests: boolean,
+  unused: readonly string[] = [],
+): { needsOwnModel: boolean; lines: string[] } {
   const { kind } = spec;
+  const ignore = unused.length === 0 ? '' : `ignore: ${JSON.stringify(unused)}`;
   if (mayUseForests && kind !== ANY_KIND && !readsOnlyText(spec))
-    return { needsOwnModel: false, lines: [`forests: {${kind}: {}}`, `review: {${kind}: {}}`] };
+    return { needsOwnModel: false, lines: [`forests: {${kind}: {${ignore}}}`, `review: {${kind}: {}}`] };
   return { needsOwnModel: true, lines: [`combine: {${kind === ANY_KIND ? "'*'" : kind}: worst}`] };
 }
 

@@ -59,3 +59,17 @@ test('the doctor warns of a missing guard, and is content with the lines that pq
   expect(guarded).toContain('learned.json');
   expect(guarded).not.toMatch(/One lying member|need a review/);
 });
+
+test('the guards that pq learn prints leave out the columns that the shared model leaves out', async () => {
+  const folder = temporaryDirectory();
+  const [header, ...rows] = csvOf(loans(0, 500, 0, 100))
+    .trim()
+    .split('\n');
+  const lines = [`refunded,${header}`, ...rows.map((row, i) => `${i % 7},${row}`)];
+  writeFileSync(join(folder, 'labels.csv'), lines.join('\n'));
+  const learn = 'learn labels.csv --kind loan --without refunded --members 1 --rounds 2 --out learned.json';
+  expect((await runPq(folder, learn)).stdout).toContain('  forests: {loan: {ignore: ["refunded"]}}\n');
+  expect((await runPq(folder, `${learn} --epsilon 8`)).stdout).toContain(
+    'learn labels.csv --kind loan --without refunded --members 1 --out own.json',
+  );
+});
