@@ -51,3 +51,15 @@ test('a period is found through an earlier field, and a window that no rule read
   expect(await warningsOn('month + 1', '30d', { fields })).toHaveLength(1);
   expect(await warningsOn('month + 1', '30d', { fields, when: 'amount > 1000' })).toEqual([]);
 });
+
+test.each([
+  ['time.substring(0, 7)', '30d', 1],
+  ['time.substring(0,7)', '31d', 0],
+  ['time.substring(0, 4)', '365d', 1],
+  ['time.substring(0, 10)', '12h', 1],
+  ['time.substring(0, 10)', '1d', 0],
+  ['time.substring(0, 13)', '1h', 0],
+  ['iban.substring(0, 4)', '1d', 0],
+])('the number of warnings on a limit by %s over %s is %i', async (period, over, count) => {
+  expect(await warningsOn(period, over)).toHaveLength(count);
+});
