@@ -109,7 +109,7 @@ function retentionText(beforeMs: number | null, nextMs: number | null): string {
 
 /** Says what an operator allows by approving a model. */
 export function consentText(spec: SharedModelSpec): string {
-  return `This member may send gradients for ${spec.name}. They can reveal its labels and these fields: ${readBy(spec)}. With the setting privacy, each record spends a further ε. It reads the table of its setting learn at its next start after the change.`;
+  return `This member may send gradients for ${spec.name}. They can reveal its labels and these fields: ${readBy(spec)}. With the setting privacy, each record spends a further ε.`;
 }
 
 function readBy({ features }: SharedModelSpec): string {

@@ -27,7 +27,10 @@ import { plural } from '../ui/format.ts';
 import { harmless } from '../ui/terminal.ts';
 
 /** How the table of `--learn` is read: as with `--label`, `--reject`, `--approve`, `--decimal` and `--sheet` of `pq learn`. */
-type ReadingOptions = Pick<Settings, 'learnLabel' | 'learnReject' | 'learnApprove' | 'learnDecimal' | 'learnSheet'>;
+export type ReadingOptions = Pick<
+  Settings,
+  'learnLabel' | 'learnReject' | 'learnApprove' | 'learnDecimal' | 'learnSheet'
+>;
 
 export interface MemberOptions extends ReadingOptions {
   /** File with labelled records. */
@@ -73,13 +76,20 @@ interface Taught {
   readonly warnings: string[];
 }
 
-/** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
+/**
+ * Gives the records of a file to the node's forests and to these shared models. Returns lines that tell of them, and warnings about rows that
+ * are left out. Throws `RECORD_…`.
+ */
 export function teach(
   node: Pick<NodeService, 'learning' | 'forests' | 'maxRecordBytes'>,
   file: string,
   options: ReadingOptions = {},
+  models = node.learning.models,
 ): Promise<Taught> {
-  const read = (): Promise<Taught> => teachTable(node, file, options);
+  const { maxRecordBytes, forests } = node;
+  const names = models.map(({ spec }) => spec.name);
+  const learning: Learners['learning'] = { models, teach: (item) => node.learning.teach(item, names) };
+  const read = (): Promise<Taught> => teachTable({ maxRecordBytes, forests, learning }, file, options);
   return node.forests?.whileReading(read) ?? read();
 }
 
@@ -93,7 +103,7 @@ export async function unlessAmended(
     return await taught;
   } catch (error) {
     if (isStrict || !isPqError(error, 'RECORD_LEARN')) throw error;
-    warn(`${error.message} If an amendment has added its model, restart this validator once it has caught up.`);
+    warn(`As far as this home knows: ${error.message} A model that it learns of later still gets the table.`);
     return { lines: [], warnings: [] };
   }
 }
@@ -124,7 +134,7 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
   const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
   const kinds = new Set(node.learning.models.map(({ spec }) => spec.kind));
   if (kinds.size === 0 && node.forests === undefined) {
-    const message = `This network has no shared model, and this validator has no forests, so nothing can learn from ${file}. Remove the setting learn, or add a model with pq committee propose --shared-model.`;
+    const message = `This network has no shared model, and this validator has no forests, so nothing can learn from ${file}. Remove the setting learn, or add a model with --shared-model, in pq committee approve and propose.`;
     throw new UsageError('RECORD_LEARN', message, { file });
   }
   const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));

@@ -39,6 +39,6 @@ export class Consent {
 }
 
 export function unapprovedProblem(name: string): Problem {
-  const message = `This member has labels for the shared model ${name}, and sends no gradients, because its operator has not approved the model. To agree, run pq committee approve --shared-model FILE with the proposer's file.`;
+  const message = `This member has labels for the shared model ${name}, and sends no gradients, because its operator has not approved the model. To agree, run pq committee approve --shared-model FILE with the proposer's file. A new home can also copy the line "send gradients …" from the old approvals.txt.`;
   return { code: 'MODEL_UNAPPROVED', level: 'warn', about: 'models', message };
 }

@@ -100,11 +100,14 @@ export class NodeLearning {
     return this.learner.ruleOn(proposal);
   }
 
-  teach(given: TrainingItem): number {
+  /** Returns the number of models that can use the item. `names` leaves out the other models. */
+  teach(given: TrainingItem, names?: readonly string[]): number {
+    // If these models have retired meanwhile, their successor must not take the item for a held-out one.
+    if (names?.length && !this.models.some(({ spec }) => names.includes(spec.name))) return 0;
     // The terms fix the fields of a shared model, so a missing mask opens no further ones.
     const data = learnableData(given, this.#parts.agent.readers?.policy) ?? given.data;
     const item = { ...given, data };
-    const { models, isHeldOut } = this.learner.teach(item);
+    const { models, isHeldOut } = this.learner.teach(item, names);
     this.#parts.agent.noteLabel(recordData(item as JsonRecord), item.reject, isHeldOut);
     return models;
   }

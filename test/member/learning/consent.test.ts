@@ -51,3 +51,10 @@ test('records that a retired model has protected are not revealed to its success
   expect(await next.said()).toEqual([]);
   expect(next.logged).toContain('PRIVACY_SETTING_MISSING');
 });
+
+test('a table that is read for an added model does not reach the other models again', () => {
+  const { learner } = withTerms({}, {});
+  const item = { kind: 'transaction', data: { origin: 'bad.example' }, reject: true };
+  expect(learner.teach(item, ['added'])).toMatchObject({ models: 0 });
+  expect(learner.teach(item, [SPEC.name])).toMatchObject({ models: 1 });
+});
