@@ -105,7 +105,7 @@ function requireValidModels(terms: TermsStatus, added: readonly SharedModelSpec[
     const { name } = parseSpecs({ models: [spec] })[0]!;
     if (used.has(name))
       refuse(
-        `The name ${name} is taken, or belongs to a retired model. Give the new model another one with pq learn --name.`,
+        `The name ${name} is taken, or belongs to a retired model. Give a new model another one with pq learn --name. To approve a model that the network has, give the proposer's file.`,
       );
     used.add(name);
   }

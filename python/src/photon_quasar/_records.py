@@ -55,7 +55,8 @@ def plain_record(record: Json) -> Json:
 def record_big(size: int, limit: int) -> PqError:
     advice = "keep the rest elsewhere and put its hash here."
     if size <= MAX_RECORD_BYTES:
-        advice += f" Or the members raise the limit with pq committee propose --max-record-bytes {MAX_RECORD_BYTES}."
+        advice += f" Or the members raise the limit with --max-record-bytes {MAX_RECORD_BYTES},"
+        advice += " in pq committee approve and propose."
     return PqError("RECORD_BIG", f"The record has {size} bytes, and at most {limit} are taken: {advice}")
 
 

@@ -34,7 +34,7 @@ async function showHallucinations(options: HallucinationsOptions): Promise<void>
   const terminal = new Terminal(process.stdout, process.env);
   if (options.json === true) return terminal.line(JSON.stringify(states, null, 2));
   if (states.length === 0)
-    return terminal.line('This network trains no shared model: its genesis document names none.');
+    return terminal.line('This network trains no shared model. An amendment can add one (docs/members.md).');
   for (const model of new Set(states.map((state) => state.model))) {
     printModel(
       terminal,
