@@ -77,7 +77,8 @@ test.each([LIMIT + 1, 10 * LIMIT])('a client learns the limit, and sends no reco
       code: 'RECORD_BIG',
       message: expect.stringContaining(`at most ${LIMIT}`),
     });
-  expect(calls).toEqual([]);
+  // An amendment may have raised the limit.
+  expect(new Set(calls.map(([method]) => method))).toEqual(new Set(['Status']));
 });
 
 test('the node says how to get a higher limit', async () => {

@@ -24,6 +24,7 @@ test("one network runs through the commands of the operators' guides", { timeout
   };
 
   // operate.md
+  await run('cut -d, -f1-5 examples/tutorial/labelled.csv > labels.csv');
   await run('cp examples/fraud.onnx* . && rm -r examples');
   writeFileSync(join(folder, 'orders.csv'), 'amount,country\n50,DE\n');
   for (const name of FOUNDERS) await run(find('pq init --home alice').command.replaceAll('alice', name));
@@ -86,6 +87,13 @@ test("one network runs through the commands of the operators' guides", { timeout
     await run(toRules(find('propose --home alice --consensus')));
     for (const name of ['alice', ...others]) await ready(name, `… consensus rules ${rules}`);
   }
+
+  // members.md: the terms. This network has no model to retire.
+  const toAdding = ({ command }) => command.replace(' --retire-model learned', '');
+  await run(`${find('--name cards-2').command} --members 1 --rounds 2`);
+  await approve(toAdding(find('approve --home bob --keep-records')), others);
+  await run(toAdding(find('propose --home alice --keep-records')));
+  await repeat({ command: 'pq status --home bob', shown: '…\n…120…cards-2…\n…\n' });
 
   // members.md: a new home
   await run(find('--to alice-2'));

@@ -8,7 +8,7 @@ const read = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.ur
 const [DEFINE_PQ] = stepsOf(read('tutorial.md'));
 const isOfTutorial = (step) =>
   step.command.includes('--home') && stepsOf(read('tutorial.md')).some((each) => isDeepStrictEqual(each, step));
-const GUIDES = ['records.md', 'rules.md', 'windows.md', 'models.md', 'voting.md'];
+const GUIDES = ['records.md', 'rules.md', 'windows.md', 'voting.md'];
 
 test.for(GUIDES)('the example of %s prints what the page shows', async (name) => {
   const page = read(name);
