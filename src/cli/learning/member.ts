@@ -134,7 +134,7 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
   const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
   const kinds = new Set(node.learning.models.map(({ spec }) => spec.kind));
   if (kinds.size === 0 && node.forests === undefined) {
-    const message = `This network has no shared model, and this validator has no forests, so nothing can learn from ${file}. Remove the setting learn, or add a model with --shared-model, in pq committee approve and propose.`;
+    const message = `This network has no shared model, and this validator has no forests, so nothing can learn from ${file}. Remove the setting learn until an amendment has added a model (docs/members.md).`;
     throw new UsageError('RECORD_LEARN', message, { file });
   }
   const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));
