@@ -1,4 +1,5 @@
 /** Reads a table of tests. Each row is a record, with the result that the owner of the policy expects. */
+
 import type { JsonRecord } from '../../app/record-format.ts';
 import { UsageError } from '../../errors.ts';
 import { fieldUsersOf, type PolicyReaders } from '../../records/kind-readers.ts';
@@ -7,6 +8,7 @@ import { readingFor } from '../../tables/field-reading.ts';
 import { KEPT } from '../../tables/limits.ts';
 import type { RowProblem } from '../../tables/problem.ts';
 import { keyOf, kindIn, type TableRow, valueIn, without } from '../../tables/row.ts';
+import { exampleOr } from '../example-file.ts';
 
 /** A model's server may be paid by the call. */
 const LIMITS = { ...KEPT, rows: 1000, advice: 'measure larger tables with pq rehearse' };
@@ -51,7 +53,7 @@ export async function readTests(path: string, kind: string, policy: PolicyReader
   const rows: TestRow[] = [];
   try {
     // A validator must not wait for its standard input.
-    const file = path === '-' ? './-' : path;
+    const file = path === '-' ? './-' : exampleOr(path);
     const table = await openTable(file, { expects, uses, schema, label: COLUMN, limits: LIMITS });
     // Spreadsheets add capitals by themselves.
     const column = [COLUMN, 'Expect', 'EXPECT'].find(table.has) ?? COLUMN;
