@@ -1,9 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { HttpNode } from '../../../src/client/http/http-node.ts';
 import { connect } from '../../../src/connect.ts';
-import { loadKernels } from '../../../src/kernels/load.ts';
-import { decodeModelProof, requireFirstModel } from '../../../src/protocol/proofs/model-proof.ts';
 import { SOON, startMembers } from '../../cli/members.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 
@@ -41,10 +40,14 @@ test('clients that connected before an amendment follow its terms', async () => 
   const terms = { keepRecordsMs: Infinity, maxRecordBytes: 30_000, sharedModels: ['second', 'third'] };
   expect(await proving.status()).toMatchObject(terms);
   expect(await proving.syncSharedMemory()).toMatchObject({ model: 'second' });
-  const { proof } = await proving.syncSharedMemory({ model: 'third' });
-  expect(() => requireFirstModel(loadKernels(), decodeModelProof(proof))).toThrow(
-    expect.objectContaining({ code: 'PROOF_MODEL' }),
-  );
+  expect(await proving.syncSharedMemory({ model: 'third' })).toMatchObject({ model: 'third' });
+  // A node cannot choose the default model.
+  const { call } = HttpNode.prototype;
+  const lie = vi.spyOn(HttpNode.prototype, 'call').mockImplementation(function (method, request, ...rest) {
+    return call.call(this, method, method === 'SharedModel' ? { ...request, model: 'third' } : request, ...rest);
+  });
+  await expect(proving.syncSharedMemory({ timeout: 0 })).rejects.toMatchObject({ code: 'PROOF_MODEL' });
+  lie.mockRestore();
   const status = async () => (await members.pq('status --home alice')).stdout;
   await expect
     .poll(status, SOON)

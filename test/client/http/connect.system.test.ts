@@ -157,13 +157,12 @@ test('without a genesis document, an answer that contradicts itself is not accep
   }
 });
 
-test('the genesis document names the default shared model, not the node', async () => {
+test('a node that proves no shared model is refused', async () => {
   const genesis = devnetGenesis(1);
   const { chainId } = new Verifier(loadKernels(), genesis);
-  const { url, asked } = await standIn(() => [200, {}], { ...STATUS, chainId });
+  const { url } = await standIn(() => [200, {}], { ...STATUS, chainId });
   const syncing = (await connect(url, { genesis })).syncSharedMemory({ timeout: 0 });
   await expect(syncing).rejects.toMatchObject({ code: 'MODEL_UNPROVEN' });
-  expect(asked[0]!.body.model).toBe('origins');
 });
 
 test('a node that takes a call and never answers is given up', async () => {
