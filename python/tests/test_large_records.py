@@ -47,6 +47,20 @@ def test_batches_end_by_bytes_and_have_no_record_past_the_limit(node):
     assert calls[-1] == ["e"]
 
 
+def test_a_limit_that_rises_at_every_call_is_asked_for_once(node, monkeypatch):
+    limits = []
+
+    def status(method, request):
+        limits.append(LIMIT + len(limits) + 1)
+        return {"maxRecordBytes": limits[-1]}
+
+    with connect(node.url, token=node.token, timeout=90) as network:
+        monkeypatch.setattr(network, "_call", status)
+        [error] = network.propose_many([order_of("f", 2 * LIMIT)])
+    assert error.code == "RECORD_BIG"
+    assert limits == [LIMIT + 1]
+
+
 @pytest.mark.skipif(not BLOCK.exists(), reason=f"{BLOCK.name} is not among the outside files")
 def test_a_real_block_is_verified(node):
     with connect(node.url, token=node.token, genesis=node.genesis, timeout=90) as network:
