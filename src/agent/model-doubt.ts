@@ -20,7 +20,8 @@ export function blindWarnings(models: readonly Model[], config: Partial<AgentCon
       const approveBelow = (set ?? model.thresholds)?.approveBelow ?? 1 - confidenceThreshold;
       if (highestScore >= approveBelow) continue;
       const advice = set ? 'Lower approveBelow in the setting thresholds' : 'Run pq model calibrate again';
-      const [p, limit] = [highestScore, approveBelow].map((value) => Number(value.toPrecision(3)));
+      const p = Number(highestScore.toPrecision(3));
+      const limit = Number(approveBelow.toPrecision(3));
       return `${name}: It can stop nothing: even a sure "yes" gets p = ${p}, and a p below ${limit} approves. ${advice}.`;
     }
     return [];

@@ -19,7 +19,7 @@ const FIELDS: readonly string[] = ['keepBodiesMs', 'maxRecordBytes', 'addModels'
 
 /** The text of an amendment is this object as canonical JSON. */
 export interface Amendment {
-  /** Null: for ever. */
+  /** How long validators keep a record's content. Null means for ever. */
   readonly keepBodiesMs?: number | null;
   readonly maxRecordBytes?: number;
   readonly addModels?: readonly SharedModelSpec[];

@@ -33,7 +33,7 @@ export class Pupils {
   readonly #world: SimWorld;
   readonly #clients: Clients;
   readonly #invariants: Invariants;
-  /** By the name of the model. */
+  /** Each model has its own kernels, which are kept under its name. */
   readonly #kernels = new Map<string, ReturnType<typeof kernelsFor>>();
   /** The heads for which the processes have sent their gradients, each with the process's number. */
   readonly #answered = new Set<string>();

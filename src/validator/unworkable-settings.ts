@@ -19,7 +19,8 @@ export function unworkableSettings(settings: Settings, terms: Terms | undefined)
 
 function* againstRetention(settings: Settings, terms: Terms | undefined): Generator<string> {
   const { review = {}, forests = {}, keepDecisions } = settings;
-  const [keepMs, recordsMs] = [keepMsOf(settings, terms), keepMsOf({}, terms)];
+  const keepMs = keepMsOf(settings, terms);
+  const recordsMs = keepMsOf({}, terms);
   for (const [kind, { within = DEFAULT_WITHIN_MS }] of Object.entries(review)) {
     const open = `A case of ${kind} may stay open for ${days(within)}`;
     if (within > recordsMs)

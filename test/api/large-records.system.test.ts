@@ -78,7 +78,7 @@ test.each([LIMIT + 1, 10 * LIMIT])('a client learns the limit, and sends no reco
       message: expect.stringContaining(`at most ${LIMIT}`),
     });
   // An amendment may have raised the limit.
-  expect(new Set(calls.map(([method]) => method))).toEqual(new Set(['Status']));
+  expect(calls.map(([method]) => method)).toEqual(['Status', 'Status']);
 });
 
 test('the node says how to get a higher limit', async () => {

@@ -41,7 +41,7 @@ interface Entry {
 
 export class ReasonWriter {
   readonly #parts: WriterParts;
-  /** By the hash of the record. */
+  /** Each reason is kept under the hash of its record. */
   readonly #entries = new BoundedMap<string, Entry>(MAX_REASONS);
   #running: AbortController | undefined;
 

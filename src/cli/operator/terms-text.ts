@@ -2,7 +2,7 @@
 import type { TermsStatus } from '../../app/terms.ts';
 import { UNIT_MS } from '../../duration.ts';
 
-/** As in "keeps records for 30d". Null: for ever. */
+/** Puts a retention into words, such as "for 30d". Null gives "for ever". */
 export function keptText(ms: number | null): string {
   return ms === null ? 'for ever' : `for ${Number((ms / UNIT_MS.d).toFixed(2))}d`;
 }

@@ -275,12 +275,12 @@ test('a model reads a long record only if maxCharacters allows it', async () => 
 
 test('pq model score approves no record with invisible letters, and does not advise "longText"', async () => {
   const folder = temporaryDirectory();
-  const [file, table] = [join(folder, 'llm.json'), join(folder, 'notes.csv')];
+  const file = join(folder, 'llm.json');
+  const table = join(folder, 'notes.csv');
   await modelAt((await startEndpoint()).url).save(file);
   writeFileSync(table, 'text\nhello\u{e0041}\n');
-  const [stdout, stderr] = [process.stdout, process.stderr].map((stream) =>
-    vi.spyOn(stream, 'write').mockReturnValue(true),
-  );
+  const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => void vi.restoreAllMocks());
   await scoreRecords(file, table, { allowOperator: [], label: 'label' });
   expect(stdout.mock.calls.join('')).toContain('ABSTAIN');

@@ -80,7 +80,8 @@ test('a reason that votes keep cancelling costs three calls, and its note names 
 });
 
 test('a concurrent reason starts beside a running vote, and outlasts further votes', async () => {
-  const [words, held] = [Promise.withResolvers(), Promise.withResolvers()];
+  const words = Promise.withResolvers();
+  const held = Promise.withResolvers();
   const votes = [held.promise];
   const { model, verdictOn, requests, asked } = await reasoning(() => words.promise, {
     reason: 'concurrent',
@@ -100,7 +101,8 @@ test('a concurrent reason starts beside a running vote, and outlasts further vot
 });
 
 test('a concurrent reason gives way when votes need all calls, and waits for a place', async () => {
-  const [cancelled, held] = [Promise.withResolvers(), Promise.withResolvers()];
+  const cancelled = Promise.withResolvers();
+  const held = Promise.withResolvers();
   const { model, verdictOn, requests, asked } = await reasoning(
     (response) => {
       if (asked().length > 1) return written('At last.');
