@@ -1,11 +1,14 @@
 /**
  * Writes assembly/keccak.ts and assembly/keccak-pair.ts: Keccak-f[1600] (FIPS 202 §3) with its 25 lanes in local
- * variables, once with one lane set and once with two side by side in 128-bit vectors. Run it after a change here: `node scripts/generate-keccak.ts`.
+ * variables, once with one lane set and once with two side by side in 128-bit vectors. It also writes their twin,
+ * src/kernels/twin/keccak.ts. Run it after a change here: `node scripts/generate-keccak.ts`.
  *
  * Two rounds make one step, `a` → `e` → `a`, so that no lane is ever copied.
  * A script writes the code because AssemblyScript has no macros, and a loop over lanes in memory is several times slower.
  */
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
 const ROUNDS = 24;
 
@@ -164,6 +167,79 @@ function permutation(f: Flavour): string {
   ].join('\n');
 }
 
+/**
+ * One half of a rotated lane of the twin: 0 for its even bits, 1 for its odd bits. `word` gives a half of the lane before the
+ * rotation. An odd rotation swaps the halves.
+ */
+function rotatedHalf(word: (half: number) => string, bits: number, half: number): string {
+  const source = word((half + bits) % 2);
+  const shift = ((bits + 1 - half) >> 1) % 32;
+  return shift === 0 ? source : `((${source} << ${shift}) | (${source} >>> ${32 - shift}))`;
+}
+
+/** One round of the twin from the array `from` to the array `to`, as a block. `round` is the code of its number. */
+function twinRound(from: string, to: string, round: string): string {
+  const lines: string[] = [];
+  for (let i = 0; i < 10; i++) {
+    lines.push(`const c${i} = ${[0, 10, 20, 30, 40].map((row) => `${from}[${i + row}]!`).join(' ^ ')};`);
+  }
+  for (let i = 0; i < 10; i++) {
+    const nextColumn = (half: number): string => `c${(i - (i % 2) + 2 + half) % 10}`;
+    lines.push(`const d${i} = c${(i + 8) % 10} ^ ${rotatedHalf(nextColumn, 1, i % 2)};`);
+  }
+  for (let row = 0; row < 10; row++) {
+    const y = row >> 1;
+    const half = row % 2;
+    for (let x = 0; x < 5; x++) {
+      const sourceX = (x + 3 * y) % 5;
+      const source = sourceX + 5 * x;
+      const word = (part: number): string => `(${from}[${2 * source + part}]! ^ d${2 * sourceX + part})`;
+      const withoutBrackets = rotatedHalf(word, rho[source]!, half).slice(1, -1);
+      lines.push(`${row === 0 ? 'let ' : ''}b${x} = ${withoutBrackets};`);
+    }
+    for (let x = 0; x < 5; x++) {
+      const constant = x === 0 && y === 0 ? ` ^ IOTA_${half === 0 ? 'EVEN' : 'ODD'}[${round}]!` : '';
+      lines.push(`${to}[${2 * (x + 5 * y) + half}] = b${x} ^ (~b${(x + 1) % 5} & b${(x + 2) % 5})${constant};`);
+    }
+  }
+  return `// θ, ρ, π, χ and ι from ${from} to ${to}.\n{\n${lines.join('\n')}\n}`;
+}
+
+/** The even (0) or odd (1) bits of each round constant. */
+function iotaHalves(half: number): string {
+  const words = iotaConstants().map((constant) => {
+    let word = 0n;
+    for (let bit = 0; bit < 32; bit++) word |= ((constant >> BigInt(2 * bit + half)) & 1n) << BigInt(bit);
+    return `0x${word.toString(16)}`;
+  });
+  return `new Int32Array([${words.join(', ')}])`;
+}
+
+const twin = `/**
+ * JavaScript has no fast 64-bit integers, so lane i is two words: \`state[2i]\` has its even bits, and \`state[2i + 1]\` its odd
+ * bits. A rotation of the lane is then one rotation of each word (bit interleaving).
+ *
+ * The rounds alternate between two fixed arrays, so the compiler knows every address and checks no bounds. This is faster than
+ * 50 local variables, which do not fit into the registers.
+ */
+const A = new Int32Array(50);
+const E = new Int32Array(50);
+
+/** Round constants of ι, FIPS 202 §3.2.5. */
+const IOTA_EVEN = ${iotaHalves(0)};
+const IOTA_ODD = ${iotaHalves(1)};
+
+/** Permutes the 50 words of \`state\`. */
+export function keccakF(state: Int32Array): void {
+  A.set(state);
+  for (let round = 0; round < ${ROUNDS}; round += 2) {
+    ${twinRound('A', 'E', 'round')}
+    ${twinRound('E', 'A', 'round + 1')}
+  }
+  state.set(A);
+}
+`;
+
 const constants = iotaConstants()
   .map((c) => `0x${c.toString(16)}`)
   .join(', ');
@@ -178,3 +254,6 @@ for (const [file, flavour] of [
     `${header}\n\n${iota}\n\n${permutation(flavour)}\n`,
   );
 }
+const twinPath = fileURLToPath(new URL('../src/kernels/twin/keccak.ts', import.meta.url));
+writeFileSync(twinPath, `${header}\n\n${twin}`);
+execFileSync('npx', ['biome', 'format', '--write', twinPath]);

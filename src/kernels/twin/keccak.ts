@@ -1,108 +1,275 @@
+// Written by scripts/generate-keccak.ts; change that instead. Keccak-f[1600], FIPS 202 §3.
+
 /**
- * Keccak-f[1600] (FIPS 202 §3) in plain JavaScript. JavaScript has no fast 64-bit integers, so a lane is two 32-bit words: lane i
- * is `state[2i]` (low) and `state[2i + 1]` (high).
+ * JavaScript has no fast 64-bit integers, so lane i is two words: `state[2i]` has its even bits, and `state[2i + 1]` its odd
+ * bits. A rotation of the lane is then one rotation of each word (bit interleaving).
+ *
+ * The rounds alternate between two fixed arrays, so the compiler knows every address and checks no bounds. This is faster than
+ * 50 local variables, which do not fit into the registers.
  */
+const A = new Int32Array(50);
+const E = new Int32Array(50);
 
-const ROUNDS = 24;
+/** Round constants of ι, FIPS 202 §3.2.5. */
+const IOTA_EVEN = new Int32Array([
+  0x1, 0x0, 0x0, 0x0, 0x1, 0x1, 0x1, 0x1, 0x0, 0x0, 0x1, 0x0, 0x1, 0x1, 0x1, 0x1, 0x0, 0x0, 0x0, 0x0, 0x1, 0x0, 0x1,
+  0x0,
+]);
+const IOTA_ODD = new Int32Array([
+  0x0, 0x89, 0x8000008b, 0x80008080, 0x8b, 0x8000, 0x80008088, 0x80000082, 0xb, 0xa, 0x8082, 0x8003, 0x808b, 0x8000000b,
+  0x8000008a, 0x80000081, 0x80000081, 0x80000008, 0x83, 0x80008003, 0x80008088, 0x80000088, 0x8000, 0x80008082,
+]);
 
-/** Round constants ι (FIPS 202 §3.2.5), low and high words interleaved, from the LFSR x⁸ + x⁶ + x⁵ + x⁴ + 1. */
-const IOTA = iotaConstants();
-/** Target lanes and rotations of ρ and π (§3.2.2, §3.2.3), as one cycle that starts from lane 1. */
-const { PI_LANE, RHO_BITS } = rhoPiCycle();
-
-/** Scratch for the column parities; the permutation is synchronous and never re-entered. */
-const parity = new Uint32Array(10);
-
-function iotaConstants(): Uint32Array {
-  const constants = new Uint32Array(2 * ROUNDS);
-  let lfsr = 1;
-  for (let round = 0; round < ROUNDS; round++) {
-    for (let j = 0; j < 7; j++) {
-      if (lfsr & 1) {
-        const bit = 2 ** j - 1;
-        const word = 2 * round + (bit >> 5);
-        constants[word] = constants[word]! ^ (1 << (bit & 31));
-      }
-      lfsr = (lfsr << 1) ^ (lfsr & 0x80 ? 0x171 : 0);
+/** Permutes the 50 words of `state`. */
+export function keccakF(state: Int32Array): void {
+  A.set(state);
+  for (let round = 0; round < 24; round += 2) {
+    // θ, ρ, π, χ and ι from A to E.
+    {
+      const c0 = A[0]! ^ A[10]! ^ A[20]! ^ A[30]! ^ A[40]!;
+      const c1 = A[1]! ^ A[11]! ^ A[21]! ^ A[31]! ^ A[41]!;
+      const c2 = A[2]! ^ A[12]! ^ A[22]! ^ A[32]! ^ A[42]!;
+      const c3 = A[3]! ^ A[13]! ^ A[23]! ^ A[33]! ^ A[43]!;
+      const c4 = A[4]! ^ A[14]! ^ A[24]! ^ A[34]! ^ A[44]!;
+      const c5 = A[5]! ^ A[15]! ^ A[25]! ^ A[35]! ^ A[45]!;
+      const c6 = A[6]! ^ A[16]! ^ A[26]! ^ A[36]! ^ A[46]!;
+      const c7 = A[7]! ^ A[17]! ^ A[27]! ^ A[37]! ^ A[47]!;
+      const c8 = A[8]! ^ A[18]! ^ A[28]! ^ A[38]! ^ A[48]!;
+      const c9 = A[9]! ^ A[19]! ^ A[29]! ^ A[39]! ^ A[49]!;
+      const d0 = c8 ^ ((c3 << 1) | (c3 >>> 31));
+      const d1 = c9 ^ c2;
+      const d2 = c0 ^ ((c5 << 1) | (c5 >>> 31));
+      const d3 = c1 ^ c4;
+      const d4 = c2 ^ ((c7 << 1) | (c7 >>> 31));
+      const d5 = c3 ^ c6;
+      const d6 = c4 ^ ((c9 << 1) | (c9 >>> 31));
+      const d7 = c5 ^ c8;
+      const d8 = c6 ^ ((c1 << 1) | (c1 >>> 31));
+      const d9 = c7 ^ c0;
+      let b0 = A[0]! ^ d0;
+      let b1 = ((A[12]! ^ d2) << 22) | ((A[12]! ^ d2) >>> 10);
+      let b2 = ((A[25]! ^ d5) << 22) | ((A[25]! ^ d5) >>> 10);
+      let b3 = ((A[37]! ^ d7) << 11) | ((A[37]! ^ d7) >>> 21);
+      let b4 = ((A[48]! ^ d8) << 7) | ((A[48]! ^ d8) >>> 25);
+      E[0] = b0 ^ (~b1 & b2) ^ IOTA_EVEN[round]!;
+      E[2] = b1 ^ (~b2 & b3);
+      E[4] = b2 ^ (~b3 & b4);
+      E[6] = b3 ^ (~b4 & b0);
+      E[8] = b4 ^ (~b0 & b1);
+      b0 = A[1]! ^ d1;
+      b1 = ((A[13]! ^ d3) << 22) | ((A[13]! ^ d3) >>> 10);
+      b2 = ((A[24]! ^ d4) << 21) | ((A[24]! ^ d4) >>> 11);
+      b3 = ((A[36]! ^ d6) << 10) | ((A[36]! ^ d6) >>> 22);
+      b4 = ((A[49]! ^ d9) << 7) | ((A[49]! ^ d9) >>> 25);
+      E[1] = b0 ^ (~b1 & b2) ^ IOTA_ODD[round]!;
+      E[3] = b1 ^ (~b2 & b3);
+      E[5] = b2 ^ (~b3 & b4);
+      E[7] = b3 ^ (~b4 & b0);
+      E[9] = b4 ^ (~b0 & b1);
+      b0 = ((A[6]! ^ d6) << 14) | ((A[6]! ^ d6) >>> 18);
+      b1 = ((A[18]! ^ d8) << 10) | ((A[18]! ^ d8) >>> 22);
+      b2 = ((A[21]! ^ d1) << 2) | ((A[21]! ^ d1) >>> 30);
+      b3 = ((A[33]! ^ d3) << 23) | ((A[33]! ^ d3) >>> 9);
+      b4 = ((A[45]! ^ d5) << 31) | ((A[45]! ^ d5) >>> 1);
+      E[10] = b0 ^ (~b1 & b2);
+      E[12] = b1 ^ (~b2 & b3);
+      E[14] = b2 ^ (~b3 & b4);
+      E[16] = b3 ^ (~b4 & b0);
+      E[18] = b4 ^ (~b0 & b1);
+      b0 = ((A[7]! ^ d7) << 14) | ((A[7]! ^ d7) >>> 18);
+      b1 = ((A[19]! ^ d9) << 10) | ((A[19]! ^ d9) >>> 22);
+      b2 = ((A[20]! ^ d0) << 1) | ((A[20]! ^ d0) >>> 31);
+      b3 = ((A[32]! ^ d2) << 22) | ((A[32]! ^ d2) >>> 10);
+      b4 = ((A[44]! ^ d4) << 30) | ((A[44]! ^ d4) >>> 2);
+      E[11] = b0 ^ (~b1 & b2);
+      E[13] = b1 ^ (~b2 & b3);
+      E[15] = b2 ^ (~b3 & b4);
+      E[17] = b3 ^ (~b4 & b0);
+      E[19] = b4 ^ (~b0 & b1);
+      b0 = ((A[3]! ^ d3) << 1) | ((A[3]! ^ d3) >>> 31);
+      b1 = ((A[14]! ^ d4) << 3) | ((A[14]! ^ d4) >>> 29);
+      b2 = ((A[27]! ^ d7) << 13) | ((A[27]! ^ d7) >>> 19);
+      b3 = ((A[38]! ^ d8) << 4) | ((A[38]! ^ d8) >>> 28);
+      b4 = ((A[40]! ^ d0) << 9) | ((A[40]! ^ d0) >>> 23);
+      E[20] = b0 ^ (~b1 & b2);
+      E[22] = b1 ^ (~b2 & b3);
+      E[24] = b2 ^ (~b3 & b4);
+      E[26] = b3 ^ (~b4 & b0);
+      E[28] = b4 ^ (~b0 & b1);
+      b0 = A[2]! ^ d2;
+      b1 = ((A[15]! ^ d5) << 3) | ((A[15]! ^ d5) >>> 29);
+      b2 = ((A[26]! ^ d6) << 12) | ((A[26]! ^ d6) >>> 20);
+      b3 = ((A[39]! ^ d9) << 4) | ((A[39]! ^ d9) >>> 28);
+      b4 = ((A[41]! ^ d1) << 9) | ((A[41]! ^ d1) >>> 23);
+      E[21] = b0 ^ (~b1 & b2);
+      E[23] = b1 ^ (~b2 & b3);
+      E[25] = b2 ^ (~b3 & b4);
+      E[27] = b3 ^ (~b4 & b0);
+      E[29] = b4 ^ (~b0 & b1);
+      b0 = ((A[9]! ^ d9) << 14) | ((A[9]! ^ d9) >>> 18);
+      b1 = ((A[10]! ^ d0) << 18) | ((A[10]! ^ d0) >>> 14);
+      b2 = ((A[22]! ^ d2) << 5) | ((A[22]! ^ d2) >>> 27);
+      b3 = ((A[35]! ^ d5) << 8) | ((A[35]! ^ d5) >>> 24);
+      b4 = ((A[46]! ^ d6) << 28) | ((A[46]! ^ d6) >>> 4);
+      E[30] = b0 ^ (~b1 & b2);
+      E[32] = b1 ^ (~b2 & b3);
+      E[34] = b2 ^ (~b3 & b4);
+      E[36] = b3 ^ (~b4 & b0);
+      E[38] = b4 ^ (~b0 & b1);
+      b0 = ((A[8]! ^ d8) << 13) | ((A[8]! ^ d8) >>> 19);
+      b1 = ((A[11]! ^ d1) << 18) | ((A[11]! ^ d1) >>> 14);
+      b2 = ((A[23]! ^ d3) << 5) | ((A[23]! ^ d3) >>> 27);
+      b3 = ((A[34]! ^ d4) << 7) | ((A[34]! ^ d4) >>> 25);
+      b4 = ((A[47]! ^ d7) << 28) | ((A[47]! ^ d7) >>> 4);
+      E[31] = b0 ^ (~b1 & b2);
+      E[33] = b1 ^ (~b2 & b3);
+      E[35] = b2 ^ (~b3 & b4);
+      E[37] = b3 ^ (~b4 & b0);
+      E[39] = b4 ^ (~b0 & b1);
+      b0 = ((A[4]! ^ d4) << 31) | ((A[4]! ^ d4) >>> 1);
+      b1 = ((A[17]! ^ d7) << 28) | ((A[17]! ^ d7) >>> 4);
+      b2 = ((A[29]! ^ d9) << 20) | ((A[29]! ^ d9) >>> 12);
+      b3 = ((A[31]! ^ d1) << 21) | ((A[31]! ^ d1) >>> 11);
+      b4 = ((A[42]! ^ d2) << 1) | ((A[42]! ^ d2) >>> 31);
+      E[40] = b0 ^ (~b1 & b2);
+      E[42] = b1 ^ (~b2 & b3);
+      E[44] = b2 ^ (~b3 & b4);
+      E[46] = b3 ^ (~b4 & b0);
+      E[48] = b4 ^ (~b0 & b1);
+      b0 = ((A[5]! ^ d5) << 31) | ((A[5]! ^ d5) >>> 1);
+      b1 = ((A[16]! ^ d6) << 27) | ((A[16]! ^ d6) >>> 5);
+      b2 = ((A[28]! ^ d8) << 19) | ((A[28]! ^ d8) >>> 13);
+      b3 = ((A[30]! ^ d0) << 20) | ((A[30]! ^ d0) >>> 12);
+      b4 = ((A[43]! ^ d3) << 1) | ((A[43]! ^ d3) >>> 31);
+      E[41] = b0 ^ (~b1 & b2);
+      E[43] = b1 ^ (~b2 & b3);
+      E[45] = b2 ^ (~b3 & b4);
+      E[47] = b3 ^ (~b4 & b0);
+      E[49] = b4 ^ (~b0 & b1);
+    }
+    // θ, ρ, π, χ and ι from E to A.
+    {
+      const c0 = E[0]! ^ E[10]! ^ E[20]! ^ E[30]! ^ E[40]!;
+      const c1 = E[1]! ^ E[11]! ^ E[21]! ^ E[31]! ^ E[41]!;
+      const c2 = E[2]! ^ E[12]! ^ E[22]! ^ E[32]! ^ E[42]!;
+      const c3 = E[3]! ^ E[13]! ^ E[23]! ^ E[33]! ^ E[43]!;
+      const c4 = E[4]! ^ E[14]! ^ E[24]! ^ E[34]! ^ E[44]!;
+      const c5 = E[5]! ^ E[15]! ^ E[25]! ^ E[35]! ^ E[45]!;
+      const c6 = E[6]! ^ E[16]! ^ E[26]! ^ E[36]! ^ E[46]!;
+      const c7 = E[7]! ^ E[17]! ^ E[27]! ^ E[37]! ^ E[47]!;
+      const c8 = E[8]! ^ E[18]! ^ E[28]! ^ E[38]! ^ E[48]!;
+      const c9 = E[9]! ^ E[19]! ^ E[29]! ^ E[39]! ^ E[49]!;
+      const d0 = c8 ^ ((c3 << 1) | (c3 >>> 31));
+      const d1 = c9 ^ c2;
+      const d2 = c0 ^ ((c5 << 1) | (c5 >>> 31));
+      const d3 = c1 ^ c4;
+      const d4 = c2 ^ ((c7 << 1) | (c7 >>> 31));
+      const d5 = c3 ^ c6;
+      const d6 = c4 ^ ((c9 << 1) | (c9 >>> 31));
+      const d7 = c5 ^ c8;
+      const d8 = c6 ^ ((c1 << 1) | (c1 >>> 31));
+      const d9 = c7 ^ c0;
+      let b0 = E[0]! ^ d0;
+      let b1 = ((E[12]! ^ d2) << 22) | ((E[12]! ^ d2) >>> 10);
+      let b2 = ((E[25]! ^ d5) << 22) | ((E[25]! ^ d5) >>> 10);
+      let b3 = ((E[37]! ^ d7) << 11) | ((E[37]! ^ d7) >>> 21);
+      let b4 = ((E[48]! ^ d8) << 7) | ((E[48]! ^ d8) >>> 25);
+      A[0] = b0 ^ (~b1 & b2) ^ IOTA_EVEN[round + 1]!;
+      A[2] = b1 ^ (~b2 & b3);
+      A[4] = b2 ^ (~b3 & b4);
+      A[6] = b3 ^ (~b4 & b0);
+      A[8] = b4 ^ (~b0 & b1);
+      b0 = E[1]! ^ d1;
+      b1 = ((E[13]! ^ d3) << 22) | ((E[13]! ^ d3) >>> 10);
+      b2 = ((E[24]! ^ d4) << 21) | ((E[24]! ^ d4) >>> 11);
+      b3 = ((E[36]! ^ d6) << 10) | ((E[36]! ^ d6) >>> 22);
+      b4 = ((E[49]! ^ d9) << 7) | ((E[49]! ^ d9) >>> 25);
+      A[1] = b0 ^ (~b1 & b2) ^ IOTA_ODD[round + 1]!;
+      A[3] = b1 ^ (~b2 & b3);
+      A[5] = b2 ^ (~b3 & b4);
+      A[7] = b3 ^ (~b4 & b0);
+      A[9] = b4 ^ (~b0 & b1);
+      b0 = ((E[6]! ^ d6) << 14) | ((E[6]! ^ d6) >>> 18);
+      b1 = ((E[18]! ^ d8) << 10) | ((E[18]! ^ d8) >>> 22);
+      b2 = ((E[21]! ^ d1) << 2) | ((E[21]! ^ d1) >>> 30);
+      b3 = ((E[33]! ^ d3) << 23) | ((E[33]! ^ d3) >>> 9);
+      b4 = ((E[45]! ^ d5) << 31) | ((E[45]! ^ d5) >>> 1);
+      A[10] = b0 ^ (~b1 & b2);
+      A[12] = b1 ^ (~b2 & b3);
+      A[14] = b2 ^ (~b3 & b4);
+      A[16] = b3 ^ (~b4 & b0);
+      A[18] = b4 ^ (~b0 & b1);
+      b0 = ((E[7]! ^ d7) << 14) | ((E[7]! ^ d7) >>> 18);
+      b1 = ((E[19]! ^ d9) << 10) | ((E[19]! ^ d9) >>> 22);
+      b2 = ((E[20]! ^ d0) << 1) | ((E[20]! ^ d0) >>> 31);
+      b3 = ((E[32]! ^ d2) << 22) | ((E[32]! ^ d2) >>> 10);
+      b4 = ((E[44]! ^ d4) << 30) | ((E[44]! ^ d4) >>> 2);
+      A[11] = b0 ^ (~b1 & b2);
+      A[13] = b1 ^ (~b2 & b3);
+      A[15] = b2 ^ (~b3 & b4);
+      A[17] = b3 ^ (~b4 & b0);
+      A[19] = b4 ^ (~b0 & b1);
+      b0 = ((E[3]! ^ d3) << 1) | ((E[3]! ^ d3) >>> 31);
+      b1 = ((E[14]! ^ d4) << 3) | ((E[14]! ^ d4) >>> 29);
+      b2 = ((E[27]! ^ d7) << 13) | ((E[27]! ^ d7) >>> 19);
+      b3 = ((E[38]! ^ d8) << 4) | ((E[38]! ^ d8) >>> 28);
+      b4 = ((E[40]! ^ d0) << 9) | ((E[40]! ^ d0) >>> 23);
+      A[20] = b0 ^ (~b1 & b2);
+      A[22] = b1 ^ (~b2 & b3);
+      A[24] = b2 ^ (~b3 & b4);
+      A[26] = b3 ^ (~b4 & b0);
+      A[28] = b4 ^ (~b0 & b1);
+      b0 = E[2]! ^ d2;
+      b1 = ((E[15]! ^ d5) << 3) | ((E[15]! ^ d5) >>> 29);
+      b2 = ((E[26]! ^ d6) << 12) | ((E[26]! ^ d6) >>> 20);
+      b3 = ((E[39]! ^ d9) << 4) | ((E[39]! ^ d9) >>> 28);
+      b4 = ((E[41]! ^ d1) << 9) | ((E[41]! ^ d1) >>> 23);
+      A[21] = b0 ^ (~b1 & b2);
+      A[23] = b1 ^ (~b2 & b3);
+      A[25] = b2 ^ (~b3 & b4);
+      A[27] = b3 ^ (~b4 & b0);
+      A[29] = b4 ^ (~b0 & b1);
+      b0 = ((E[9]! ^ d9) << 14) | ((E[9]! ^ d9) >>> 18);
+      b1 = ((E[10]! ^ d0) << 18) | ((E[10]! ^ d0) >>> 14);
+      b2 = ((E[22]! ^ d2) << 5) | ((E[22]! ^ d2) >>> 27);
+      b3 = ((E[35]! ^ d5) << 8) | ((E[35]! ^ d5) >>> 24);
+      b4 = ((E[46]! ^ d6) << 28) | ((E[46]! ^ d6) >>> 4);
+      A[30] = b0 ^ (~b1 & b2);
+      A[32] = b1 ^ (~b2 & b3);
+      A[34] = b2 ^ (~b3 & b4);
+      A[36] = b3 ^ (~b4 & b0);
+      A[38] = b4 ^ (~b0 & b1);
+      b0 = ((E[8]! ^ d8) << 13) | ((E[8]! ^ d8) >>> 19);
+      b1 = ((E[11]! ^ d1) << 18) | ((E[11]! ^ d1) >>> 14);
+      b2 = ((E[23]! ^ d3) << 5) | ((E[23]! ^ d3) >>> 27);
+      b3 = ((E[34]! ^ d4) << 7) | ((E[34]! ^ d4) >>> 25);
+      b4 = ((E[47]! ^ d7) << 28) | ((E[47]! ^ d7) >>> 4);
+      A[31] = b0 ^ (~b1 & b2);
+      A[33] = b1 ^ (~b2 & b3);
+      A[35] = b2 ^ (~b3 & b4);
+      A[37] = b3 ^ (~b4 & b0);
+      A[39] = b4 ^ (~b0 & b1);
+      b0 = ((E[4]! ^ d4) << 31) | ((E[4]! ^ d4) >>> 1);
+      b1 = ((E[17]! ^ d7) << 28) | ((E[17]! ^ d7) >>> 4);
+      b2 = ((E[29]! ^ d9) << 20) | ((E[29]! ^ d9) >>> 12);
+      b3 = ((E[31]! ^ d1) << 21) | ((E[31]! ^ d1) >>> 11);
+      b4 = ((E[42]! ^ d2) << 1) | ((E[42]! ^ d2) >>> 31);
+      A[40] = b0 ^ (~b1 & b2);
+      A[42] = b1 ^ (~b2 & b3);
+      A[44] = b2 ^ (~b3 & b4);
+      A[46] = b3 ^ (~b4 & b0);
+      A[48] = b4 ^ (~b0 & b1);
+      b0 = ((E[5]! ^ d5) << 31) | ((E[5]! ^ d5) >>> 1);
+      b1 = ((E[16]! ^ d6) << 27) | ((E[16]! ^ d6) >>> 5);
+      b2 = ((E[28]! ^ d8) << 19) | ((E[28]! ^ d8) >>> 13);
+      b3 = ((E[30]! ^ d0) << 20) | ((E[30]! ^ d0) >>> 12);
+      b4 = ((E[43]! ^ d3) << 1) | ((E[43]! ^ d3) >>> 31);
+      A[41] = b0 ^ (~b1 & b2);
+      A[43] = b1 ^ (~b2 & b3);
+      A[45] = b2 ^ (~b3 & b4);
+      A[47] = b3 ^ (~b4 & b0);
+      A[49] = b4 ^ (~b0 & b1);
     }
   }
-  return constants;
-}
-
-function rhoPiCycle(): { PI_LANE: Uint8Array; RHO_BITS: Uint8Array } {
-  const PI_LANE = new Uint8Array(24);
-  const RHO_BITS = new Uint8Array(24);
-  let x = 1;
-  let y = 0;
-  for (let t = 0; t < 24; t++) {
-    RHO_BITS[t] = ((t + 1) * (t + 2)) / 2;
-    [x, y] = [y, (2 * x + 3 * y) % 5];
-    PI_LANE[t] = x + 5 * y;
-    RHO_BITS[t] = RHO_BITS[t]! & 63;
-  }
-  return { PI_LANE, RHO_BITS };
-}
-
-/** Permutes `state`: 50 words, see the top of this file. */
-export function keccakF(state: Uint32Array): void {
-  for (let round = 0; round < ROUNDS; round++) {
-    theta(state);
-    rhoPi(state);
-    chi(state);
-    state[0]! ^= IOTA[2 * round]!;
-    state[1]! ^= IOTA[2 * round + 1]!;
-  }
-}
-
-function theta(state: Uint32Array): void {
-  for (let x = 0; x < 10; x++) {
-    parity[x] = state[x]! ^ state[x + 10]! ^ state[x + 20]! ^ state[x + 30]! ^ state[x + 40]!;
-  }
-  for (let x = 0; x < 10; x += 2) {
-    const before = (x + 8) % 10;
-    const after = (x + 2) % 10;
-    const low = parity[after]!;
-    const high = parity[after + 1]!;
-    const flipLow = parity[before]! ^ ((low << 1) | (high >>> 31));
-    const flipHigh = parity[before + 1]! ^ ((high << 1) | (low >>> 31));
-    for (let y = 0; y < 50; y += 10) {
-      state[x + y]! ^= flipLow;
-      state[x + y + 1]! ^= flipHigh;
-    }
-  }
-}
-
-function rhoPi(state: Uint32Array): void {
-  let low = state[2]!;
-  let high = state[3]!;
-  for (let t = 0; t < 24; t++) {
-    const lane = 2 * PI_LANE[t]!;
-    const bits = RHO_BITS[t]!;
-    const nextLow = state[lane]!;
-    const nextHigh = state[lane + 1]!;
-    // A shift by 32 is a shift by 0 in JavaScript; no ρ offset is 0 or 32, so `32 - s` and `64 - s` stay in 1 … 31.
-    if (bits < 32) {
-      state[lane] = (low << bits) | (high >>> (32 - bits));
-      state[lane + 1] = (high << bits) | (low >>> (32 - bits));
-    } else {
-      state[lane] = (high << (bits - 32)) | (low >>> (64 - bits));
-      state[lane + 1] = (low << (bits - 32)) | (high >>> (64 - bits));
-    }
-    low = nextLow;
-    high = nextHigh;
-  }
-}
-
-function chi(state: Uint32Array): void {
-  for (let y = 0; y < 50; y += 10) {
-    const a0 = state[y]!;
-    const a1 = state[y + 1]!;
-    const a2 = state[y + 2]!;
-    const a3 = state[y + 3]!;
-    for (let x = 0; x < 6; x++) state[y + x]! ^= ~state[y + x + 2]! & state[y + x + 4]!;
-    state[y + 6]! ^= ~state[y + 8]! & a0;
-    state[y + 7]! ^= ~state[y + 9]! & a1;
-    state[y + 8]! ^= ~a0 & a2;
-    state[y + 9]! ^= ~a1 & a3;
-  }
+  state.set(A);
 }

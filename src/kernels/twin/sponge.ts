@@ -10,46 +10,65 @@ export const SUFFIX = { SHA3: 0x06, SHAKE: 0x1f } as const;
 export const RATE = { 128: 168, 256: 136 } as const;
 
 const block = new Uint8Array(RATE[128]);
+const blockView = new DataView(block.buffer);
 
-function xorBlock(state: Uint32Array, rate: number, bytes: Uint8Array, offset: number): void {
-  for (let word = 0, at = offset; word < rate / 4; word++, at += 4) {
-    state[word]! ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-  }
+/** Exchanges the bits of `word` that `mask` selects with the bits `distance` places above them. */
+function swapBits(word: number, mask: number, distance: number): number {
+  const difference = (word ^ (word >>> distance)) & mask;
+  return word ^ difference ^ (difference << distance);
 }
 
-/** Absorbs the concatenation of the parts and its padding into a fresh state, which then holds the first block of output. */
-export function absorb(state: Uint32Array, rate: number, suffix: number, parts: readonly Uint8Array[]): void {
+/** Gathers the even bits of a word in its lower half, and the odd bits in its upper half. */
+function unzip(word: number): number {
+  return swapBits(swapBits(swapBits(swapBits(word, 0x22222222, 1), 0x0c0c0c0c, 2), 0x00f000f0, 4), 0x0000ff00, 8);
+}
+
+/** The inverse of {@link unzip}. */
+function zip(word: number): number {
+  return swapBits(swapBits(swapBits(swapBits(word, 0x0000ff00, 8), 0x00f000f0, 4), 0x0c0c0c0c, 2), 0x22222222, 1);
+}
+
+function absorbBlock(state: Int32Array, rate: number): void {
+  for (let word = 0; word < rate >> 2; word += 2) {
+    const low = unzip(blockView.getInt32(4 * word, true));
+    const high = unzip(blockView.getInt32(4 * word + 4, true));
+    state[word]! ^= (low & 0xffff) | (high << 16);
+    state[word + 1]! ^= (low >>> 16) | (high & ~0xffff);
+  }
+  keccakF(state);
+}
+
+/** Resets `state`, and absorbs the concatenation of the parts and its padding. The state then holds the first block of output. */
+export function absorb(state: Int32Array, rate: number, suffix: number, parts: readonly Uint8Array[]): void {
+  state.fill(0);
   let held = 0;
   for (const part of parts) {
-    let at = 0;
-    if (held > 0) {
-      at = Math.min(rate - held, part.length);
-      block.set(at === part.length ? part : part.subarray(0, at), held);
-      held += at;
-      if (held < rate) continue;
-      xorBlock(state, rate, block, 0);
-      keccakF(state);
+    for (let at = 0; at < part.length; ) {
+      const count = Math.min(rate - held, part.length - at);
+      block.set(count === part.length ? part : part.subarray(at, at + count), held);
+      at += count;
+      held = (held + count) % rate;
+      if (held === 0) absorbBlock(state, rate);
     }
-    for (; at + rate <= part.length; at += rate) {
-      xorBlock(state, rate, part, at);
-      keccakF(state);
-    }
-    held = part.length - at;
-    block.set(at === 0 ? part : part.subarray(at), 0);
   }
   // The last bit of pad10*1 ends the block (FIPS 202 §5.1).
   block.fill(0, held, rate);
   block[held] = suffix;
   block[rate - 1]! |= 0x80;
-  xorBlock(state, rate, block, 0);
-  keccakF(state);
+  absorbBlock(state, rate);
 }
 
 /** Fills `output`, permuting between blocks. */
-export function squeeze(state: Uint32Array, rate: number, output: Uint8Array): void {
+export function squeeze(state: Int32Array, rate: number, output: Uint8Array): void {
   for (let at = 0; at < output.length; ) {
     const count = Math.min(rate, output.length - at);
-    for (let i = 0; i < count; i++) output[at + i] = state[i >> 2]! >>> (8 * (i & 3));
+    for (let word = 0; 4 * word < count; word += 2) {
+      const even = state[word]!;
+      const odd = state[word + 1]!;
+      blockView.setInt32(4 * word, zip((even & 0xffff) | (odd << 16)), true);
+      blockView.setInt32(4 * word + 4, zip((even >>> 16) | (odd & ~0xffff)), true);
+    }
+    for (let i = 0; i < count; i++) output[at + i] = block[i]!;
     at += count;
     if (at < output.length) keccakF(state);
   }
