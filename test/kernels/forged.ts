@@ -4,7 +4,7 @@
  */
 
 import { encodeHigh, sampleUniform, useHint } from '../../src/kernels/twin/mldsa.ts';
-import { addProduct, inverseNtt, N, ntt, residue } from '../../src/kernels/twin/mldsa-ring.ts';
+import { addProduct, inverseNtt, ntt, residue } from '../../src/kernels/twin/mldsa-ring.ts';
 import { Shake } from '../../src/kernels/twin/shake.ts';
 
 /** ML-DSA-65: FIPS 204, tables 1 and 2. */
@@ -13,6 +13,7 @@ export const BETA = 196;
 export const OMEGA = 55;
 export const HINT_AT = 48 + 5 * 640;
 const [K, L] = [6, 5];
+const N = 256;
 
 export interface Forged {
   readonly publicKey: Uint8Array;

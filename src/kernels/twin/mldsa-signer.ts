@@ -1,29 +1,25 @@
 /**
- * ML-DSA-65 signing (FIPS 204, algorithm 7) in plain TypeScript, step by step as the standard writes it. Its running time depends
- * on the secret key, so it is for tests and measurements only.
+ * ML-DSA-65 signing (FIPS 204, algorithm 7) in plain TypeScript. Its running time depends on the secret key, so it is for
+ * tests and measurements only.
  */
 import { checkSecretKey, checkSigning, type SigningKernel } from '../signer.ts';
 import {
-  BETA,
   CHALLENGE_BYTES,
-  D,
-  decompose,
   encodeHigh,
-  GAMMA1,
-  GAMMA2,
   HINT_AT,
+  highBits,
   isShort,
-  K,
-  L,
-  OMEGA,
+  lowBits,
   sampleInBall,
   sampleUniform,
   unpackZ,
   Z_BYTES,
 } from './mldsa.ts';
-import { addProduct, inverseNtt, N, ntt, Q, residue, unpack } from './mldsa-ring.ts';
-import { Shake } from './shake.ts';
+import { PARAMETERS } from './mldsa-parameters.ts';
+import { addProduct, inverseNtt, ntt, residue, unpack } from './mldsa-ring.ts';
+import { shake } from './shake.ts';
 
+const { Q, N, K, L, D, GAMMA1, GAMMA2, BETA, OMEGA } = PARAMETERS;
 const ETA = 4;
 /** Bytes of a polynomial of s₁ and s₂, and of t₀. */
 const SMALL_BYTES = 128;
@@ -53,7 +49,7 @@ export class TwinSigner implements SigningKernel {
   sign(messageHash: Uint8Array, random: Uint8Array): Uint8Array {
     checkSigning(messageHash, random, this.#key === undefined);
     const key = this.#key!;
-    const maskSeed = new Shake(256, key.seed, random, messageHash).read(64);
+    const maskSeed = shake(256, 64, [key.seed, random, messageHash]);
     for (let kappa = 0; ; kappa += L) {
       const signature = attempt(key, messageHash, maskSeed, kappa);
       if (signature !== undefined) return signature;
@@ -70,9 +66,7 @@ export class TwinSigner implements SigningKernel {
 /** skDecode (algorithm 25) and lines 1 to 5 of algorithm 7. */
 function expand(secretKey: Uint8Array): ExpandedKey {
   const vector = (length: number, at: number, bytes: number, bits: number, largest: number): Int32Array[] =>
-    Array.from({ length }, (_, i) =>
-      ntt(unpack(secretKey.subarray(at + i * bytes), bits).map((field) => residue(largest - field))),
-    );
+    Array.from({ length }, (_, i) => ntt(unpack(secretKey.subarray(at + i * bytes), bits, largest)));
   return {
     seed: secretKey.slice(32, 64),
     matrix: Array.from({ length: K }, (_, r) =>
@@ -88,39 +82,37 @@ function expand(secretKey: Uint8Array): ExpandedKey {
 function attempt(key: ExpandedKey, mu: Uint8Array, maskSeed: Uint8Array, kappa: number): Uint8Array | undefined {
   const y = Array.from({ length: L }, (_, s) => {
     const nonce = kappa + s;
-    return unpackZ(new Shake(256, maskSeed, Uint8Array.of(nonce & 255, nonce >> 8)).read(Z_BYTES));
+    return unpackZ(shake(256, Z_BYTES, [maskSeed, Uint8Array.of(nonce & 255, nonce >> 8)]));
   });
-  const yHat = y.map((polynomial) => ntt(polynomial.map(residue)));
+  const yHat = y.map((polynomial) => ntt(polynomial.slice()));
   const w = key.matrix.map((row) => {
     const sum = new Int32Array(N);
     for (const [s, entry] of row.entries()) addProduct(sum, entry, yHat[s]!);
     return inverseNtt(sum);
   });
-  const highBits = w.map((polynomial) => encodeHigh(polynomial.map((r) => decompose(r).high)));
-  const challenge = new Shake(256, mu, ...highBits).read(CHALLENGE_BYTES);
+  const scratch = new Int32Array(N);
+  const encoded = w.map((polynomial) => {
+    for (let j = 0; j < N; j++) scratch[j] = highBits(polynomial[j]!);
+    return encodeHigh(scratch);
+  });
+  const challenge = shake(256, CHALLENGE_BYTES, [mu, ...encoded]);
   const c = ntt(sampleInBall(challenge));
   const timesC = (polynomial: Int32Array): Int32Array => {
-    const product = new Int32Array(N);
-    addProduct(product, polynomial, c);
-    return inverseNtt(product);
+    addProduct(scratch.fill(0), polynomial, c);
+    return inverseNtt(scratch);
   };
   const z = y.map((polynomial, s) => {
     const product = timesC(key.s1[s]!);
-    return polynomial.map((value, j) => value + centred(product[j]!));
+    for (let j = 0; j < N; j++) polynomial[j]! += centred(product[j]!);
+    return polynomial;
   });
   const rest = w.map((polynomial, r) => {
     const product = timesC(key.s2[r]!);
-    return polynomial.map((value, j) => residue(value - product[j]!));
+    for (let j = 0; j < N; j++) polynomial[j] = residue(polynomial[j]! - product[j]!);
+    return polynomial;
   });
   if (!z.every(isShort) || !rest.every(hasShortLowBits)) return undefined;
-  const hint = encodeHint(
-    rest.map((polynomial, r) => {
-      const product = timesC(key.t0[r]!);
-      return Array.from(polynomial.keys()).filter(
-        (j) => decompose(polynomial[j]!).high !== decompose((polynomial[j]! + product[j]!) % Q).high,
-      );
-    }),
-  );
+  const hint = encodeHint(rest.map((polynomial, r) => hintPlaces(polynomial, timesC(key.t0[r]!))));
   if (hint === undefined) return undefined;
   const signature = new Uint8Array(HINT_AT + OMEGA + K);
   signature.set(challenge);
@@ -131,11 +123,21 @@ function attempt(key: ExpandedKey, mu: Uint8Array, maskSeed: Uint8Array, kappa: 
 
 /** The residue nearest to 0. */
 function centred(x: number): number {
-  return x > Q / 2 ? x - Q : x;
+  return x - ((((Q >> 1) - x) >> 31) & Q);
 }
 
 function hasShortLowBits(polynomial: Int32Array): boolean {
-  return polynomial.every((r) => Math.abs(decompose(r).low) < GAMMA2 - BETA);
+  for (let j = 0; j < N; j++) if (Math.abs(lowBits(polynomial[j]!)) >= GAMMA2 - BETA) return false;
+  return true;
+}
+
+/** MakeHint (algorithm 39): the positions at which adding `change` alters the high bits. */
+function hintPlaces(polynomial: Int32Array, change: Int32Array): number[] {
+  const places: number[] = [];
+  for (let j = 0; j < N; j++) {
+    if (highBits(polynomial[j]!) !== highBits((polynomial[j]! + change[j]!) % Q)) places.push(j);
+  }
+  return places;
 }
 
 /**

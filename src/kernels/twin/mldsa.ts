@@ -1,21 +1,13 @@
-/**
- * ML-DSA-65 verification (FIPS 204, algorithms 3 and 8) in plain TypeScript, step by step as the standard writes it.
- */
+/** ML-DSA-65 verification (FIPS 204, algorithms 3 and 8) in plain TypeScript. */
+import { equalBytes } from '../../bytes.ts';
 import type { SignatureCheck, SignatureVerifier, VerifierOptions } from '../kernels.ts';
 import { checkVerifierOptions, haveLengths } from '../mldsa-checks.ts';
 import { RecentKeys } from '../recent-keys.ts';
-import { addProduct, inverseNtt, N, ntt, Q, residue, unpack } from './mldsa-ring.ts';
-import { Shake } from './shake.ts';
+import { PARAMETERS } from './mldsa-parameters.ts';
+import { addProduct, inverseNtt, ntt, unpack } from './mldsa-ring.ts';
+import { Shake, shake } from './shake.ts';
 
-/** FIPS 204, table 1. */
-export const K = 6;
-export const L = 5;
-export const D = 13;
-const TAU = 49;
-export const GAMMA1 = 2 ** 19;
-export const GAMMA2 = (Q - 1) / 32;
-export const BETA = 196;
-export const OMEGA = 55;
+const { Q, N, K, L, D, TAU, GAMMA1, GAMMA2, BETA, OMEGA } = PARAMETERS;
 /** Parts of a signature (algorithm 26): c̃ of λ/4 bytes, z of 20 bits per coefficient, the hint. */
 export const CHALLENGE_BYTES = 48;
 export const Z_BYTES = 640;
@@ -33,6 +25,12 @@ interface ExpandedKey {
   readonly tr: Uint8Array;
 }
 
+/** Scratch for `verify`, which is synchronous and never re-entered. */
+const z = Array.from({ length: L }, () => new Int32Array(N));
+const w = new Int32Array(N);
+const hint = Array.from({ length: K }, () => new Uint8Array(N));
+const encoded = Array.from({ length: K }, () => new Uint8Array(N / 2));
+
 export class TwinVerifier implements SignatureVerifier {
   readonly #keys: RecentKeys<ExpandedKey>;
 
@@ -43,22 +41,21 @@ export class TwinVerifier implements SignatureVerifier {
 
   verify(publicKey: Uint8Array, message: Uint8Array, context: Uint8Array, signature: Uint8Array): boolean {
     if (!haveLengths(publicKey, context, signature)) return false;
-    const hint = unpackHint(signature.subarray(HINT_AT));
-    const z = Array.from({ length: L }, (_, s) => unpackZ(signature.subarray(CHALLENGE_BYTES + s * Z_BYTES)));
-    if (hint === undefined || !z.every(isShort)) return false;
+    for (let s = 0; s < L; s++) unpackZ(signature.subarray(CHALLENGE_BYTES + s * Z_BYTES), z[s]);
+    if (!unpackHint(signature.subarray(HINT_AT), hint) || !z.every(isShort)) return false;
     const key = this.#expanded(publicKey);
     // M′: domain separator of the pure version, length of the context, context, message (algorithm 3).
-    const mu = new Shake(256, key.tr, Uint8Array.of(0, context.length), context, message).read(64);
+    const mu = shake(256, 64, [key.tr, Uint8Array.of(0, context.length), context, message]);
     const challenge = signature.subarray(0, CHALLENGE_BYTES);
     const c = ntt(sampleInBall(challenge));
-    const zHat = z.map((polynomial) => ntt(polynomial.map(residue)));
-    const encoded = key.matrix.map((row, r) => {
-      const w = new Int32Array(N);
-      for (let s = 0; s < L; s++) addProduct(w, row[s]!, zHat[s]!);
+    const zHat = z.map(ntt);
+    for (let r = 0; r < K; r++) {
+      w.fill(0);
+      for (let s = 0; s < L; s++) addProduct(w, key.matrix[r]![s]!, zHat[s]!);
       addProduct(w, key.minusT[r]!, c);
-      return encodeHigh(useHint(hint[r]!, inverseNtt(w)));
-    });
-    return new Shake(256, mu, ...encoded).read(CHALLENGE_BYTES).every((byte, i) => byte === challenge[i]);
+      encodeHigh(useHint(hint[r]!, inverseNtt(w)), encoded[r]);
+    }
+    return equalBytes(shake(256, CHALLENGE_BYTES, [mu, ...encoded]), challenge);
   }
 
   verifyEach(checks: readonly SignatureCheck[]): boolean[] {
@@ -69,7 +66,7 @@ export class TwinVerifier implements SignatureVerifier {
 
   #expanded(publicKey: Uint8Array): ExpandedKey {
     const known = this.#keys.find(publicKey);
-    if (known?.publicKey.every((byte, i) => byte === publicKey[i])) return known;
+    if (known !== undefined && equalBytes(known.publicKey, publicKey)) return known;
     if (known === undefined) this.#keys.evict();
     const key = expand(Uint8Array.from(publicKey));
     this.#keys.add(publicKey, key);
@@ -87,8 +84,8 @@ function expand(publicKey: Uint8Array): ExpandedKey {
   return {
     publicKey,
     matrix: rows.map((r) => Array.from({ length: L }, (_, s) => sampleUniform(rho, s, r))),
-    minusT: rows.map((r) => ntt(unpack(publicKey.subarray(32 + r * 320), 10).map((t) => residue(-t * 2 ** D)))),
-    tr: new Shake(256, publicKey).read(64),
+    minusT: rows.map((r) => ntt(unpack(publicKey.subarray(32 + r * 320), 10, 0).map((negated) => negated << D))),
+    tr: shake(256, 64, [publicKey]),
   };
 }
 
@@ -119,54 +116,56 @@ export function sampleInBall(seed: Uint8Array): Int32Array {
 }
 
 /** BitUnpack (algorithm 19) with a = γ₁ − 1 and b = γ₁: coefficients with their sign. */
-export function unpackZ(bytes: Uint8Array): Int32Array {
-  return unpack(bytes, 20).map((field) => GAMMA1 - field);
+export function unpackZ(bytes: Uint8Array, into?: Int32Array): Int32Array {
+  return unpack(bytes, 20, GAMMA1, into);
 }
 
 /** ‖z‖∞ < γ₁ − β (algorithm 8). */
-export function isShort(z: Int32Array): boolean {
-  return z.every((x) => Math.abs(x) < GAMMA1 - BETA);
+export function isShort(polynomial: Int32Array): boolean {
+  for (let j = 0; j < N; j++) if (Math.abs(polynomial[j]!) >= GAMMA1 - BETA) return false;
+  return true;
 }
 
-/**
- * HintBitUnpack (algorithm 21). Returns a row of flags per polynomial, or undefined if the bytes are not the one valid encoding
- * of a hint.
- */
-function unpackHint(y: Uint8Array): Uint8Array[] | undefined {
-  const rows: Uint8Array[] = [];
+/** HintBitUnpack (algorithm 21), into a row of flags per polynomial. False if the bytes are not the one valid encoding of a hint. */
+function unpackHint(y: Uint8Array, rows: readonly Uint8Array[]): boolean {
   let index = 0;
   for (let i = 0; i < K; i++) {
-    const row = new Uint8Array(N);
+    const row = rows[i]!.fill(0);
     const first = index;
     const end = y[OMEGA + i]!;
-    if (end < index || end > OMEGA) return undefined;
+    if (end < index || end > OMEGA) return false;
     for (; index < end; index++) {
-      if (index > first && y[index - 1]! >= y[index]!) return undefined;
+      if (index > first && y[index - 1]! >= y[index]!) return false;
       row[y[index]!] = 1;
     }
-    rows.push(row);
   }
-  for (; index < OMEGA; index++) if (y[index] !== 0) return undefined;
-  return rows;
+  for (; index < OMEGA; index++) if (y[index] !== 0) return false;
+  return true;
 }
 
-/** Decompose (algorithm 36). */
-export function decompose(r: number): { readonly high: number; readonly low: number } {
-  let low = r % (2 * GAMMA2);
-  if (low > GAMMA2) low -= 2 * GAMMA2;
-  return r - low === Q - 1 ? { high: 0, low: low - 1 } : { high: (r - low) / (2 * GAMMA2), low };
+/** r₁ of Decompose (algorithm 36). The largest residues count as negative, and get 0. */
+export function highBits(r: number): number {
+  return ((r + GAMMA2 - 1) / (2 * GAMMA2)) & (HIGH_VALUES - 1);
 }
 
-/** UseHint (algorithm 40), on every coefficient. */
-export function useHint(hint: Uint8Array, polynomial: Int32Array): Int32Array {
-  return polynomial.map((r, j) => {
-    const { high, low } = decompose(r);
-    if (hint[j] === 0) return high;
-    return (high + (low > 0 ? 1 : HIGH_VALUES - 1)) % HIGH_VALUES;
-  });
+/** r₀ of Decompose. */
+export function lowBits(r: number): number {
+  const low = r - highBits(r) * 2 * GAMMA2;
+  return low > GAMMA2 ? low - Q : low;
+}
+
+/** UseHint (algorithm 40) on every coefficient, in place. */
+export function useHint(flags: Uint8Array, polynomial: Int32Array): Int32Array {
+  for (let j = 0; j < N; j++) {
+    const r = polynomial[j]!;
+    const step = flags[j] === 0 ? 0 : lowBits(r) > 0 ? 1 : -1;
+    polynomial[j] = (highBits(r) + step) & (HIGH_VALUES - 1);
+  }
+  return polynomial;
 }
 
 /** w1Encode (algorithm 28): 4 bits per coefficient. */
-export function encodeHigh(polynomial: Int32Array): Uint8Array {
-  return Uint8Array.from({ length: N / 2 }, (_, i) => polynomial[2 * i]! | (polynomial[2 * i + 1]! << 4));
+export function encodeHigh(polynomial: Int32Array, into: Uint8Array = new Uint8Array(N / 2)): Uint8Array {
+  for (let j = 0; j < N; j += 2) into[j >> 1] = polynomial[j]! | (polynomial[j + 1]! << 4);
+  return into;
 }
