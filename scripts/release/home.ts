@@ -58,6 +58,7 @@ export async function writeHome({ program, out, folder, port }: Options): Promis
     for (const [name, id] of Object.entries(ids))
       save(name, await alice.call('Get', { id, proof: true, votes: true, signedVotes: true }));
     save('ids', ids);
+    save('changing-review', await alice.call('GetReview', { id: ids.changing }));
     save('imports', IMPORTS);
     save('calls', await callsOf(alice, ids));
     save('windows', await windowsOf(alice));
@@ -119,7 +120,7 @@ async function makeHistory(alice: ReleasedValidator, folder: string): Promise<Id
   return ids;
 }
 
-/** A check begins to object to two open cases. A person overrules it on one of them. */
+/** A check begins to object to three open cases. A person overrules it on one of them. */
 async function object(alice: ReleasedValidator, ids: Ids, folder: string): Promise<void> {
   writeFileSync(join(folder, 'alice/frozen.txt'), '');
   const objectionTo = async (id: string): Promise<string> => {
@@ -131,6 +132,9 @@ async function object(alice: ReleasedValidator, ids: Ids, folder: string): Promi
     return (await causeOf())!.newId;
   };
   await objectionTo(ids.objected!);
+  await until('the second check has changed its text', async () =>
+    JSON.stringify(await alice.call('GetReview', { id: ids.changing })).includes('text of this check has changed'),
+  );
   const overrule = [await objectionTo(ids.overruled!)];
   await alice.call('AnswerReview', { id: ids.overruled, answer: 'APPROVE', overrule });
   await until(

@@ -1,4 +1,4 @@
-/** Lets a built release train a model with hidden layers and local steps, in the home `bob` of a second network. */
+/** Lets a built release train a model with hidden layers and local steps in the home `bob` of a second network, and amend its terms. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +7,8 @@ import { ReleasedValidator, until } from './validator.ts';
 /** `pq learn --deep` takes local steps only on a table of this size. */
 const ROWS = 4_000;
 const ROUNDS = 3;
+const AMENDED_BYTES = 200_000;
+const AMENDMENT = `--keep-records 120d --max-record-bytes ${AMENDED_BYTES}`;
 const RECORD = { kind: 'loan', data: { income: 10, debt: 20, years: 3 } };
 
 /** A loan is bad if exactly one of two values is high. */
@@ -26,6 +28,10 @@ interface Learned {
   readonly p: number;
   /** The output of `pq hallucinations --json`. */
   readonly states: readonly object[];
+  /** The id of the record, which was decided before the amendment. */
+  readonly id: string;
+  /** The terms in the output of `pq status --json`. */
+  readonly terms: object;
 }
 
 export async function writeLearner(program: string, folder: string, ports: readonly number[]): Promise<Learned> {
@@ -46,7 +52,10 @@ export async function writeLearner(program: string, folder: string, ports: reado
     await bob.start(ports);
     const { id } = await bob.call<{ id: string }>('Propose', { record: RECORD, wait: '20s' });
     const { p } = await bob.call<{ p: number }>('Explain', { id });
-    return { token: bob.tokens.desk!, record: RECORD, p, states: statesOf() };
+    for (const step of ['approve', 'propose']) bob.pq(`committee ${step} --home bob ${AMENDMENT}`);
+    const termsOf = (): { maxRecordBytes: number } => JSON.parse(bob.pq('status --home bob --json')).terms;
+    await until('the terms are amended', async () => termsOf().maxRecordBytes === AMENDED_BYTES);
+    return { token: bob.tokens.desk!, record: RECORD, p, states: statesOf(), id, terms: termsOf() };
   } finally {
     await bob.stop();
   }

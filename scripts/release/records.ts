@@ -44,9 +44,12 @@ export const CASES: Readonly<Record<string, Case>> = {
   // One model objects. The pooled score of both would approve.
   'combine-worst': { record: refund(10, 90), decision: 'REJECTED' },
   'plugin-check': { record: refund(0, 1), decision: 'REJECTED' },
-  // A check objects to these two once their cases are open.
+  'two-failures': { record: refund(13, 1), decision: 'EXPIRED' },
+  // A check objects to these three once their cases are open.
   objected: { record: { kind: 'payout', data: { amount: 1 } }, decision: 'EXPIRED' },
   overruled: { record: { kind: 'payout', data: { amount: 2 } }, decision: 'EXPIRED' },
+  // A second check objects with another text at each call.
+  changing: { record: { kind: 'payout', data: { amount: 3 } }, decision: 'EXPIRED' },
   // It exceeds 64 KiB.
   large: { record: block(150, (i) => i), decision: 'APPROVED' },
   'large-item': { record: block(20, (i) => (i === 12 ? 1500 : i)), decision: 'REJECTED' },

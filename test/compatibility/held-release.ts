@@ -18,8 +18,8 @@ export function testHeldRelease(version: string, commit: string): void {
     const { id, decision, record, votes } = answer;
     const signedVotes = [{ verdict: votes[0].verdict }];
     expect(await verifier.verifyAnswer(answer, { id })).toMatchObject({
-      // No proof can show that a case is still open.
-      verified: name !== 'open' && name !== 'objected',
+      // No proof can show that an expired record has no ruling.
+      verified: !['open', 'objected', 'changing', 'two-failures'].includes(name),
       decision: { decision },
       record,
       signedVotes,
@@ -78,6 +78,37 @@ export function testHeldRelease(version: string, commit: string): void {
       await vi.waitFor(async () => expect(roundOf(await statesNow())).toBeGreaterThan(roundOf(states)), POLL);
     },
   );
+
+  // Releases before 0.10.0 were held without these parts.
+  const hasAmendment = names.includes('changing');
+
+  test.runIf(hasAmendment)(`an id of release ${version} still covers every text of a check`, async () => {
+    await start('alice');
+    onTestFinished(stop);
+    const { id } = files.json('changing.json');
+    const overrule = files.json('changing-review.json').causes.flatMap(({ newId }) => newId ?? []);
+    await call('AnswerReview', { id, answer: 'APPROVE', overrule });
+    await vi.waitFor(
+      async () => expect((await call('Get', { kind: 'payout', key: 'changing' })).act).toBe('YES'),
+      POLL,
+    );
+  });
+
+  test.runIf(hasAmendment)(`the tests of a policy of release ${version} pass`, async () => {
+    expect(await pq('policy', 'test', '--home', 'alice')).toContain('2 of 2');
+  });
+
+  test.runIf(hasAmendment)(`a network that release ${version} amended keeps its terms and its proofs`, async () => {
+    const { id, terms } = files.json('learner.json');
+    await start('bob');
+    onTestFinished(stop);
+    expect(JSON.parse(await pq('status', '--home', 'bob', '--json')).terms).toMatchObject(terms);
+    await pq('proof', id, '--votes', '--home', 'bob', '--out', 'amended.json');
+    await pq('committee', 'chain', '--home', 'bob', '--out', 'epochs.bin');
+    const trust = ['--genesis', 'bob/genesis.json', '--epochs', 'epochs.bin'];
+    const report = await pq('verify', 'amended.json', ...trust, '--json');
+    expect(JSON.parse(report)).toMatchObject({ verified: true, decision: { id } });
+  });
 
   test(`a backup of release ${version} is whole`, () => {
     expect(checkBackup(pathOf('backup'))).toMatchObject({ damaged: [], edited: [] });

@@ -32,4 +32,5 @@ rules:
     - {when: amount > 0, verdict: review}
     - {otherwise: approve}
 review: {card: {}, payout: {sender: true}}
+tests: {order: home:order-tests.csv}
 clientAuth: required
