@@ -21,6 +21,13 @@ function claim(set: ConflictKernel, proposals: readonly (readonly number[])[], e
 }
 
 describe.each(variants)('conflict set of $name', (kernels) => {
+  test.for([0, 1, 4])('a key may be a part of a Buffer, from byte %i on', (offset) => {
+    const set = kernels.createConflictSet({ maxKeys: 4, seed: new Uint8Array(16) });
+    const key = Buffer.alloc(64).subarray(offset, offset + 32);
+    set.claim(key.fill(7), Uint32Array.of(1), Float64Array.of(1000));
+    expect(set.has(new Uint8Array(32).fill(7))).toBe(true);
+  });
+
   const setOf = (maxKeys = 100): ConflictKernel => kernels.createConflictSet({ maxKeys, seed: SEED });
 
   test('the first takes all its keys, a later one all or none', () => {

@@ -59,7 +59,7 @@ function trimMixed(
   for (let at = 0; at < length; at += 4) {
     for (let i = 0; i < count; i++) addNeighbours(vectors, at, neighbours, i * near, near, sums, 4 * i);
     for (let lane = 0; lane < 4; lane++) {
-      sortLane(sums, lane, sorted);
+      sortLane(sums, lane, count, sorted);
       let sum = 0;
       for (let i = faulty; i < count - faulty; i++) sum = fround(sum + sorted[i]!);
       out[at + lane] = sum * factor;
@@ -77,7 +77,10 @@ function addNeighbours(
   sums: Float32Array,
   to: number,
 ): void {
-  let [sum0, sum1, sum2, sum3] = [0, 0, 0, 0];
+  let sum0 = 0;
+  let sum1 = 0;
+  let sum2 = 0;
+  let sum3 = 0;
   for (let k = first; k < first + near; k++) {
     const x = neighbours[k]! + at;
     sum0 = fround(sum0 + vectors[x]!);
@@ -95,8 +98,8 @@ function addNeighbours(
  * Sorts every fourth number from `lane` on, by insertion. For so few numbers this beats the array's own sort and a sorting
  * network.
  */
-function sortLane(sums: Float32Array, lane: number, sorted: Float64Array): void {
-  for (let i = 0; i < sorted.length; i++) {
+function sortLane(sums: Float32Array, lane: number, count: number, sorted: Float64Array): void {
+  for (let i = 0; i < count; i++) {
     const value = sums[4 * i + lane]!;
     let j = i;
     for (; j > 0 && sorted[j - 1]! > value; j--) sorted[j] = sorted[j - 1]!;

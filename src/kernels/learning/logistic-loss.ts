@@ -24,7 +24,8 @@ export function expOfNegative(x: number): number {
   const r = x - k * LN2_HIGH - k * LN2_LOW;
   let sum = TAYLOR[0]!;
   for (let i = 1; i < TAYLOR.length; i++) sum = sum * r + TAYLOR[i]!;
-  return sum * HALVINGS[-k]!;
+  // An index of −0 would make V8 discard the compiled code again and again.
+  return sum * HALVINGS[-k | 0]!;
 }
 
 /** ln(1 + u) for u from 0 to 1. */

@@ -56,15 +56,8 @@ export class TwinNeuralNetwork implements NeuralNetworkKernel {
     for (const [i, layer] of this.#layers.entries()) {
       const next = this.#layers[i + 1];
       const out = next?.values ?? new Float32Array(rows);
-      for (let row = 0; row < rows; row++) {
-        for (let output = 0; output < layer.outputs; output++) {
-          const from = layer.at + output * layer.inputs;
-          const sum = fround(
-            product(weights, from, values, row * layer.inputs, layer.inputs) + weights[layer.biasesAt + output]!,
-          );
-          out[row * layer.outputs + output] = next === undefined || sum > 0 ? sum : 0;
-        }
-      }
+      forward(layer, weights, values, rows, out);
+      if (next !== undefined) rectify(out, rows * layer.outputs);
       values = out;
     }
     return values;
@@ -103,9 +96,27 @@ export class TwinNeuralNetwork implements NeuralNetworkKernel {
   }
 }
 
+function forward(layer: Layer, weights: Float32Array, values: Float32Array, rows: number, out: Float32Array): void {
+  const { inputs, outputs, at, biasesAt } = layer;
+  for (let row = 0; row < rows; row++) {
+    for (let output = 0; output < outputs; output++) {
+      const sum = product(weights, at + output * inputs, values, row * inputs, inputs);
+      out[row * outputs + output] = sum + weights[biasesAt + output]!;
+    }
+  }
+}
+
+/** ReLU without a branch, which the processor would mispredict for half of the values. */
+function rectify(values: Float32Array, length: number): void {
+  for (let i = 0; i < length; i++) values[i] = (values[i]! + Math.abs(values[i]!)) / 2;
+}
+
 /** Σ x[i] · y[i]. Number i is added in lane i mod 4; the lanes are added as (0 + 1) + (2 + 3). */
 function product(x: Float32Array, xAt: number, y: Float32Array, yAt: number, length: number): number {
-  let [sum0, sum1, sum2, sum3] = [0, 0, 0, 0];
+  let sum0 = 0;
+  let sum1 = 0;
+  let sum2 = 0;
+  let sum3 = 0;
   const whole = length & ~3;
   let i = 0;
   for (; i < whole; i += 4) {
@@ -160,5 +171,12 @@ function addMultiple(
   at: number,
   length: number,
 ): void {
-  for (let i = 0; i < length; i++) to[at + i] = to[at + i]! + fround(factor * from[fromAt + i]!);
+  const end = at + length;
+  for (; at + 3 < end; at += 4, fromAt += 4) {
+    to[at]! += fround(factor * from[fromAt]!);
+    to[at + 1]! += fround(factor * from[fromAt + 1]!);
+    to[at + 2]! += fround(factor * from[fromAt + 2]!);
+    to[at + 3]! += fround(factor * from[fromAt + 3]!);
+  }
+  for (; at < end; at++, fromAt++) to[at]! += fround(factor * from[fromAt]!);
 }

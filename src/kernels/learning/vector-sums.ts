@@ -14,7 +14,8 @@ export function padded(length: number): number {
 
 /** True when every number is finite and no greater than `limit` in absolute value. */
 export function areBounded(vector: Float32Array, limit: number): boolean {
-  for (let i = 0; i < vector.length; i++) if (!(Math.abs(vector[i]!) <= limit)) return false;
+  const { length } = vector;
+  for (let i = 0; i < length; i++) if (!(Math.abs(vector[i]!) <= limit)) return false;
   return true;
 }
 
@@ -24,7 +25,10 @@ export function sumOfSquares(vector: Float32Array, at: number, length: number): 
   let total = 0;
   for (let i = at; i < end; ) {
     const blockEnd = Math.min(i + BLOCK, end);
-    let [sum0, sum1, sum2, sum3] = [0, 0, 0, 0];
+    let sum0 = 0;
+    let sum1 = 0;
+    let sum2 = 0;
+    let sum3 = 0;
     for (; i < blockEnd; i += 4) {
       sum0 = fround(sum0 + fround(vector[i]! * vector[i]!));
       sum1 = fround(sum1 + fround(vector[i + 1]! * vector[i + 1]!));
@@ -52,7 +56,10 @@ export function distances(vectors: Float32Array, count: number, length: number, 
 }
 
 function blockDistance(vectors: Float32Array, x: number, y: number, length: number): number {
-  let [sum0, sum1, sum2, sum3] = [0, 0, 0, 0];
+  let sum0 = 0;
+  let sum1 = 0;
+  let sum2 = 0;
+  let sum3 = 0;
   for (let end = x + length; x < end; x += 4, y += 4) {
     const d0 = fround(vectors[x]! - vectors[y]!);
     const d1 = fround(vectors[x + 1]! - vectors[y + 1]!);
@@ -72,7 +79,10 @@ export function dotProduct(vectors: Float32Array, x: number, y: number, length: 
   let total = 0;
   while (x < end) {
     const blockEnd = Math.min(x + BLOCK, end);
-    let [sum0, sum1, sum2, sum3] = [0, 0, 0, 0];
+    let sum0 = 0;
+    let sum1 = 0;
+    let sum2 = 0;
+    let sum3 = 0;
     for (; x < blockEnd; x += 4, y += 4) {
       sum0 = fround(sum0 + fround(vectors[x]! * vectors[y]!));
       sum1 = fround(sum1 + fround(vectors[x + 1]! * vectors[y + 1]!));

@@ -117,7 +117,7 @@ export class BlockArena {
       this.weak[at + word] = 0;
       this.support[at + word] = 0;
     }
-    for (const parent of parents) this.#link(handle, round, parent);
+    this.#link(handle, round, parents);
     // Only the new block's own fields have changed so far, so a refused block leaves no trace.
     this.#claim(handle, round);
     this.round[handle] = round;
@@ -125,28 +125,35 @@ export class BlockArena {
     this.state[handle] = LIVE;
     this.digest.set(digest, handle * DIGEST_BYTES);
     const bit = 1 << (author & 31);
-    for (const parent of parents) {
-      if (this.round[parent] === round - 1) this.support[parent * words + (author >>> 5)]! |= bit;
+    const { round: rounds, support } = this;
+    for (let i = 0; i < parents.length; i++) {
+      const parent = parents[i]!;
+      if (rounds[parent] === round - 1) support[parent * words + (author >>> 5)]! |= bit;
     }
     this.#enter(handle, round, author, bit);
     return handle;
   }
 
-  #link(handle: number, round: number, parent: number): void {
-    if (!this.isLive(parent)) throw badBlock('a parent is not in the arena');
-    const author = this.author[parent]!;
-    const parentRound = this.round[parent]!;
-    if (parentRound >= round) throw badBlock('a parent is not of an earlier round');
-    const at = handle * this.words + (author >>> 5);
-    const bit = 1 << (author & 31);
-    if ((this.strong[at]! | this.weak[at]!) & bit) throw badBlock('two parents are of one author');
-    const link = handle * this.authorsCount + author;
-    this.links[link] = parent;
-    if (parentRound === round - 1) {
-      this.strong[at]! |= bit;
-    } else {
-      this.weak[at]! |= bit;
-      this.weakRound[link] = parentRound;
+  #link(handle: number, round: number, parents: readonly number[]): void {
+    const { state, author: authors, round: rounds, strong, weak, links } = this;
+    const setAt = handle * this.words;
+    const linksAt = handle * this.authorsCount;
+    for (let i = 0; i < parents.length; i++) {
+      const parent = parents[i]!;
+      if (!state[parent]) throw badBlock('a parent is not in the arena');
+      const author = authors[parent]!;
+      const parentRound = rounds[parent]!;
+      if (parentRound >= round) throw badBlock('a parent is not of an earlier round');
+      const at = setAt + (author >>> 5);
+      const bit = 1 << (author & 31);
+      if ((strong[at]! | weak[at]!) & bit) throw badBlock('two parents are of one author');
+      links[linksAt + author] = parent;
+      if (parentRound === round - 1) {
+        strong[at]! |= bit;
+      } else {
+        weak[at]! |= bit;
+        this.weakRound[linksAt + author] = parentRound;
+      }
     }
   }
 

@@ -51,7 +51,10 @@ export class CommitRule {
     const rounds = arena.size === 0 ? 0 : Math.max(0, Math.min(covered, arena.highest - fromRound + 1));
     const slots = rounds * perRound;
     if (slots > this.#status.length) this.#grow(2 * slots);
-    const [status, direct, committed, anchor] = [this.#status, this.#direct, this.#committed, this.#anchors];
+    const status = this.#status;
+    const direct = this.#direct;
+    const committed = this.#committed;
+    const anchor = this.#anchors;
     anchor[slots] = slots;
     this.#anchor = -1;
     for (let slot = slots - 1; slot >= fromOffset; slot--) {
@@ -203,7 +206,8 @@ export class CommitRule {
     const arena = this.#arena;
     const { words } = arena;
     const place = arena.place(arena.round[leader]! + 2);
-    if (place < 0 || this.#stakes.of(arena.support, leader * words) < this.#quorum) return false;
+    if (place < 0 || this.#stakes.of(arena.ringAuthors, place * words) < this.#quorum) return false;
+    if (this.#stakes.of(arena.support, leader * words) < this.#quorum) return false;
     let certified = 0;
     for (let word = 0; word < words; word++) {
       for (let bits = arena.ringAuthors[place * words + word]!; bits !== 0; bits &= bits - 1) {

@@ -20,12 +20,12 @@ const FIRST_KEYS = 64;
 
 export class TwinConflictSet implements ConflictKernel {
   readonly #maxKeys: number;
-  readonly #seed: readonly [number, number];
+  readonly #seed: Int32Array;
   #size = 0;
   /** Number of entries that there is room for; then the key and its hash, by entry. */
   #capacity = 0;
   #words = new Uint32Array(0);
-  #hashes = new Uint32Array(0);
+  #hashes = new Int32Array(0);
   /** By entry: 1 + the index of the proposal in the running batch that claimed it, or 0 for claims of earlier batches. */
   #claimers = new Uint32Array(0);
   readonly #forget = (entry: number): void => this.#remove(entry);
@@ -42,7 +42,7 @@ export class TwinConflictSet implements ConflictKernel {
     checkConflictOptions(options);
     this.#maxKeys = options.maxKeys;
     const seed = new DataView(options.seed.buffer, options.seed.byteOffset, options.seed.length);
-    this.#seed = [seed.getUint32(0, true), seed.getUint32(4, true)];
+    this.#seed = Int32Array.of(seed.getInt32(0, true), seed.getInt32(4, true));
     this.#reserve(Math.min(FIRST_KEYS, this.#maxKeys));
   }
 
@@ -85,7 +85,7 @@ export class TwinConflictSet implements ConflictKernel {
 
   /** Claims a key. Returns its place in the table, CLASH, FULL, or OWN when this proposal has already claimed it. */
   #claimKey(words: Uint32Array, at: number, claimer: number): number {
-    const hash = halfSipHash(words, at, KEY_WORDS, this.#seed[0], this.#seed[1]);
+    const hash = this.#hashOf(words, at);
     const place = this.#find(words, at, hash);
     const found = this.#table[place]!;
     if (found !== 0) return this.#claimers[found - 1] === claimer ? OWN : CLASH;
@@ -97,6 +97,11 @@ export class TwinConflictSet implements ConflictKernel {
     this.#table[place] = entry + 1;
     this.#size++;
     return place;
+  }
+
+  /** The hash is signed, because V8 allocates an unsigned number above 2³¹ when it passes one to a function. */
+  #hashOf(words: Uint32Array, at: number): number {
+    return halfSipHash(words, at, KEY_WORDS, this.#seed[0]!, this.#seed[1]!) | 0;
   }
 
   /** Place of the key in the table, or the empty place where it belongs. */
@@ -131,7 +136,7 @@ export class TwinConflictSet implements ConflictKernel {
   has(key: Uint8Array): boolean {
     checkKey(key);
     const words = wordsOf(key);
-    return this.#table[this.#find(words, 0, halfSipHash(words, 0, KEY_WORDS, this.#seed[0], this.#seed[1]))] !== 0;
+    return this.#table[this.#find(words, 0, this.#hashOf(words, 0))] !== 0;
   }
 
   expire(nowMs: number): number {
@@ -146,8 +151,7 @@ export class TwinConflictSet implements ConflictKernel {
     const words = wordsOf(keys);
     const before = this.#size;
     for (let at = 0; at < words.length; at += KEY_WORDS) {
-      const found =
-        this.#table[this.#find(words, at, halfSipHash(words, at, KEY_WORDS, this.#seed[0], this.#seed[1]))]!;
+      const found = this.#table[this.#find(words, at, this.#hashOf(words, at))]!;
       if (found !== 0) this.#wheel.release(found - 1);
     }
     this.#wheel.popReleased(this.#forget);
@@ -183,7 +187,7 @@ export class TwinConflictSet implements ConflictKernel {
     this.#capacity = capacity;
     this.#words = new Uint32Array(capacity * KEY_WORDS);
     this.#words.set(words);
-    this.#hashes = new Uint32Array(capacity);
+    this.#hashes = new Int32Array(capacity);
     this.#hashes.set(hashes);
     this.#claimers = new Uint32Array(capacity);
     this.#claimers.set(claimers);
@@ -203,7 +207,8 @@ const CLASH = -1;
 const FULL = -2;
 const OWN = -3;
 
-/** Copies the keys into words. The copy is needed because the input may start at any byte. */
+/** The keys as words. They are copied only if they do not start at a multiple of four bytes. */
 function wordsOf(keys: Uint8Array): Uint32Array {
-  return new Uint32Array(keys.slice().buffer);
+  const aligned = keys.byteOffset % 4 === 0 ? keys : new Uint8Array(keys);
+  return new Uint32Array(aligned.buffer, aligned.byteOffset, aligned.length / 4);
 }

@@ -75,8 +75,7 @@ export class ExpiryWheel {
   }
 }
 
-/** The bucket of a tick, which may be below 0. */
+/** The bucket of a tick. The mask is right for every safe integer, also below 0. */
 function placeOf(tick: number): number {
-  const place = tick % BUCKETS;
-  return place < 0 ? place + BUCKETS : place;
+  return tick & (BUCKETS - 1);
 }

@@ -113,11 +113,13 @@ export class HistoryWalk {
     const before = arena.round[block]! - 1;
     if (before >= this.#limit) {
       const place = arena.place(before);
+      const reached = this.#reached;
+      let at = -1;
       for (let word = 0; word < words; word++) {
         const set = strong[block * words + word]!;
         if (set === 0) continue;
-        const at = this.#open(place) + word;
-        this.#reached[at]! |= set;
+        if (at < 0) at = this.#open(place);
+        reached[at + word]! |= set;
         if (before < this.#lowest) this.#lowest = before;
         for (let bits = set & arena.ringEquivocators[place * words + word]!; bits !== 0; bits &= bits - 1) {
           const author = word * 32 + 31 - Math.clz32(bits & -bits);

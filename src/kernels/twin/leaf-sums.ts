@@ -8,7 +8,8 @@ export function childOf(
   row: Float64Array,
   at: number,
 ): number {
-  const [input, threshold] = [inputs[node]!, thresholds[node]!];
+  const input = inputs[node]!;
+  const threshold = thresholds[node]!;
   return lefts[node]! + (input < 0 ? sideOf(sets, threshold, row[at + ~input]!) : Number(row[at + input]! > threshold));
 }
 
@@ -22,8 +23,9 @@ function sideOf(sets: Uint32Array, at: number, code: number): number {
 export function twinLeafSums(trees: FlatTrees): LeafSumKernel {
   const { width, isFloat32, roots, lefts, leafValues } = trees;
   return (inputs, sums) => {
+    const rows = sums.length;
     for (const root of roots) {
-      for (let row = 0; row < sums.length; row++) {
+      for (let row = 0; row < rows; row++) {
         let node = root;
         while (lefts[node] !== node) node = childOf(trees, node, inputs, row * width);
         const sum = sums[row]! + leafValues[node]!;

@@ -1,4 +1,5 @@
-/** The tally of opinions in plain TypeScript: one byte per (author, slot); the oracle of the core's `tally` kernel. */
+/** The tally of opinions in plain TypeScript: one ballot per (author, slot); the oracle of the core's `tally` kernel. */
+import { MAX_AUTHORS } from '../checks.ts';
 import type { TallyKernel, TallyOptions, TallyVote } from '../kernels.ts';
 import { BALLOT_CONFIDENCE_BITS, OPINION, TALLY } from '../kernels.ts';
 import { badSlot, checkAuthor, checkTallyOptions, checkVote, tallyFull } from '../tally-checks.ts';
@@ -12,13 +13,13 @@ export class TwinTally implements TallyKernel {
   readonly #authorStakes: Float64Array;
   readonly #total: number;
   readonly #slots: SlotAllocator;
+  readonly #voters = new Int32Array(MAX_AUTHORS);
   #open = 0;
   #capacity = 0;
-  /** By author, then by slot, because one vote covers many neighbouring slots. */
-  #opinions = new Uint8Array(0);
-  #confidences = new Uint16Array(0);
-  /** Stakes by slot, one array per opinion; the one for NONE is not used. */
-  #stakes: readonly Float64Array[] = [];
+  /** By author, then by slot, because one vote covers many neighbouring slots. A missing opinion is 0. */
+  #ballots = new Uint16Array(0);
+  /** By slot, then by opinion. The place for NONE is not used. */
+  #stakes = new Float64Array(0);
 
   constructor(options: TallyOptions) {
     this.#total = checkTallyOptions(options);
@@ -33,8 +34,8 @@ export class TwinTally implements TallyKernel {
     const slot = this.#slots.take();
     if (slot < 0) throw tallyFull(this.#open);
     if (slot >= this.#capacity) this.#grow(2 * this.#capacity);
-    for (let at = slot; at < this.#opinions.length; at += this.#capacity) this.#opinions[at] = OPINION.NONE;
-    for (const stakes of this.#stakes) stakes[slot] = 0;
+    for (let author = 0; author < this.#authors; author++) this.#ballots[author * this.#capacity + slot] = 0;
+    this.#stakes.fill(0, 4 * slot, 4 * slot + 4);
     this.#open++;
     return slot;
   }
@@ -64,40 +65,35 @@ export class TwinTally implements TallyKernel {
   #applyOne({ author, confidence, slots, rejects, abstains }: TallyVote): void {
     const stake = this.#authorStakes[author]!;
     const row = author * this.#capacity;
-    const opinions = this.#opinions;
-    const confidences = this.#confidences;
-    const approve = this.#stakes[OPINION.APPROVE]!;
-    const isPlain = rejects.length === 0 && abstains.length === 0;
-    for (let i = 0; i < slots.length; i++) {
-      const slot = slots[i]!;
-      if (slot < 0 || opinions[row + slot] !== OPINION.NONE) continue;
-      confidences[row + slot] = confidence;
-      const bit = 1 << (i & 7);
-      const byte = i >>> 3;
-      // Votes with both bits are refused earlier. If one comes here after all, REJECT wins in both implementations.
-      if (!isPlain && byte < rejects.length && rejects[byte]! & bit) {
-        opinions[row + slot] = OPINION.REJECT;
-        this.#stakes[OPINION.REJECT]![slot]! += stake;
-      } else if (!isPlain && byte < abstains.length && abstains[byte]! & bit) {
-        opinions[row + slot] = OPINION.ABSTAIN;
-        this.#stakes[OPINION.ABSTAIN]![slot]! += stake;
-      } else {
-        opinions[row + slot] = OPINION.APPROVE;
-        approve[slot]! += stake;
+    const ballots = this.#ballots;
+    const stakes = this.#stakes;
+    let rejected = 0;
+    let abstained = 0;
+    const { length } = slots;
+    for (let i = 0; i < length; i++, rejected >>= 1, abstained >>= 1) {
+      if ((i & 7) === 0) {
+        rejected = byteOf(rejects, i >>> 3);
+        // Votes with both bits are refused earlier. If one comes here after all, REJECT wins in both implementations.
+        abstained = byteOf(abstains, i >>> 3) & ~rejected;
       }
+      const slot = slots[i]!;
+      if (slot < 0 || ballots[row + slot] !== 0) continue;
+      // APPROVE, REJECT and ABSTAIN are 1, 2 and 3. A branch on them would often be mispredicted.
+      const opinion = 1 + (rejected & 1) + 2 * (abstained & 1);
+      ballots[row + slot] = (opinion << BALLOT_CONFIDENCE_BITS) | confidence;
+      stakes[4 * slot + opinion]! += stake;
     }
   }
 
   evaluate(slots: Int32Array): Uint8Array {
     const { requiredVotes, validity } = this.#options;
-    const [, approves, rejects, abstains] = this.#stakes;
     const verdicts = new Uint8Array(slots.length);
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i]!;
       this.#check(slot);
-      const approve = approves![slot]!;
-      const reject = rejects![slot]!;
-      const silent = this.#total - approve - reject - abstains![slot]!;
+      const approve = this.#stakeOf(slot, OPINION.APPROVE);
+      const reject = this.#stakeOf(slot, OPINION.REJECT);
+      const silent = this.#total - approve - reject - this.#stakeOf(slot, OPINION.ABSTAIN);
       if (approve >= requiredVotes) verdicts[i] = TALLY.APPROVED;
       else if (reject >= validity) verdicts[i] = TALLY.REJECTED;
       else if (approve + silent < requiredVotes && reject + silent < validity) verdicts[i] = TALLY.SPLIT;
@@ -107,19 +103,19 @@ export class TwinTally implements TallyKernel {
 
   confidence(slot: number, side: 1 | 2): number {
     this.#check(slot);
-    const total = this.#stakes[side]![slot]!;
-    const voters: { confidence: number; stake: number }[] = [];
+    const total = this.#stakeOf(slot, side);
+    // Each voter is one number, with the ballot above the author, so that the sort needs no comparator.
+    let count = 0;
     for (let author = 0; author < this.#authors; author++) {
-      const at = author * this.#capacity + slot;
-      if (this.#opinions[at] !== side) continue;
-      voters.push({ confidence: this.#confidences[at]!, stake: this.#authorStakes[author]! });
+      const ballot = this.#ballots[author * this.#capacity + slot]!;
+      if (ballot >> BALLOT_CONFIDENCE_BITS === side) this.#voters[count++] = (ballot << 8) | author;
     }
-    voters.sort((a, b) => a.confidence - b.confidence);
+    const voters = this.#voters.subarray(0, count).sort();
     let sum = 0;
-    for (const { confidence, stake } of voters) {
-      sum += stake;
+    for (let i = 0; i < count; i++) {
+      sum += this.#authorStakes[voters[i]! & 255]!;
       // 2 · sum ≥ total, written so that no number leaves the safe integers.
-      if (sum >= total - sum) return confidence;
+      if (sum >= total - sum) return (voters[i]! >> 8) - (side << BALLOT_CONFIDENCE_BITS);
     }
     return 0;
   }
@@ -127,7 +123,7 @@ export class TwinTally implements TallyKernel {
   opinion(slot: number, author: number): number {
     this.#check(slot);
     checkAuthor(author, this.#authors);
-    return this.#opinions[author * this.#capacity + slot]!;
+    return this.#ballots[author * this.#capacity + slot]! >> BALLOT_CONFIDENCE_BITS;
   }
 
   ballots(slots: Int32Array): Uint16Array {
@@ -135,10 +131,7 @@ export class TwinTally implements TallyKernel {
     for (let i = 0; i < slots.length; i++) {
       this.#check(slots[i]!);
       for (let author = 0; author < this.#authors; author++) {
-        const at = author * this.#capacity + slots[i]!;
-        const opinion = this.#opinions[at]!;
-        const confidence = opinion === OPINION.NONE ? 0 : this.#confidences[at]!;
-        ballots[i * this.#authors + author] = (opinion << BALLOT_CONFIDENCE_BITS) | confidence;
+        ballots[i * this.#authors + author] = this.#ballots[author * this.#capacity + slots[i]!]!;
       }
     }
     return ballots;
@@ -146,8 +139,15 @@ export class TwinTally implements TallyKernel {
 
   stakes(slot: number): { readonly approve: number; readonly reject: number; readonly abstain: number } {
     this.#check(slot);
-    const [, approve, reject, abstain] = this.#stakes;
-    return { approve: approve![slot]!, reject: reject![slot]!, abstain: abstain![slot]! };
+    return {
+      approve: this.#stakeOf(slot, OPINION.APPROVE),
+      reject: this.#stakeOf(slot, OPINION.REJECT),
+      abstain: this.#stakeOf(slot, OPINION.ABSTAIN),
+    };
+  }
+
+  #stakeOf(slot: number, opinion: number): number {
+    return this.#stakes[4 * slot + opinion]!;
   }
 
   #check(slot: number): void {
@@ -156,18 +156,20 @@ export class TwinTally implements TallyKernel {
 
   /** Makes room for `capacity` slots in every array. Each author's row has this length, so all rows move. */
   #grow(capacity: number): void {
-    const [opinions, confidences, stakes, old] = [this.#opinions, this.#confidences, this.#stakes, this.#capacity];
+    const ballots = this.#ballots;
+    const stakes = this.#stakes;
+    const old = this.#capacity;
     this.#capacity = capacity;
-    this.#opinions = new Uint8Array(capacity * this.#authors);
-    this.#confidences = new Uint16Array(capacity * this.#authors);
+    this.#ballots = new Uint16Array(capacity * this.#authors);
     for (let author = 0; author < this.#authors; author++) {
-      this.#opinions.set(opinions.subarray(author * old, (author + 1) * old), author * capacity);
-      this.#confidences.set(confidences.subarray(author * old, (author + 1) * old), author * capacity);
+      this.#ballots.set(ballots.subarray(author * old, (author + 1) * old), author * capacity);
     }
-    this.#stakes = Array.from({ length: 4 }, (_, opinion) => {
-      const grown = new Float64Array(capacity);
-      if (stakes[opinion]) grown.set(stakes[opinion]);
-      return grown;
-    });
+    this.#stakes = new Float64Array(4 * capacity);
+    this.#stakes.set(stakes);
   }
+}
+
+/** A bitmap may leave out the zeros at its end. */
+function byteOf(bitmap: Uint8Array, at: number): number {
+  return at < bitmap.length ? bitmap[at]! : 0;
 }
