@@ -36,7 +36,7 @@ export function markdown(report: Report, groups: readonly MeasuredGroup[]): stri
     verdict === 'missed' ? '**missed**' : verdict,
   ]);
   if (targets.length > 0) parts.push('## Targets', table(['row', 'against', 'at least', 'measured', ''], targets));
-  for (const { title, rows } of groups) parts.push(`## ${title}`, groupTable(rows));
+  for (const { title, note, rows } of groups) parts.push(`## ${title}`, groupTable(rows), ...(note ? [note] : []));
   return `${parts.join('\n\n')}\n`;
 }
 

@@ -1,7 +1,11 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { compare, evaluate } from '../../src/bench/overview.ts';
+import { markdown } from '../../src/bench/markdown.ts';
+import { compare, evaluate, OVERVIEW } from '../../src/bench/overview.ts';
+import { report } from '../../src/bench/report.ts';
 import { SKIPS_INTERRUPTIONS, timerOf } from '../../src/bench/timer.ts';
+import { KERNEL_GROUPS, measureGroups } from '../../src/bench/wasm.ts';
+import { printGroup } from '../../src/cli/ui/benchmark.ts';
 import { printOverview } from '../../src/cli/ui/benchmark-overview.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { codeOf } from '../support/hostile.ts';
@@ -86,4 +90,23 @@ test('the screen marks only unreliable ratios, and speaks of noise only then', a
     '? The machine was too noisy: this ratio may be off by over 20 %.',
   ]);
   expect(screen).toContain('Not available here: hash-wasm for SHA3.');
+});
+
+test('the screen says what holds the TypeScript back', async () => {
+  const text = (await screenOf()).replaceAll(/\s+/g, ' ');
+  expect(text).toContain('lacks SIMD and fast 64-bit integers, and learning needs Math.fround for equal bits');
+  expect(text).toContain('Its tally, DAG and judging use simpler algorithms.');
+});
+
+test('the row of the DAG times the insertion too, because WebAssembly counts certificates there', () => {
+  expect(OVERVIEW.find(([title]) => title.startsWith('DAG'))[2]).toMatch(/^round: insert, decide/);
+});
+
+test('the note of a group reaches its table in the terminal and in Markdown', async () => {
+  const selection = { filter: 'momentum step', quick: true, onRow() {} };
+  const [group] = await Array.fromAsync(measureGroups(KERNEL_GROUPS.slice(-1), selection));
+  let text = '';
+  printGroup(new Terminal({ write: (part) => (text += part) }, {}), group, 120);
+  expect(text).toContain('Math.fround');
+  expect(markdown(report(group.rows), [group])).toContain('Math.fround');
 });

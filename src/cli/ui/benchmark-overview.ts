@@ -7,6 +7,9 @@ import { wrapLine } from './wrap.ts';
 const WIDTH = 80;
 const HEADER = `${' '.repeat(22)}TypeScript  WebAssembly  ratio  best library         ratio`;
 const SHORT_NAMES: Readonly<Record<string, string>> = { 'Map of strings': 'string Map' };
+const FAIRNESS =
+  'All implementations gave the same results. The TypeScript is optimised, but lacks SIMD and fast 64-bit integers, and ' +
+  'learning needs Math.fround for equal bits. Its tally, DAG and judging use simpler algorithms.';
 
 export async function printOverview(
   terminal: Terminal,
@@ -30,7 +33,7 @@ export async function printOverview(
     );
     terminal.line(terminal.paint('yellow', '  Close other programs, and run the benchmark again.'));
   }
-  terminal.line('The TypeScript is optimised, and all implementations gave the same results.');
+  note(FAIRNESS);
   if (missing.size > 0) note(`Not available here: ${[...missing].join(', ')}.`);
   note(headline(machine));
   terminal.advice('pq bench wasm --all measures more operations and sizes, in several minutes.');

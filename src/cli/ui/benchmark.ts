@@ -15,7 +15,7 @@ import {
 import { labelOf, type MeasuredGroup } from '../../bench/wasm.ts';
 import { table } from './table.ts';
 import type { Terminal } from './terminal.ts';
-import { wrapParts } from './wrap.ts';
+import { wrapLine, wrapParts } from './wrap.ts';
 
 /** A group as a table, or row by row where the table is wider than `width` characters. */
 export function printGroup(terminal: Terminal, group: MeasuredGroup, width: number): void {
@@ -23,6 +23,7 @@ export function printGroup(terminal: Terminal, group: MeasuredGroup, width: numb
   const lines = tableOf(group.rows);
   if (lines.every((line) => line.length <= width)) printTable(terminal, lines);
   else for (const row of group.rows) printRow(terminal, row, width);
+  if (group.note !== undefined) terminal.line(wrapLine(group.note, width));
   terminal.line();
 }
 

@@ -29,7 +29,7 @@ describe('pq bench wasm', () => {
     expect(lines.filter((line) => line.length > 80)).toEqual([]);
     const rows = lines.filter((line) => /\d [nµm]s +[\d.]+ [nµm]s +[\d.]+×/.test(line));
     expect(rows.map((row) => row.split(/[ ,]/)[0]).join(' ')).toBe(
-      'conflict tally SHA3 SHA3 Merkle ML-DSA-65 commit judge robust neural',
+      'conflict tally SHA3 SHA3 Merkle ML-DSA-65 DAG judge robust neural',
     );
     expect(stderr).toBe('');
   });
