@@ -72,7 +72,11 @@ test('a first start waits until the chain node has synchronised, also if that ha
   const chain = { head: 0, isSyncing: false };
   const { calls, decided } = await follow(chain);
   await expect.poll(decided).toEqual([hashAt(0)]);
-  Object.assign(chain, { head: 7, isSyncing: true });
+  // The node finds a peer in the middle of a step.
+  chain.refusalOf = (method) => {
+    if (method === 'eth_getBlockByNumber' && chain.head === 0) Object.assign(chain, { head: 7, isSyncing: true });
+  };
+  await expect.poll(() => chain.isSyncing).toBe(true);
   const seen = calls.length;
   await expect.poll(() => calls.slice(seen).filter((method) => method === 'eth_syncing').length).toBeGreaterThan(2);
   Object.assign(chain, { head: HEAD, isSyncing: false });
