@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from '@prometheus-io/client';
 import { ID_BYTES, type Submitted } from '../../client/messages.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
 import { type ClientName, LABELS_CLIENT, LEARNING_CLIENT, LOCAL_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
