@@ -97,6 +97,17 @@ describe('the door of the API', () => {
     }
   });
 
+  it.each([
+    ['no Host header', '', '200'],
+    ['a malformed Host header', 'Host: a b\r\n', '400'],
+  ])('takes a health check with %s for no failure of the node', async (_, host, status) => {
+    const api = await testApi();
+    const socket = createConnection(api.port, '127.0.0.1');
+    const headers = `${host}Content-Type: application/json\r\nContent-Length: 2\r\n`;
+    socket.write(`POST /grpc.health.v1.Health/Check HTTP/1.0\r\n${headers}\r\n{}`);
+    expect((await text(socket)).split(' ')[1]).toBe(status);
+  });
+
   it('is no image, script or frame of another page, and follows links', async () => {
     const api = await testApi();
     const load = (site: string, dest: string) =>
