@@ -1,4 +1,7 @@
-/** Builds earlier releases from the history, with the packages that are installed now. */
+/**
+ * Builds earlier releases from the history, with the packages that are installed now. Releases up to 0.9.0 import `prom-client`, so
+ * package.json gives its successor that name too.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, renameSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
