@@ -48,7 +48,7 @@ const { values } = parseArgs({
   },
 });
 const { turns, seconds, records } = values.quick
-  ? { turns: 2, seconds: 1, records: 2000 }
+  ? { turns: 3, seconds: 1, records: 2000 }
   : { turns: 6, seconds: 5, records: 10_000 };
 const folder = mkdtempSync(join(tmpdir(), 'pq-limits-'));
 /** For each figure, the values of both networks in the order of the turns. */

@@ -78,7 +78,7 @@ function endpointOf(given: string, isListener: boolean): Endpoint {
   const isAnyPort = isListener && /:[0*]$/.test(text);
   const endpoint = parseEndpoint(isAnyPort ? `${text.slice(0, -1)}1` : text);
   if (endpoint !== undefined) return isAnyPort ? { ...endpoint, port: 0 } : endpoint;
-  const message = `"${given.slice(0, 80)}" is not HOST:PORT or tcp://HOST:PORT, for example 127.0.0.1:5001`;
+  const message = `"${given.slice(0, 80)}" is not HOST:PORT or tcp://HOST:PORT, for example 127.0.0.1:5001. Only listen takes port 0`;
   throw new PqError('QZMQ_BAD_ADDRESS', message, { endpoint: given });
 }
 
