@@ -22,7 +22,7 @@ export const OVERVIEW: readonly (readonly [title: string, rows: () => RowSpec[],
   ['ML-DSA-65, known key', mldsaRows, 'ml-dsa-65 verify, held keys  keys 4'],
   // The whole round is timed, because WebAssembly does a part of the commit rule when it inserts a block.
   ['DAG round, 100 members', dagRows, 'round: insert, decide after each, linearize  authors 100, stakes equal'],
-  ['judge 1 record of 128', judgeRows, 'judge a block  records 128, windows 12, trees 120'],
+  ['judge record in batch', judgeRows, 'judge a block  records 128, windows 12, trees 120'],
   ['robust aggregation', learnRows, 'robust aggregation  n 10, d 4225'],
   ['neural net gradient', learnRows, 'gradient of a network  widths 64-64-1, rows 64'],
 ];
