@@ -45,29 +45,32 @@ apt_get() {
   DEBIAN_FRONTEND=noninteractive apt-get -qq -o "DPkg::Lock::Timeout=$APT_WAIT_SECONDS" "$@"
 }
 
+# The variable `prefix` may name another environment than the common one.
 conda_forge() {
-  local name missing=()
+  local name missing=() prefix=${prefix:-$folder/conda}
   for name in "$@"; do
-    compgen -G "$folder/conda/conda-meta/${name%%[<>=]*}-[0-9]*.json" > /dev/null || missing+=("$name")
+    compgen -G "$prefix/conda-meta/${name%%[<>=]*}-[0-9]*.json" > /dev/null || missing+=("$name")
   done
   [ ${#missing[@]} -gt 0 ] || return 0
   local verb=create
-  [ -d "$folder/conda/conda-meta" ] && verb=install
-  micromamba "$verb" --yes --quiet --prefix "$folder/conda" --override-channels --channel conda-forge "${missing[@]}"
+  [ -d "$prefix/conda-meta" ] && verb=install
+  micromamba "$verb" --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${missing[@]}"
 }
 
 # A PKCS#11 token in software. Debian's OpenSSL has no ML-DSA, so the token uses conda-forge's.
+# Its libraries load into Debian's programs. So they have an environment of their own, where other packages cannot choose builds that clash.
 install_kryoptic() {
   [ -e "$folder/lib/libkryoptic_pkcs11.so" ] && return
   debian libclang1-14 libclang-common-14-dev pkg-config
-  conda_forge 'openssl>=3.5' libsqlite
+  local prefix=$folder/kryoptic-libraries
+  conda_forge 'openssl>=4' libsqlite
   local source=$folder/kryoptic-source
   rm -rf "$source"
   # This command downloads the crate.
   cargo info --quiet "kryoptic@$KRYOPTIC_VERSION" > /dev/null
   local copies=("${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"kryoptic-$KRYOPTIC_VERSION")
   cp -r "${copies[0]}" "$source"
-  PKG_CONFIG_PATH=$folder/conda/lib/pkgconfig RUSTFLAGS="-C debuginfo=0 -C link-arg=-Wl,-rpath,$folder/conda/lib" \
+  PKG_CONFIG_PATH=$prefix/lib/pkgconfig RUSTFLAGS="-C debuginfo=0 -C link-arg=-Wl,-rpath,$prefix/lib" \
     cargo build --quiet --locked --manifest-path "$source/Cargo.toml" --target-dir "$source/target" \
     --no-default-features --features kryoptic-lib/minimal,kryoptic-lib/dynamic,kryoptic-lib/mldsa
   install -D "$source/target/debug/libkryoptic_pkcs11.so" "$folder/lib/libkryoptic_pkcs11.so"
