@@ -16,9 +16,9 @@ export class TwinTally implements TallyKernel {
   readonly #voters = new Int32Array(MAX_AUTHORS);
   #open = 0;
   #capacity = 0;
-  /** By author, then by slot, because one vote covers many neighbouring slots. A missing opinion is 0. */
+  /** Each author has one row of ballots, because one vote covers many neighbouring slots. A missing ballot is 0. */
   #ballots = new Uint16Array(0);
-  /** By slot, then by opinion. The place for NONE is not used. */
+  /** Each slot has four sums of stake, one for each opinion. The sum for NONE is not used. */
   #stakes = new Float64Array(0);
 
   constructor(options: TallyOptions) {
