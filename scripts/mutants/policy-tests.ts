@@ -184,7 +184,7 @@ export const POLICY_TEST_MUTANTS: readonly Mutant[] = [
     name: "tests: a client's record waits behind the tests",
     file: 'records/budget.ts',
     from: 'POLICY_TESTS = -3',
-    to: 'POLICY_TESTS = -1',
+    to: 'POLICY_TESTS = -5',
     tests: OF_CHANGES,
   },
   {

@@ -226,9 +226,16 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'reviews: a case shows no veto',
     file: 'member/review/approvals.ts',
-    from: 'if (refusal) causes.unshift(',
-    to: 'if (false) causes.unshift(',
+    from: "causes.unshift({ type: 'VETO',",
+    to: "void ({ type: 'VETO',",
     tests: ['member/review/objections.system'],
+  },
+  {
+    name: 'reviews: a case hides that a veto cannot be computed',
+    file: 'member/review/approvals.ts',
+    from: 'else if (refusal) causes.unshift(',
+    to: 'else if (false) causes.unshift(',
+    tests: ['records/veto.system'],
   },
   {
     name: 'reviews: a rejection overtakes an earlier approval',

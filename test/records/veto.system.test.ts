@@ -240,7 +240,9 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
   onTestFinished(() => lost.mockRestore());
   agents[0].setWindows([parseWindowSet({ ...SET, time: 'time', windows: { mean: { ...windows.mean, over: '2d' } } })]);
   await expect(network.node(0).answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
-  expect((await network.node(0).getReview(waiting.id)).finding).toBeUndefined();
+  const { finding, causes } = await network.node(0).getReview(waiting.id);
+  expect(finding).toBeUndefined();
+  expect(causes[0]).toEqual({ type: 'FAILURE', text: expect.stringContaining('may forbid the record') });
   agents[0].useRules(Rulebook.EMPTY);
   expect(await findingAtFirst()).toMatchObject({ answer: 'REJECT' });
   expect((await network.node(0).getReview(waiting.id)).finding).toMatchObject({ answer: 'APPROVE' });

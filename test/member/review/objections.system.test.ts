@@ -256,16 +256,22 @@ test('under pooled score, a check that asks for a person fails, so that its abst
   expect(net.agents[0].stats().lastError).toContain('pooled score');
 });
 
-test('with `sender: true`, the sender does not propose a case that no longer fits its limit', async () => {
-  const spent = { by: 'payee', over: '1d', value: 'sum(amount)', only: 'approved' };
-  const windows = [jsonFile({ kind: 'payment', windows: { spent } })];
-  const net = await screenedNetwork({ hasChecks: false, windows, terms: { sender: true } });
-  await net.useRules([0], [LARGE, { name: 'limit', when: 'spent + amount > 10000', verdict: 'veto' }]);
-  const id = await net.open('Oak', 7000);
-  expect(await net.answer(0, id)).toBe('given');
-  const other = await net.network.node(1).propose({ kind: 'payment', data: { payee: 'Oak', amount: 4000 } });
-  expect(other.act).toBe('YES');
-  await Promise.all([1, 2, 3].map((i) => net.answer(i, id)));
-  await net.letRulingsPass();
-  expect(await net.act(id)).toBe('NOT_YET');
-});
+// Another member's notice renews only the vetoes. A rule that rejects is first computed again when the sender is about to propose.
+test.each(['veto', 'reject'])(
+  'with `sender: true`, the sender does not propose a case that no longer fits its limit: %s',
+  async (verdict) => {
+    const spent = { by: 'payee', over: '1d', value: 'sum(amount)', only: 'approved' };
+    const windows = [jsonFile({ kind: 'payment', windows: { spent } })];
+    const net = await screenedNetwork({ hasChecks: false, windows, terms: { sender: true } });
+    await net.useRules([0], [LARGE, { name: 'limit', when: 'payee == "Oak" && spent + amount > 10000', verdict }]);
+    const id = await net.open('Oak', 7000);
+    expect(await net.answer(0, id)).toBe('given');
+    // The sender's first ruling must have failed, or its own vote on it would show the new total.
+    await net.letRulingsPass();
+    const other = await net.network.node(1).propose({ kind: 'payment', data: { payee: 'Oak', amount: 4000 } });
+    expect(other.act).toBe('YES');
+    await Promise.all([1, 2, 3].map((i) => net.answer(i, id)));
+    await net.letRulingsPass();
+    expect(await net.act(id)).toBe('NOT_YET');
+  },
+);
