@@ -83,6 +83,40 @@ test('of two test networks that start at once with the same ports, one fails', a
   expect(failures[0]).not.toContain('http://');
 });
 
+/** Starts a test network whose nodes 3 and 4 run `code` at their first start. Without them, the others have no quorum. */
+function startWithTwoFailing(code) {
+  const folder = temporaryDirectory();
+  const pq = pqIn(folder);
+  const plugin = `
+    import { once } from 'node:events';
+    import { existsSync, writeFileSync } from 'node:fs';
+    import { createServer } from 'node:net';
+    const flag = (name) => Number(process.argv[process.argv.indexOf(name) + 1]);
+    const mark = 'started-' + flag('--node');
+    if (flag('--node') >= 3 && !existsSync(mark)) {
+      writeFileSync(mark, '');
+      ${code};
+    }
+    export default () => {};`;
+  writeFileSync(join(folder, 'plugin.mjs'), plugin);
+  onTestFinished(async () => void (await pq('testnet', 'stop')));
+  return pq('testnet', 'start', '--plugin', 'plugin.mjs');
+}
+
+test('testnet start names a node that has ended, although the first one still waits for its quorum', async () => {
+  const { code, output } = await startWithTwoFailing("throw new Error('No licence')");
+  expect(output).toMatch(/NODE_EXITED: Node [34] ended.*No licence/s);
+  expect(code).not.toBe(0);
+});
+
+test('testnet start starts every node again that has lost the port of its API', async () => {
+  const { code, output } = await startWithTwoFailing(
+    "await once(createServer().listen(flag('--api'), '127.0.0.1').unref(), 'listening')",
+  );
+  for (const node of [3, 4]) expect(output.split(`node ${node} starts`).length - 1).toBeGreaterThan(1);
+  expect(code, output).toBe(0);
+});
+
 test('the members of pq learn listen from --first-port on', async () => {
   const first = await freeRange(2);
   const options = ['--members', '2', '--rounds', '10000', '--first-port', String(first)];
