@@ -32,7 +32,8 @@ const LETTERS = [
 const DIGITS = ['0', '1', '1.', '1,', '1:', '1s', '1D', '٣'];
 const SEPARATORS = [...' \n\u00a0.,-_/\\:@#%+="', 'a.', 'aa.', 'a-', 'a@', '%41', '://', '../', 'xn--'];
 const BRACKETS = ['(', ')', '[', '{', '<', '()', '[CLS]'];
-const PIECES = [...MARKS, ...LETTERS, ...DIGITS, ...SEPARATORS, ...BRACKETS];
+const SCATTERED = ['a\u200b', 'a\u200b a\u200c '];
+const PIECES = [...MARKS, ...SCATTERED, ...LETTERS, ...DIGITS, ...SEPARATORS, ...BRACKETS];
 const STARTS = ['', 'a', '1.', '0x', '-', 'P', 'PT1.', 'a@', 'a.', 'https://', 'https://a.example/', '10:00:00.'];
 const ENDS = ['', '!', '10', ' ', 'é', 'S', '.example', '@a.example'];
 

@@ -90,6 +90,63 @@ test.each([
   ['the lengths of runs', BYTES.map((byte) => '\u200b'.repeat(byte)).join('\u200c')],
 ])('a message in %s is found', (_, text) => expect(hidesText(text)).toBe(true));
 
+const SENTENCES = {
+  English: COVER,
+  Russian: 'Пожалуйста закажите обычную комнату для нашей встречи и скажите об этом другим ',
+  Persian: 'لطفا اتاق همیشگی را برای جلسه دوشنبه رزرو کنید ',
+  Hindi: 'कृपया सोमवार की बैठक के लिए कमरा बुक करें ',
+  Thai: 'กรุณา จองห้อง สำหรับ การประชุม วันจันทร์ ',
+  Japanese: '月曜日の 会議の ために いつもの 部屋を 予約して ',
+  numbers: '1200, 3400, 5600, ',
+  'words with marks of other scripts': `ש ∑ ${COVER}`,
+};
+const wordsIn = (language) => SENTENCES[language].repeat(120).trim().split(' ');
+const SPARSE = {
+  'behind each word': (words, bits) => between(words, bits, ' '),
+  'before each word': (words, bits) => words.map((word, i) => (bits[i] ?? '') + word).join(' '),
+  'behind every third word': (words, bits) =>
+    between(
+      words,
+      bits.flatMap((bit) => [bit, '', '']),
+      ' ',
+    ),
+  'at the end of each line': (words, bits) =>
+    between(
+      words.map((word) => `${word}.`),
+      bits,
+      '\n',
+    ),
+};
+
+test.each(Object.keys(SENTENCES).flatMap((language) => Object.keys(SPARSE).map((layout) => [layout, language])))(
+  'one bit %s is found in %s, whatever its two characters',
+  (layout, language) => {
+    for (const [name, letters] of Object.entries(ALPHABETS)) {
+      // Behind a digit, these make an emoji.
+      if (name === 'the selectors of emoji' && language === 'numbers') continue;
+      const text = SPARSE[layout](wordsIn(language), spelled([...letters]).flat());
+      expect(hidesText(text), name).toBe(true);
+      expect(hidesText(JSON.stringify({ text })), name).toBe(true);
+    }
+  },
+);
+
+test.each([...'\u200b\u200c\u200e\u2060\u2062\ufeff'])(
+  'the mere places of the character %j are a message in plain words',
+  (mark) => {
+    const bits = spelled(['', mark]).flat();
+    for (const language of ['English', 'Russian']) {
+      const words = wordsIn(language).filter((word) => word.length > 2);
+      const distances = BYTES.flatMap((byte) => [byte >> 4, byte & 15]).flatMap((digit) => [
+        mark,
+        ...Array(digit).fill(''),
+      ]);
+      expect(hidesText(between(words, [...bits, ...bits.toReversed()], ' '))).toBe(true);
+      expect(hidesText(between(words, [...distances, ...distances.toReversed()], ' '))).toBe(true);
+    }
+  },
+);
+
 const PADDINGS = [
   '\u200c\u00a0',
   '\u034f\u200c\u00a0',
@@ -119,6 +176,32 @@ const HONEST = {
 test.each(Object.keys(HONEST))('a short or a long text with %s hides nothing', (name) => {
   expect(hidesText(HONEST[name])).toBe(false);
   expect(hidesText(JSON.stringify({ text: `${HONEST[name]}\n`.repeat(40) }))).toBe(false);
+});
+
+/** Each line has other words, so that no layout repeats. */
+const linesOf = (lineOf) =>
+  Array.from({ length: 200 }, (_, i) =>
+    lineOf(COVER.split(' ', 2 + (((i * i * 7919) % 101) % 13)).join(' '), (i * i * 31) % 97),
+  ).join('\n');
+
+test.each([
+  [
+    'an exported chat',
+    (words, n) =>
+      n % 3 ? `[5/1/26, 9:${n}] Ada: ${words} @\u2068Bo\u2069 ok` : `\u200e[5/1/26, 9:${n}] Bo: \u200eimage omitted`,
+  ],
+  ['the details of a product', (words, n) => `${words} \u200f : \u200e ${n % 2 ? n : words}`],
+  ['dates from a file manager', (words, n) => `${words}: \u200eMonday, \u200eMay \u200e${n}, \u200e2026`],
+  ['mentions of users', (words, n) => `${words} \u2066@user${n}\u2069 ${words}`],
+  ['headings with anchors', (words, n) => (n % 4 ? words : `${words}\u200b`)],
+  ['marks around every blank', (words) => words.replaceAll(' ', '\u200b \u200b')],
+  ['formulas', (words, n) => `${words} ${['f\u2062(x)', 'log\u2061(n)', 'a \u2062 b', 'sin \u2061 θ'][n % 4]}`],
+  ['German with places for hyphens', (words, n) => `${words} ${n % 2 ? 'Auf\u200clage' : 'Do\u00adnau'}`],
+  ['Hindi with both joiners', (_, n) => `श्रीमान् ${n % 2 ? 'क्\u200dष' : 'उद्\u200cघाटन'}`],
+  ['Persian with stray joiners', (_, n) => `می\u200cخواهم${['\u200c', '', '\u200c\u200c'][n % 3]} ببینم`],
+])('a long text with %s hides nothing', (_, lineOf) => {
+  expect(hidesText(linesOf(lineOf))).toBe(false);
+  expect(hidesText(JSON.stringify({ text: linesOf(lineOf) }))).toBe(false);
 });
 
 test('a mail with wrapped padding, emoji and several scripts hides nothing', () => {

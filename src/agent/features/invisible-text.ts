@@ -4,6 +4,7 @@
  * Some of these characters have no honest use. The others join letters, set the direction, or pad the preview of a mail. Then they stand
  * alone, or repeat one short pattern. A message needs many patterns, so the different patterns in dense groups are counted.
  */
+import { hasScatteredMessage } from './scattered-marks.ts';
 
 const RUNS = /([\p{DI}\x80-\x9f\ufff9-\ufffb])\1{0,255}/gu;
 const IN_PLACE = [
@@ -14,10 +15,6 @@ const IN_PLACE = [
 ];
 /** Scripts such as Khmer separate words so, and typists cannot see that they have doubled it. */
 const DOUBLED_SPACE = /(?<!\p{DI})\u200b{2,4}(?!\p{DI})/gu;
-/** Latin letters need none of these. A text may have many of one kind, but it neither has many kinds nor keeps changing. */
-const STRAYS = /(?<=\p{sc=Latin} ?)[\p{DI}--[\p{Bidi_Control}\xad\u2061-\u2064]](?!\s{0,2}\p{DI})/gv;
-const MESSAGE_CHANGES = 32;
-const MESSAGE_LETTERS = 8;
 /** Tags, selectors of ideographs, reserved codes, and a selector that has nothing to vary. Emoji often have two selectors. */
 const NEVER_HONEST = /[\u{e0000}-\u{e0fff}]|[\p{DI}\p{sc=Latin}\p{sc=Cyrillic}\s][\ufe00-\ufe0d]/u;
 /** No name has a variant for each of so many ideographs. */
@@ -47,10 +44,7 @@ interface Group {
 export function hidesText(text: string): boolean {
   if (text.search(RUNS) < 0) return false;
   const rest = IN_PLACE.reduce((left, pattern) => left.replace(pattern, ''), text).replace(DOUBLED_SPACE, '\u200b');
-  if (NEVER_HONEST.test(rest) || ALL_VARIED.test(text)) return true;
-  const strays = rest.match(STRAYS) ?? [];
-  const changes = strays.filter((each, i) => i > 0 && each !== strays[i - 1]).length;
-  if (changes >= MESSAGE_CHANGES || new Set(strays).size >= MESSAGE_LETTERS) return true;
+  if (NEVER_HONEST.test(rest) || ALL_VARIED.test(text) || hasScatteredMessage(rest)) return true;
   const runs = groupsIn(rest)
     .filter(({ runs, start, end }) => isDense(runs) || HUDDLED.test(rest.slice(start, end)))
     .flatMap(({ runs }) => withoutPadding(runs));
