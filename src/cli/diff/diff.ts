@@ -174,7 +174,7 @@ function releaseText(line: number): string {
 }
 
 function exportText(refusing: readonly string[]): string {
-  return `It is not known whether refused records are newly approved: an export lacks them, and the change touches ${refusing.join(' and ')}. Compare on your own table. pq audit --subject vetoes names the vetoed records.`;
+  return `It is not known whether refused records are newly approved: an export lacks them, and ${refusing.join(' and ')} may now let more records pass. Compare on your own table. pq audit --subject vetoes names the vetoed records.`;
 }
 
 /** Equal models share their answers, because calls cost money, and a server's noise is no change. Returns the number of different ones. */

@@ -1,9 +1,13 @@
 /** Compares the texts of two policies for one kind, because rows cannot show every difference. */
 import { manifestOf } from '../../agent/policy.ts';
 import { sortedJson } from '../../records/json-hash.ts';
-import { OTHERWISE } from '../../records/rules/rulebook.ts';
+import { parsed } from '../../records/rules/conditions.ts';
+import { OTHERWISE, type PolicyRule, Rulebook } from '../../records/rules/rulebook.ts';
+import type { Expr } from '../../records/rules/syntax.ts';
 import { lateMsOf } from '../../records/windows/window-set.ts';
 import type { OpenPolicy } from '../../validator/policy/equip.ts';
+import { Implication } from './implication.ts';
+import { isNarrower } from './narrower-schema.ts';
 
 export type Differences = ReturnType<typeof differencesOf>;
 
@@ -12,10 +16,20 @@ export function differencesOf(oldPolicy: OpenPolicy, newPolicy: OpenPolicy, kind
   const next = partsOf(newPolicy, kind);
   const gone = old.rules.filter(({ meaning }) => !next.rules.some((rule) => rule.meaning === meaning));
   const added = next.rules.filter(({ meaning }) => !old.rules.some((rule) => rule.meaning === meaning));
-  const approvesMore = added.some(({ verdict }) => verdict === 'approve');
+  const implication = new Implication(next.names, old.names);
+  const approvals = conditionsOf(old.rules, 'approve');
+  const approvesMore = added.some(
+    ({ verdict, when }) =>
+      verdict === 'approve' &&
+      (when === OTHERWISE || !approvals.some((each) => implication.follows([parsed(when)], each, true))),
+  );
+  // A record passes only if every veto is false.
+  const isKept = ({ when }: PolicyRule): boolean =>
+    when !== OTHERWISE && implication.follows(conditionsOf(next.rules, 'veto'), parsed(when), false);
   const isSame = (part: keyof typeof old): boolean => sortedJson(old[part]) === sortedJson(next[part]);
   const vetoes = old.rules.filter(
-    (rule) => rule.verdict === 'veto' && (gone.includes(rule) || (rule.when === OTHERWISE && approvesMore)),
+    (rule) =>
+      rule.verdict === 'veto' && ((gone.includes(rule) && !isKept(rule)) || (rule.when === OTHERWISE && approvesMore)),
   );
   const softened = vetoes.filter(({ when }) => added.some((rule) => rule.when === when && rule.verdict !== 'veto'));
   const narrowed = next.set?.windows.filter(
@@ -29,7 +43,9 @@ export function differencesOf(oldPolicy: OpenPolicy, newPolicy: OpenPolicy, kind
     /** The parts of the old policy that may refuse more records than the new one does. */
     refusing: [
       ...vetoes.map(({ name }) => `the veto ${name}`),
-      ...(old.schema === undefined || isSame('schema') ? [] : ['the schema']),
+      ...(old.schema === undefined || isSame('schema') || isNarrower(next.document, old.document)
+        ? []
+        : ['the schema']),
     ],
     /** The changes whose effect no row shows. */
     unjudged: [
@@ -39,6 +55,10 @@ export function differencesOf(oldPolicy: OpenPolicy, newPolicy: OpenPolicy, kind
       ...softened.map(({ name }) => `the former veto ${name}, which other members can outvote`),
     ],
   };
+}
+
+function conditionsOf(rules: readonly PolicyRule[], wanted: PolicyRule['verdict']): Expr[] {
+  return rules.flatMap(({ verdict, when }) => (verdict === wanted && when !== OTHERWISE ? parsed(when) : []));
 }
 
 function partsOf({ agent: { policy, parts }, settings }: OpenPolicy, kind: string) {
@@ -53,6 +73,7 @@ function partsOf({ agent: { policy, parts }, settings }: OpenPolicy, kind: strin
     named.reduce((text, part) => (text.split(/\W+/).includes(part.name) ? text + sortedJson(part) : text), when);
   return {
     set,
+    names: { spelledOut, lists: parts.rulebook.listsHeldWith(Rulebook.EMPTY) },
     /** `meaning` changes with each list, window and computed field that the rule reads. */
     rules: rules
       .filter((rule) => rule.kind === kind)
@@ -60,6 +81,7 @@ function partsOf({ agent: { policy, parts }, settings }: OpenPolicy, kind: strin
     /** Changes with every part that can change a score or its verdict. */
     scoring: [manifestOf({ ...scoring, lists: read }), settings.forests?.[kind]],
     schema: (schema?.plain ?? schema)?.sha256,
+    document: (schema?.plain ?? schema)?.document,
     lateMs: (set && lateMsOf(set)) ?? Infinity,
     review: settings.review?.[kind] && { ...settings.review[kind], models: undefined },
     timeoutPhase: settings.timeoutPhase,

@@ -269,6 +269,7 @@ const allowing = (amount) => ({
 
 test.for([
   ['a veto is removed', limited(), ruled(), 'the veto limit'],
+  ['the limit of a veto rises', ruled(over(800, 'veto')), ruled(over(900, 'veto')), 'the veto'],
   ['the window of a veto changes', limited(), { ...limited(), windows: ['home:../by-shop.json'] }, 'the veto limit'],
   ['the list of a veto changes', blocking(['S-1', 'S-2']), blocking(['S-1']), 'the veto shop'],
   ['a rule approves more before a last veto', allowing(100), allowing(200), 'the veto'],
@@ -282,6 +283,10 @@ test.for([
 
 test.for([
   ['a further veto with its window', ruled(over(900, 'veto')), limited(over(900, 'veto'))],
+  ['a veto with a tighter limit', ruled(over(900, 'veto')), ruled(over(800, 'veto'))],
+  ['a veto whose list has grown', blocking(['S-1']), blocking(['S-2', 'S-1'])],
+  ['a rule that approves less before a last veto', allowing(200), allowing(100)],
+  ['a stricter schema', withSchema('any.json'), withSchema('small.json')],
   ['a first schema', ruled(), withSchema('small.json')],
   ['a list that no veto reads', blocking(['S-1']), blocking(['S-1'], { other: { entries: ['S-2'], holds: 'ids' } })],
   ['a looser rule that rejects', limited(over(100)), limited(over(200))],
