@@ -118,7 +118,9 @@ test('pq testnet decides by rules over windows as the rehearsal does', async () 
   expect(decisionsIn('many-decided.csv')).toBe(many.map((_, i) => (i < 300 ? 'APPROVED' : 'REJECTED')).join(' '));
 
   write('history.csv', 'ref,payee,time\nH,1,2020-01-03T10:00:00\n');
-  expect((await pq('windows import history.csv --key ref')).output).not.toContain('Warning');
+  const { output: imported } = await pq('windows import history.csv --key ref');
+  expect(imported).not.toContain('Warning');
+  expect(imported).toContain('import them at every member');
   write('history.csv', 'ref,payee,time\nH,1,2020-01-04T10:00:00\n');
   expect((await pq('windows import history.csv --key ref')).output).toContain('1 row had the key of an earlier row');
   write('history.csv', 'ref,payee,time,fraud\nH,1,2020-01-04T10:00:00,1\n');
