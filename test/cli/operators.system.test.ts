@@ -107,7 +107,9 @@ test('a lost validator gets new keys, one joins and one leaves, while all are cl
   const unwritten = await pq('committee propose --home alice --rotate dave=dave/consent.json');
   expect(unwritten).toEqual({
     code: 1,
-    output: expect.stringMatching(/^REJECTED .*\nRejected by .*\n.*approvals\.txt/m),
+    output: expect.stringMatching(
+      /^REJECTED .*\nRejected by .*\nThe change needs the approval of \d+ of \d+ stake\.\n.*approvals\.txt/m,
+    ),
   });
   expect(await pq('backup --home nobody --out copy')).toEqual({
     code: 2,

@@ -1,5 +1,5 @@
 /**
- * The values of parameters that endanger a network. The protocol's bounds allow them, and must stay because released validators share them.
+ * The parameters and stakes that endanger a network. The protocol's bounds allow them, and must stay because released validators share them.
  * A change is itself a proposal, so a value under which no proposal is approved can never be undone.
  */
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
@@ -26,7 +26,7 @@ export interface Risk {
   readonly isFinal: boolean;
 }
 
-/** The risks of the parameters that a change makes worse. `absent`: the names of the members that do not sign now, as far as known. */
+/** The risks that a change makes worse. `absent`: the names of the members that do not sign now, as far as known. */
 export function risksOf(before: Committee, next: Members, absent: readonly string[] = []): Risk[] {
   const { maxExpiryMs, openMs, requiredVotesPerMille } = next.parameters;
   const risks = [
@@ -34,6 +34,7 @@ export function risksOf(before: Committee, next: Members, absent: readonly strin
     openMs < before.parameters.openMs && shortWindow(openMs),
     requiredVotesPerMille > before.parameters.requiredVotesPerMille &&
       highShare(committeeAfter(loadKernels(), before, next, before.origin), absent),
+    vitalIn(before).length === 0 && largeStakes(next),
   ];
   return risks.filter((risk) => risk !== false);
 }
@@ -60,6 +61,19 @@ function shortWindow(ms: number): Risk | false {
   const message = `With openMs of ${ms} milliseconds, models get at most ${limit} for a record, which is less than the default timeoutPhase.`;
   if (ms >= LEAST_OPEN_MS) return { message, isFinal: false };
   return { message: `${message} If you mean seconds, write openMs=${ms}s. ${NO_WAY_BACK}`, isFinal: true };
+}
+
+/** The members without which no quorum is left. */
+function vitalIn({ validators }: Members): Members['validators'] {
+  const total = stakeOf(validators);
+  return validators.filter(({ stake }) => 3 * stake >= total);
+}
+
+function largeStakes(next: Members): Risk | false {
+  const vital = vitalIn(next);
+  if (vital.length === 0) return false;
+  const message = `After this change, each of these stops the network by being down: ${namesOf(vital)}. To survive an outage, every member needs less than a third of the stake.`;
+  return { message, isFinal: false };
 }
 
 function highShare({ validators, total, quorum, requiredVotes }: Committee, absent: readonly string[]): Risk | false {

@@ -39,6 +39,28 @@ test('a change that leaves a short window as it is, or widens it, has no risk', 
     expect(risksOf(hasty, (await changeTo(parameter, hasty)).next)).toEqual([]);
 });
 
+test.each([
+  [{ stake: [{ name: 'node-1', stake: 2 }] }, ['down: node-1.']],
+  [{ leave: ['node-4'] }, ['down: node-1, node-2, node-3.']],
+  [{ stake: [3, 3, 2, 2].map((stake, i) => ({ name: `node-${i + 1}`, stake })) }, []],
+])('the change %j warns of the members whose outage then stops the network', async (change, messages) => {
+  const { next } = await changeOf(committee, { leave: [], stake: [], parameter: [], ...change });
+  expect(risksOf(committee, next)).toEqual(
+    messages.map((text) => ({ isFinal: false, message: expect.stringContaining(text) })),
+  );
+});
+
+test('a newcomer with a large stake gets the warning, also if the change is approved by its line', () => {
+  const { next } = changeOfLine(committee, `erin joins with stake 2 and key ${'0'.repeat(32)}, ends epoch 0`);
+  expect(risksOf(committee, next)).toEqual([{ isFinal: false, message: expect.stringContaining('down: erin.') }]);
+});
+
+test('a change in a committee that survives no outage anyway gets no warning', async () => {
+  const small = committeeOf(loadKernels(), devnetGenesis(3));
+  const { next } = await changeOf(small, { leave: [], stake: [{ name: 'node-1', stake: 2 }], parameter: [] });
+  expect(risksOf(small, next)).toEqual([]);
+});
+
 test('a final risk needs the flag, and is then a warning', async () => {
   const risks = risksOf(committee, (await changeTo('maxExpiryMs=120')).next);
   expect(() => reportRisks(risks, false)).toThrow(expect.objectContaining({ code: 'COMMITTEE_PAUSE' }));
