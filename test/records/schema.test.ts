@@ -79,6 +79,13 @@ test('a field may have the name of a keyword, and a schema may refer to itself',
   expect(breachOf({ next: { example: 'a' } })).toBe('next.example must be a number');
 });
 
+test('a pattern of printable characters refuses the invisible ones that honest texts have', async () => {
+  const { breachOf } = await withField({ pattern: '^[ -~\\n]*$' });
+  expect(breachOf({ x: 'Dear Ada,\nthank you.' })).toBeUndefined();
+  for (const mark of '\xad\u200c\u200e\ufe0f\u2009\ufeff')
+    for (const x of [`${mark}word`, `wo${mark}rd`, `word${mark}`]) expect(breachOf({ x })).toMatch(/^x must match/);
+});
+
 test('a pattern that would hang a backtracking engine gives its answer', async () => {
   expect((await withField({ pattern: '^(a+)+$' })).breachOf({ x: `${'a'.repeat(5000)}!` })).toMatch(/^x must match/);
 });

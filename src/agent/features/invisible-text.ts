@@ -6,19 +6,26 @@
  */
 import { hasScatteredMessage } from './scattered-marks.ts';
 
-const RUNS = /([\p{DI}\x80-\x9f\ufff9-\ufffb])\1{0,255}/gu;
+/** Controls and formats that show nothing either. Tabs and line breaks are no such controls. */
+const CONTROLS = /[[\p{Cc}--[\t-\r]]\ufff9-\ufffb\u{13430}-\u{1343f}]/gv;
+/** The controls move to reserved invisible codes from this one on, so that one class has all invisible characters. */
+const MOVED_CONTROLS = 0xe0c00;
+/** A language model gets its record as JSON, which escapes controls. */
+const ESCAPED = /\\(?:[nrt]|u(00[01][\da-f]))/g;
+const RUNS = /(\p{DI})\1{0,255}/gu;
 const IN_PLACE = [
-  // Flags such as Scotland's, the selector of an emoji or an ideograph, and the joiner of two emoji.
-  /\p{RGI_Emoji_Tag_Sequence}|(?<=\p{Emoji})[\ufe0e\ufe0f]|(?<=\p{Ideographic})[\ufe00-\ufe02\u{e0100}-\u{e012f}]|\u200d(?=\p{Extended_Pictographic})/gv,
-  // One character that was decoded wrongly.
-  /(?<![\x80-\x9f])[\x80-\x9f]{1,3}(?![\x80-\x9f])/g,
+  // Flags such as Scotland's, the selector of an emoji, and the joiner of two emoji.
+  /\p{RGI_Emoji_Tag_Sequence}|(?<=\p{Extended_Pictographic})[\ufe0e\ufe0f]|\ufe0f(?=\u20e3)|\u200d(?=\p{Extended_Pictographic})/gv,
+  // A letter, a sign or an emoji of UTF-8 that was read as Latin-1.
+  /(?<=[\xc2-\xdf])[\x80-\x9f]|(?<=[\xe2\xef])[\x80-\xbf]{2}|(?<=\xf0)[\x80-\xbf]{3}/g,
+  // A quote of Windows that was read so.
+  /(?<=\w)\x92|(?<!\w)\x93|\x94(?!\w)/g,
 ];
+const IDEOGRAPH_SELECTORS = /(?<=\p{Ideographic})[\ufe00-\ufe02\u{e0100}-\u{e012f}]/gu;
 /** Scripts such as Khmer separate words so, and typists cannot see that they have doubled it. */
 const DOUBLED_SPACE = /(?<!\p{DI})\u200b{2,4}(?!\p{DI})/gu;
 /** Tags, selectors of ideographs, reserved codes, and a selector that has nothing to vary. Emoji often have two selectors. */
 const NEVER_HONEST = /[\u{e0000}-\u{e0fff}]|[\p{DI}\p{sc=Latin}\p{sc=Cyrillic}\s][\ufe00-\ufe0d]/u;
-/** No name has a variant for each of so many ideographs. */
-const ALL_VARIED = /(?:\p{Ideographic}[\ufe00-\ufe02\u{e0100}-\u{e012f}]){8}/u;
 /** Marks of direction and the operators of formulas often stand in small groups. */
 const SOCIABLE = /[\p{Bidi_Control}\u2061-\u2064]/gu;
 /** Without any gap, a group counts already if it has two other characters, or more marks of direction than nesting needs. */
@@ -34,6 +41,8 @@ const PADDING = { runs: 8, repeats: 8 };
 const PATTERN_RUNS = 4;
 /** About five bytes make so many patterns, if each character is one bit. */
 const MESSAGE_PATTERNS = 16;
+/** A mail joins two kinds of padding once or twice. */
+const MESSAGE_JOINTS = 16;
 
 interface Group {
   readonly runs: string[];
@@ -41,13 +50,26 @@ interface Group {
   end: number;
 }
 
-export function hidesText(text: string): boolean {
-  if (text.search(RUNS) < 0) return false;
-  const rest = IN_PLACE.reduce((left, pattern) => left.replace(pattern, ''), text).replace(DOUBLED_SPACE, '\u200b');
-  if (NEVER_HONEST.test(rest) || ALL_VARIED.test(text) || hasScatteredMessage(rest)) return true;
-  const runs = groupsIn(rest)
-    .filter(({ runs, start, end }) => isDense(runs) || HUDDLED.test(rest.slice(start, end)))
-    .flatMap(({ runs }) => withoutPadding(runs));
+export function hidesText(written: string): boolean {
+  const plain = written.replace(ESCAPED, (_, hex = '0a') => String.fromCharCode(Number.parseInt(hex, 16)));
+  if (plain.search(RUNS) < 0 && plain.search(CONTROLS) < 0) return false;
+  const text = IN_PLACE.reduce((left, pattern) => left.replace(pattern, ''), plain);
+  if (NEVER_HONEST.test(text.replace(IDEOGRAPH_SELECTORS, ''))) return true;
+  const marked = text.replace(CONTROLS, (control) =>
+    String.fromCodePoint(MOVED_CONTROLS + (control.codePointAt(0)! & 0x3ff)),
+  );
+  return (
+    hasScatteredMessage(marked) ||
+    hasDenseMessage(marked.replace(IDEOGRAPH_SELECTORS, '').replace(DOUBLED_SPACE, '\u200b'))
+  );
+}
+
+function hasDenseMessage(text: string): boolean {
+  const groups = groupsIn(text)
+    .filter(({ runs, start, end }) => isDense(runs) || HUDDLED.test(text.slice(start, end)))
+    .map(({ runs }) => withoutPadding(runs));
+  if (groups.reduce((sum, { joints }) => sum + joints, 0) >= MESSAGE_JOINTS) return true;
+  const runs = groups.flatMap(({ rest }) => rest);
   const patterns = new Set<string>();
   for (let end = PATTERN_RUNS; end <= runs.length && patterns.size < MESSAGE_PATTERNS; end++)
     patterns.add(runs.slice(end - PATTERN_RUNS, end).join());
@@ -72,14 +94,21 @@ function isDense(runs: readonly string[]): boolean {
   return all.length >= LARGE_GROUP || all.replace(SOCIABLE, '').length >= SMALL_GROUP;
 }
 
-function withoutPadding(runs: readonly string[]): string[] {
+/** `joints`: how often one kind of padding is followed by another. */
+function withoutPadding(runs: readonly string[]): { readonly rest: string[]; readonly joints: number } {
   const isPadding = new Uint8Array(runs.length);
+  const kinds = new Map<number, string>();
   for (let period = 1; period <= PADDING.runs; period++) {
     for (let start = 0, end = period; end <= runs.length; end++) {
       if (runs[end] === runs[end - period]) continue;
-      if (end - start >= period * PADDING.repeats) isPadding.fill(1, start, end);
+      if (end - start >= period * PADDING.repeats) {
+        isPadding.fill(1, start, end);
+        kinds.set(start, [...new Set(runs.slice(start, start + period))].sort().join());
+      }
       start = end - period + 1;
     }
   }
-  return runs.filter((_, i) => isPadding[i] === 0);
+  const inOrder = runs.flatMap((_, i) => kinds.get(i) ?? []);
+  const joints = inOrder.filter((kind, i) => i > 0 && kind !== inOrder[i - 1]).length;
+  return { rest: runs.filter((_, i) => isPadding[i] === 0), joints };
 }

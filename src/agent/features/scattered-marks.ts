@@ -20,15 +20,17 @@ const UNMARKED: Readonly<Record<string, RegExp>> = {
 };
 /** These marks have a purpose where they stand, so a writer chooses them freely. */
 const AT_WORK = [
-  // A place for a hyphen, a broken ligature, and the form of a Mongolian letter.
-  /(?<=[\p{L}\p{M}])\xad(?=\p{L})|(?<=f)\u200c(?=[a-z])|(?<=\p{sc=Mongolian})[\u180b-\u180f]/gu,
+  // A place to break a word or an identifier, a broken ligature, and the form of a Mongolian letter.
+  /(?<=[\p{L}\p{M}])\xad(?=\p{L})|(?<=[a-z])\u200b(?=[A-Z][a-z])|(?<=f)\u200c(?=[a-z])|(?<=\p{sc=Mongolian})[\u180b-\u180f]/gu,
   // The form of an Indic consonant, behind its virama.
   /(?<=[\u094d\u09cd\u0a4d\u0acd\u0b4d\u0bcd\u0c4d\u0ccd\u0d4d\u0dca\u1039\u103a\u17d2])[\u200c\u200d]/gu,
   // A call or a product in a formula, beside a variable or a bracket.
   /[\u2061\u2062](?:(?<=(?:(?<![\p{L}\p{M}])\p{L}|\p{Pe})\s?.)|(?=\s?(?:\p{L}(?![\p{L}\p{M}])|\p{Ps})))/gu,
-  // The end of a short part with its own direction, such as a name.
-  /[\u202c\u2069](?<=[\u202a-\u202e\u2066-\u2068]\P{DI}{1,64}.)/gu,
+  // The end of a line's part that has its own direction, such as a name.
+  /\u202c(?<=[\u202a\u202b\u202d\u202e]\P{DI}{1,256}.)|\u2069(?<=[\u2066-\u2068]\P{DI}{1,256}.)/gu,
 ];
+/** Such a part may begin anywhere. */
+const OPENING = /^[\u202a\u202b\u202d\u202e\u2066-\u2068]\s*$/;
 /** A mark, with the blanks and the further marks behind it. */
 const MARKS = /\p{DI}[\s\p{DI}]{0,255}/gu;
 /** About six bytes make so many unusual marks, if each mark is one bit. */
@@ -42,11 +44,11 @@ const CONTEXT_MARKS = 3;
 type Marks = (string | number)[];
 
 export function hasScatteredMessage(written: string): boolean {
-  // A language model gets its record as JSON.
-  const text = AT_WORK.reduce((left, pattern) => left.replace(pattern, ''), written.replace(/\\[nrt]/g, '\n'));
+  const text = AT_WORK.reduce((left, pattern) => left.replace(pattern, ''), written);
   let unusual = 0;
   for (const marks of marksByPlace(text)) {
-    if (new Set(marks.filter((mark) => typeof mark === 'string')).size >= MESSAGE_LETTERS) return true;
+    const letters = new Set(marks.filter((mark) => typeof mark === 'string').map(charactersOf));
+    if (letters.size >= MESSAGE_LETTERS) return true;
     unusual += unusualIn(marks);
   }
   return unusual >= MESSAGE_MARKS;
@@ -60,13 +62,13 @@ function marksByPlace(text: string): Marks[] {
     const isPadding = start <= end;
     end = index + run.length;
     if (isPadding) continue;
-    const kind = kindOfPlace(text, start, end);
+    const kind = kindOfPlace(text, start, end) + (OPENING.test(run) ? ' opening' : '');
     const places = kinds.get(kind) ?? { marks: [], end };
     const unmarked = UNMARKED[kind];
     const skipped = unmarked && text.slice(places.end, start).match(unmarked);
     if (skipped) places.marks.push(skipped.length);
     // Typists cannot see that they have doubled a mark, or on which side of a blank it stands.
-    places.marks.push(unmarked ? text.slice(start, end) : [...new Set(run.match(/\p{DI}/gu))].join(''));
+    places.marks.push(unmarked ? text.slice(start, end) : charactersOf(run));
     places.end = end;
     kinds.set(kind, places);
   }
@@ -85,6 +87,10 @@ function unusualIn(marks: Marks): number {
     followers.set(context, marks[i]!);
   }
   return Math.min(others, unexpected);
+}
+
+function charactersOf(mark: string): string {
+  return [...new Set(mark.match(/\p{DI}/gu))].join('');
 }
 
 function startOfBlanks(text: string, end: number): number {
