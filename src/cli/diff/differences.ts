@@ -1,6 +1,7 @@
 /** Compares the texts of two policies for one kind, because rows cannot show every difference. */
 import { manifestOf } from '../../agent/policy.ts';
 import { sortedJson } from '../../records/json-hash.ts';
+import { addedChecksOf } from '../../records/kind-readers.ts';
 import { parsed } from '../../records/rules/conditions.ts';
 import { OTHERWISE, type PolicyRule, Rulebook } from '../../records/rules/rulebook.ts';
 import type { Expr } from '../../records/rules/syntax.ts';
@@ -17,20 +18,28 @@ export function differencesOf(oldPolicy: OpenPolicy, newPolicy: OpenPolicy, kind
   const gone = old.rules.filter(({ meaning }) => !next.rules.some((rule) => rule.meaning === meaning));
   const added = next.rules.filter(({ meaning }) => !old.rules.some((rule) => rule.meaning === meaning));
   const implication = new Implication(next.names, old.names);
-  const approvals = conditionsOf(old.rules, 'approve');
-  const approvesMore = added.some(
-    ({ verdict, when }) =>
-      verdict === 'approve' &&
-      (when === OTHERWISE || !approvals.some((each) => implication.follows([parsed(when)], each, true))),
-  );
+  const widens = (wanted: PolicyRule['verdict']): boolean =>
+    added.some(
+      ({ verdict, when }) =>
+        verdict === wanted &&
+        (when === OTHERWISE ||
+          !conditionsOf(old.rules, wanted).some((each) => implication.follows([parsed(when)], each, true))),
+    );
+  const approvesMore = widens('approve');
   // A record passes only if every veto is false.
   const isKept = ({ when }: PolicyRule): boolean =>
     when !== OTHERWISE && implication.follows(conditionsOf(next.rules, 'veto'), parsed(when), false);
   const isSame = (part: keyof typeof old): boolean => sortedJson(old[part]) === sortedJson(next[part]);
+  // A veto refuses an amount in a text, unless the schema declares it so.
+  const newTexts = next.texts.difference(old.texts);
   const vetoes = old.rules.filter(
     (rule) =>
-      rule.verdict === 'veto' && ((gone.includes(rule) && !isKept(rule)) || (rule.when === OTHERWISE && approvesMore)),
+      rule.verdict === 'veto' &&
+      ((gone.includes(rule) && !isKept(rule)) ||
+        (rule.when === OTHERWISE && (approvesMore || widens('review'))) ||
+        rule.numbers.some((path) => newTexts.has(path))),
   );
+  const isLooser = old.schema !== undefined && !isSame('schema') && !isNarrower(next.document, old.document);
   const softened = vetoes.filter(({ when }) => added.some((rule) => rule.when === when && rule.verdict !== 'veto'));
   const narrowed = next.set?.windows.filter(
     ({ name, isOwn }) => isOwn && old.set?.windows.some((window) => window.name === name && !window.isOwn),
@@ -43,9 +52,7 @@ export function differencesOf(oldPolicy: OpenPolicy, newPolicy: OpenPolicy, kind
     /** The parts of the old policy that may refuse more records than the new one does. */
     refusing: [
       ...vetoes.map(({ name }) => `the veto ${name}`),
-      ...(old.schema === undefined || isSame('schema') || isNarrower(next.document, old.document)
-        ? []
-        : ['the schema']),
+      ...(isLooser ? ['the schema'] : old.checks.filter((check) => !next.checks.includes(check))),
     ],
     /** The changes whose effect no row shows. */
     unjudged: [
@@ -61,10 +68,10 @@ function conditionsOf(rules: readonly PolicyRule[], wanted: PolicyRule['verdict'
   return rules.flatMap(({ verdict, when }) => (verdict === wanted && when !== OTHERWISE ? parsed(when) : []));
 }
 
-function partsOf({ agent: { policy, parts }, settings }: OpenPolicy, kind: string) {
+function partsOf({ agent: { policy, parts, readers }, settings }: OpenPolicy, kind: string) {
   const { schemas, rules = [], lists = [], ...scoring } = policy;
   const set = policy.windows?.find((each) => each.kind === kind);
-  const schema = parts.schemas.get(kind);
+  const schema = parts.schemas.get(kind)?.plain ?? parts.schemas.get(kind);
   const read = lists.filter(({ name }) => policy.windows?.some((each) => each.lists?.includes(name)));
   // Each of these can only name later ones. A window has the texts of its computed fields.
   const windows = set?.windows.map((window) => ({ ...window, time: set.time })) ?? [];
@@ -77,11 +84,17 @@ function partsOf({ agent: { policy, parts }, settings }: OpenPolicy, kind: strin
     /** `meaning` changes with each list, window and computed field that the rule reads. */
     rules: rules
       .filter((rule) => rule.kind === kind)
-      .map((rule) => ({ ...rule, meaning: `${rule.verdict} ${spelledOut(rule.when)}` })),
+      .map((rule) => ({
+        ...rule,
+        meaning: `${rule.verdict} ${spelledOut(rule.when)}`,
+        numbers: parts.rulebook.fieldsOf(rule).flatMap(({ path, wants }) => (wants === 'number' ? path : [])),
+      })),
     /** Changes with every part that can change a score or its verdict. */
     scoring: [manifestOf({ ...scoring, lists: read }), settings.forests?.[kind]],
-    schema: (schema?.plain ?? schema)?.sha256,
-    document: (schema?.plain ?? schema)?.document,
+    schema: schema?.sha256,
+    document: schema?.document,
+    texts: new Set(schema?.fields.keys().filter((path) => schema.fields.get(path)!.types.includes('string'))),
+    checks: addedChecksOf(readers.policy, kind),
     lateMs: (set && lateMsOf(set)) ?? Infinity,
     review: settings.review?.[kind] && { ...settings.review[kind], models: undefined },
     timeoutPhase: settings.timeoutPhase,

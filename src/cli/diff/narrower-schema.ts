@@ -35,8 +35,12 @@ function isNarrowerPart(next: unknown, old: unknown): boolean {
 /** Compares two different values of a keyword. */
 function isTighter(keyword: string, own: unknown, before: unknown): boolean {
   if (keyword === '$defs' || keyword === 'definitions') return hasNarrowerParts(own, before);
+  // The bounds of a number also hold for a text beside it, so no choice may be dropped.
   if (keyword === 'anyOf')
-    return listOf(own).every((part) => listOf(before).some((each) => isNarrowerPart(part, each)));
+    return (
+      listOf(own).length === listOf(before).length &&
+      listOf(own).every((part, i) => isNarrowerPart(part, listOf(before)[i]))
+    );
   if (keyword === 'items' || keyword === 'additionalProperties') return isNarrowerPart(own, before);
   if (keyword === 'required') return new Set(listOf(own)).isSupersetOf(new Set(listOf(before)));
   if (keyword === 'enum' || keyword === 'type') return new Set(listOf(own)).isSubsetOf(new Set(listOf(before)));

@@ -274,8 +274,29 @@ test.for([
   ['the list of a veto changes', blocking(['S-1', 'S-2']), blocking(['S-1']), 'the veto shop'],
   ['a rule approves more before a last veto', allowing(100), allowing(200), 'the veto'],
   ['the schema changes', withSchema('small.json'), withSchema('any.json'), 'the schema'],
+  [
+    'a review takes records from a last veto',
+    allowing(100),
+    { rules: { card: [over(100, 'review'), ...allowing(100).rules.card] } },
+    'the veto',
+  ],
+  [
+    'a schema lets a veto read a text',
+    ruled(over(900, 'veto')),
+    withSchema('texts.json', ruled(over(900, 'veto'))),
+    'the veto large',
+  ],
+  [
+    'no window needs an id any more',
+    withSchema('texts.json', { ...ruled(), windows: limited().windows }),
+    withSchema('texts.json'),
+    'an empty card',
+  ],
 ])('an export cannot show the newly approved records if %s', async ([, old, next, part]) => {
-  const result = await diffOf(old, next, { 'table.csv': EXPORT });
+  const text = { type: 'string' };
+  const properties = { time: text, card: text, shop: text, amount: { type: ['number', 'string'] } };
+  const texts = { type: 'object', properties, required: ['card'] };
+  const result = await diffOf(old, next, { 'table.csv': EXPORT, 'texts.json': texts });
   expect(result).toMatchObject({ code: 2, problems: [expect.stringContaining(part)] });
   expect(result.stderr).toContain('vetoes names');
   expect(result.stderr).not.toContain(NONE);

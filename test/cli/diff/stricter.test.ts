@@ -155,6 +155,7 @@ test.each([
   [object({}, closed), object({}, { ...closed, patternProperties: { '^t': upTo(1) } }), { tip: 1 }],
   [object({ type: 'number' }), object({ type: 'number', nullable: true }), { amount: null }],
   [object({ items: upTo(1) }), object({ items: upTo(1), prefixItems: [upTo(9)] }), { amount: [9] }],
+  [object({ anyOf: [upTo(9), { type: 'string' }] }), object({ anyOf: [{ type: 'string' }] }), { amount: '10' }],
   [excluding(upTo(9)), excluding(upTo(8)), { amount: 9 }],
 ])('the schema %j is not narrowed by %j, which lets %j pass', async (old, next, data) => {
   expect(isNarrower(next, old)).toBe(false);
