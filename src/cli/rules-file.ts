@@ -78,8 +78,11 @@ export function leftOutOfRules(given: string | undefined, ofFlags: { [Name in ke
   );
   if (names.length === 0) return [];
   const folder = basename(given!) === 'config.yaml' ? shellWord(dirname(given!)) : 'FOLDER';
+  const others = has(ofFlags.models)
+    ? ' It replaces the other options, so that file must then name the models too.'
+    : '';
   return [
-    `--rules leaves out these settings of ${given}: ${names.join(', ')}. --policy ${folder} takes a folder's whole config.yaml.`,
+    `--rules leaves out these settings of ${given}: ${names.join(', ')}. --policy ${folder} takes a folder's whole config.yaml.${others}`,
   ];
 }
 

@@ -179,5 +179,6 @@ test('--rules names the settings that it leaves out, unless other options give t
   expect((await pq(rehearse)).stderr).toContain(both);
   expect((await start('--rules p/config.yaml')).stderr).toContain(both);
   expect((await pq(`${rehearse} --windows p/windows.json --time time`)).stderr).toContain('config.yaml: tests. ');
+  expect((await pq(`${rehearse} --member p/missing.json`)).stderr).toContain('must then name the models too');
   expect(await pq(`${rehearse} --policy p`)).toMatchObject({ code: 2, stdout: '' });
 });
