@@ -34,7 +34,7 @@ export function risksOf(before: Committee, next: Members, absent: readonly strin
     openMs < before.parameters.openMs && shortWindow(openMs),
     requiredVotesPerMille > before.parameters.requiredVotesPerMille &&
       highShare(committeeAfter(loadKernels(), before, next, before.origin), absent),
-    vitalIn(before).length === 0 && largeStakes(next),
+    largeStakes(before, next),
   ];
   return risks.filter((risk) => risk !== false);
 }
@@ -63,16 +63,19 @@ function shortWindow(ms: number): Risk | false {
   return { message: `${message} If you mean seconds, write openMs=${ms}s. ${NO_WAY_BACK}`, isFinal: true };
 }
 
-/** The members without which no quorum is left. */
-function vitalIn({ validators }: Members): Members['validators'] {
+/** The members without which nothing is approved. */
+function vitalIn({ validators }: Members, perMille: number): Members['validators'] {
   const total = stakeOf(validators);
-  return validators.filter(({ stake }) => 3 * stake >= total);
+  return validators.filter(({ stake }) => 3 * stake >= total || 1000 * (total - stake) < perMille * total);
 }
 
-function largeStakes(next: Members): Risk | false {
-  const vital = vitalIn(next);
-  if (vital.length === 0) return false;
-  const message = `After this change, each of these stops the network by being down: ${namesOf(vital)}. To survive an outage, every member needs less than a third of the stake.`;
+function largeStakes(before: Members, next: Members): Risk | false {
+  const { requiredVotesPerMille: perMille } = before.parameters;
+  const known = vitalIn(before, perMille).map(({ name }) => name);
+  // A higher share of the votes has a warning of its own.
+  const vital = vitalIn(next, Math.min(perMille, next.parameters.requiredVotesPerMille));
+  if (known.length === before.validators.length || vital.every(({ name }) => known.includes(name))) return false;
+  const message = `After this change, each of these stops all approvals by being down: ${namesOf(vital)}. To avoid that, spread the stake more evenly, or add a member.`;
   return { message, isFinal: false };
 }
 

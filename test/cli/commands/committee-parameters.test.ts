@@ -55,6 +55,15 @@ test('a newcomer with a large stake gets the warning, also if the change is appr
   expect(risksOf(committee, next)).toEqual([{ isFinal: false, message: expect.stringContaining('down: erin.') }]);
 });
 
+test('a stake gets the warning if the required share of the votes needs its member', async () => {
+  const strict = { ...committee, parameters: { ...committee.parameters, requiredVotesPerMille: 750 } };
+  const stake = [3, 3, 2, 2].map((stake, i) => ({ name: `node-${i + 1}`, stake }));
+  const { next } = await changeOf(strict, { leave: [], stake, parameter: [] });
+  expect(risksOf(strict, next)).toEqual([
+    { isFinal: false, message: expect.stringContaining('down: node-1, node-2.') },
+  ]);
+});
+
 test('a change in a committee that survives no outage anyway gets no warning', async () => {
   const small = committeeOf(loadKernels(), devnetGenesis(3));
   const { next } = await changeOf(small, { leave: [], stake: [{ name: 'node-1', stake: 2 }], parameter: [] });
