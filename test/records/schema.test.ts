@@ -80,8 +80,8 @@ test('a field may have the name of a keyword, and a schema may refer to itself',
 });
 
 test('a pattern of printable characters refuses the invisible ones that honest texts have', async () => {
-  const { breachOf } = await withField({ pattern: '^[ -~\\n]*$' });
-  expect(breachOf({ x: 'Dear Ada,\nthank you.' })).toBeUndefined();
+  const { breachOf } = await withField({ pattern: '^[ -~\\t\\r\\n]*$' });
+  expect(breachOf({ x: 'Dear Ada,\r\n\tthank you.' })).toBeUndefined();
   for (const mark of '\xad\u200c\u200e\ufe0f\u2009\ufeff')
     for (const x of [`${mark}word`, `wo${mark}rd`, `word${mark}`]) expect(breachOf({ x })).toMatch(/^x must match/);
 });

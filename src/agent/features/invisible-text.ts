@@ -10,16 +10,13 @@ import { hasScatteredMessage } from './scattered-marks.ts';
 const CONTROLS = /[[\p{Cc}--[\t-\r]]\ufff9-\ufffb\u{13430}-\u{1343f}]/gv;
 /** The controls move to reserved invisible codes from this one on, so that one class has all invisible characters. */
 const MOVED_CONTROLS = 0xe0c00;
-/** A language model gets its record as JSON, which escapes controls. */
-const ESCAPED = /\\(?:[nrt]|u(00[01][\da-f]))/g;
+const JSON_ESCAPES = /\\(?:[\\bfnrt]|u[\da-fA-F]{4})/g;
 const RUNS = /(\p{DI})\1{0,255}/gu;
 const IN_PLACE = [
   // Flags such as Scotland's, the selector of an emoji, and the joiner of two emoji.
   /\p{RGI_Emoji_Tag_Sequence}|(?<=\p{Extended_Pictographic})[\ufe0e\ufe0f]|\ufe0f(?=\u20e3)|\u200d(?=\p{Extended_Pictographic})/gv,
-  // A letter, a sign or an emoji of UTF-8 that was read as Latin-1.
-  /(?<=[\xc2-\xdf])[\x80-\x9f]|(?<=[\xe2\xef])[\x80-\xbf]{2}|(?<=\xf0)[\x80-\xbf]{3}/g,
-  // A quote of Windows that was read so.
-  /(?<=\w)\x92|(?<!\w)\x93|\x94(?!\w)/g,
+  // A quote or a dash of UTF-8, or a quote of Windows, that was read as Latin-1.
+  /(?<=\xe2)\x80[\x93\x94\x98\x99\x9c\x9d]|(?<=\w)\x92|(?<!\w)\x93|\x94(?!\w)/g,
 ];
 const IDEOGRAPH_SELECTORS = /(?<=\p{Ideographic})[\ufe00-\ufe02\u{e0100}-\u{e012f}]/gu;
 /** Scripts such as Khmer separate words so, and typists cannot see that they have doubled it. */
@@ -50,8 +47,12 @@ interface Group {
   end: number;
 }
 
-export function hidesText(written: string): boolean {
-  const plain = written.replace(ESCAPED, (_, hex = '0a') => String.fromCharCode(Number.parseInt(hex, 16)));
+/** JSON writes controls and line breaks as visible signs, but a program that reads the record gets the characters. */
+export function hidesTextInJson(json: string): boolean {
+  return hidesText(json.replace(JSON_ESCAPES, (written) => JSON.parse(`"${written}"`) as string));
+}
+
+export function hidesText(plain: string): boolean {
   if (plain.search(RUNS) < 0 && plain.search(CONTROLS) < 0) return false;
   const text = IN_PLACE.reduce((left, pattern) => left.replace(pattern, ''), plain);
   if (NEVER_HONEST.test(text.replace(IDEOGRAPH_SELECTORS, ''))) return true;

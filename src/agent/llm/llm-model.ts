@@ -10,7 +10,7 @@ import { decodeText } from '../../text.ts';
 import { reportFailures } from '../assessment.ts';
 import { calibrate, parseCalibration } from '../calibration.ts';
 import { CallQueue, type Outcome, Retry, type Task } from '../call-queue.ts';
-import { hidesText } from '../features/invisible-text.ts';
+import { hidesTextInJson } from '../features/invisible-text.ts';
 import { MAX_CARD_BYTES, MAX_LLM_VARIANTS, MAX_RECORD_CHARACTERS } from '../limits.ts';
 import type { CostListener, Model, Question, Reason } from '../model.ts';
 import { brierOfCard, parseCard, parseModelJson } from '../onnx/card.ts';
@@ -171,7 +171,7 @@ export class LLMModel implements Model {
 
   /** The reader of a record may understand invisible letters that this model does not. @internal */
   isPartial(item: ProposalData): boolean {
-    return hidesText(item.text);
+    return hidesTextInJson(item.text);
   }
 
   /** @internal */
