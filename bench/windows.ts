@@ -4,6 +4,8 @@
  * `--filter network --data cards.csv.gz --python PYTHON` takes about a quarter of an hour. The table needs the Fraud Detection Handbook's
  * payments from 15 June to 14 August 2018, with the columns `ref,time,customer,terminal,amount,fraud`. PYTHON needs LightGBM, pandas and
  * scikit-learn.
+ *
+ * `--filter long-run` prints a validator's memory over five million records, and takes up to an hour. Each validator needs 13 GB of disk.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -14,6 +16,7 @@ import { spreadOf } from './figures/spread.ts';
 import { Cards, MASKED_KIND, WINDOW_OPTIONS } from './windows/cards.ts';
 import { rates, tableSeconds } from './windows/cost.ts';
 import { maskCosts } from './windows/masks.ts';
+import { printMemory } from './windows/memory.ts';
 import { replay } from './windows/replay.ts';
 import { type Scale, scales } from './windows/scale.ts';
 
@@ -26,6 +29,10 @@ const { values: options } = parseArgs({
     /** It needs the packages lightgbm, pandas and scikit-learn. */
     python: { type: 'string', default: 'python3' },
     values: { type: 'string', default: '10000000' },
+    /** For the row long-run, which runs only if `--filter` names it. */
+    records: { type: 'string', default: '5000000' },
+    validators: { type: 'string', default: '1' },
+    'first-port': { type: 'string' },
   },
 });
 const wants = (...rows: string[]): boolean => rows.some((row) => options.filter.split(',').includes(row));
@@ -134,6 +141,10 @@ try {
     });
   }
   if (wants('memory')) await scale(Number(options.values));
+  if (wants('long-run')) {
+    const firstPort = options['first-port'] === undefined ? undefined : Number(options['first-port']);
+    await printMemory({ records: Number(options.records), validators: Number(options.validators), firstPort });
+  }
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
