@@ -5,7 +5,7 @@
  * payments from 15 June to 14 August 2018, with the columns `ref,time,customer,terminal,amount,fraud`. PYTHON needs LightGBM, pandas and
  * scikit-learn.
  *
- * `--filter long-run` prints a validator's memory over five million records, and takes up to an hour. Each validator needs 13 GB of disk.
+ * `--filter long-run` prints a validator's memory over five million records, and takes up to an hour. Each validator needs 11 GB of disk.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
