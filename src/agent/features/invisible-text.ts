@@ -11,6 +11,7 @@ const CONTROLS = /[[\p{Cc}--[\t-\r]]\ufff9-\ufffb\u{13430}-\u{1343f}]/gv;
 /** The controls move to reserved invisible codes from this one on, so that one class has all invisible characters. */
 const MOVED_CONTROLS = 0xe0c00;
 const JSON_ESCAPES = /\\(?:[\\bfnrt]|u[\da-fA-F]{4})/g;
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\\': '\\', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' };
 const RUNS = /(\p{DI})\1{0,255}/gu;
 const IN_PLACE = [
   // Flags such as Scotland's, the selector of an emoji, and the joiner of two emoji.
@@ -49,7 +50,11 @@ interface Group {
 
 /** JSON writes controls and line breaks as visible signs, but a program that reads the record gets the characters. */
 export function hidesTextInJson(json: string): boolean {
-  return hidesText(json.replace(JSON_ESCAPES, (written) => JSON.parse(`"${written}"`) as string));
+  return hidesText(json.replace(JSON_ESCAPES, characterOf));
+}
+
+function characterOf(written: string): string {
+  return SHORT_ESCAPES[written.slice(1)] ?? String.fromCharCode(Number.parseInt(written.slice(2), 16));
 }
 
 export function hidesText(plain: string): boolean {

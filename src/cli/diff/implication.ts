@@ -27,14 +27,16 @@ export class Implication {
 
   /** True if `to` has this result on every record on which all of `known` have it. False if that is not proven. */
   follows(known: readonly Expr[], to: Expr, result: boolean): boolean {
-    const [all, any] = result ? ['_&&_', '_||_'] : ['_||_', '_&&_'];
+    const [all, either] = result ? ['_&&_', '_||_'] : ['_||_', '_&&_'];
     const parts = argumentsOf(to, all);
     if (parts !== undefined) return parts.every((part) => this.follows(known, part, result));
     const isImpliedBy = (from: Expr): boolean =>
       argumentsOf(from, all)?.some(isImpliedBy) ??
-      argumentsOf(from, any)?.every((part) => this.follows([part], to, result)) ??
+      argumentsOf(from, either)?.every((part) => this.follows([part], to, result)) ??
       this.#followsAlone(from, to, result);
-    return known.some(isImpliedBy) || argumentsOf(to, any)?.some((part) => this.follows(known, part, result)) === true;
+    return (
+      known.some(isImpliedBy) || argumentsOf(to, either)?.some((part) => this.follows(known, part, result)) === true
+    );
   }
 
   #followsAlone(from: Expr, to: Expr, result: boolean): boolean {
