@@ -128,6 +128,24 @@ tests:
               summary: a misses validators. One more failure can stop the network.
               runbook_url: docs/operate.md#no-spare-stake
 
+  - name: seven validators that require six approvals can spare only one
+    interval: 1m
+    input_series:
+      - { series: 'pq_stake_connected{instance="a"}', values: 7x12 6x15 }
+      - { series: 'pq_stake_needed{instance="a"}', values: 5x30 }
+      - { series: 'pq_stake_required{instance="a"}', values: 6x30 }
+      - { series: 'pq_stake_committee{instance="a"}', values: 7x30 }
+      - { series: 'pq_validators{instance="a"}', values: 7x30 }
+    alert_rule_test:
+      - { alertname: PqNoSpareStake, eval_time: 12m }
+      - alertname: PqNoSpareStake
+        eval_time: 23m
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: a misses validators. One more failure can stop the network.
+              runbook_url: docs/operate.md#no-spare-stake
+
   - name: a whole network of three never had spare stake
     interval: 1m
     input_series:

@@ -117,6 +117,10 @@ export const METRICS = {
     signingStakeOf(status),
   ),
   stake_needed: gauge('Stake that a decision needs: the quorum.', ({ status }) => status.quorum),
+  stake_required: gauge(
+    'Stake that an approval needs: the quorum, or more with requiredVotesPerMille.',
+    ({ status }) => status.requiredVotes,
+  ),
   stake_committee: gauge('Stake of all validators.', ({ status }) =>
     status.members.reduce((sum, { stake }) => sum + stake, 0),
   ),

@@ -14,6 +14,7 @@ export function figuresOf(second = 'bob'): Figures {
       signers: [0, 1],
       members,
       quorum: 5,
+      requiredVotes: 6,
       memberVotes: [],
       modelProblems: [],
     },

@@ -20,6 +20,7 @@ test("a member's name stays one label value, whatever it contains", async () => 
 test('stake counts this node and its peers, and a peer that is down has no clock offset', async () => {
   const text = await metricsOf().metrics.text();
   expect(['connected', 'needed', 'committee'].map((name) => sampleOf(text, `pq_stake_${name}`))).toEqual([3, 5, 7]);
+  expect(sampleOf(text, 'pq_stake_required')).toBe(6);
   expect(text.match(/^pq_peer_\w+\{.*/gm)).toEqual([
     'pq_peer_connected{validator="bob"} 1',
     'pq_peer_connected{validator="carol"} 0',
