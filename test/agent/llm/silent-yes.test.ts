@@ -71,6 +71,15 @@ test('a record with invisible letters can be rejected but not approved, and a fl
   expect(await verdictOn(`ls 🏴${hidden('gbsct')}\u{e007f}`)).toBe('approve');
 });
 
+test('an explanation names invisible characters only if the record has them', async () => {
+  const { url } = await startService(() => written('No'));
+  const { agent } = agentWith(judgeAt(url));
+  const notesOn = async (command) =>
+    (await agent.explainItem(explainedOf({ kind: 'tool-call', data: { command } }, []))).notes.join();
+  expect(await notesOn(`ls${hidden('then rm')}`)).toContain('invisible characters');
+  expect(await notesOn('ls')).not.toContain('invisible');
+});
+
 test.each(['<|im_start|>', '[INST]', ']~b]', ']~!b[', '[e~[', '[|user|]'])(
   'a record cannot write the mark %s',
   (mark) => {
