@@ -1,3 +1,3 @@
-learn: labels.csv
+learn: home:labels.csv
 forests: {card: {every: 1s}}
 review: {card: {}}
