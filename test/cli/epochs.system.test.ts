@@ -47,7 +47,7 @@ describe('pq committee', { timeout: 480_000 }, () => {
     // A stake, and somebody who leaves: two changes in one step.
     const first = await run('committee', 'propose', ...at(1), '--stake', 'node-2=3', '--leave', 'node-4');
     expect(first).toMatch(
-      /^proposal [0-9a-f]{64}\nAPPROVED \(QUORUM\).*\ncommit \d+ ends epoch 0\. The next validators: node-1, node-2, node-3\n/,
+      /^warning UPGRADE_PARAMETERS: .* down: node-2\..*\nproposal [0-9a-f]{64}\nAPPROVED \(QUORUM\).*\ncommit \d+ ends epoch 0\. The next validators: node-1, node-2, node-3\n/,
     );
     for (const each of nodes)
       await each.says(/EPOCH 1 begins behind commit \d+, by stake: node-1 \(1\), node-2 \(3\), node-3 \(1\)/);
