@@ -79,7 +79,10 @@ test('a first start waits until the chain node has synchronised, also if that ha
   await expect.poll(() => chain.isSyncing).toBe(true);
   const seen = calls.length;
   await expect.poll(() => calls.slice(seen).filter((method) => method === 'eth_syncing').length).toBeGreaterThan(2);
-  Object.assign(chain, { head: HEAD, isSyncing: false });
+  // It also finishes in the middle of a step.
+  chain.refusalOf = (method) => {
+    if (method === 'eth_syncing') Object.assign(chain, { head: HEAD, isSyncing: false });
+  };
   await expect.poll(decided).toContain(hashAt(HEAD));
   expect(await decided()).not.toContain(hashAt(HEAD - 1));
 });
