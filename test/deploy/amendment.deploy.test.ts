@@ -64,7 +64,10 @@ function sharedClock() {
   writeFileSync(file, '0');
   vi.stubEnv('PASSED_TIME_FILE', file);
   vi.stubEnv('NODE_OPTIONS', `--import ${new URL('passing-time.ts', import.meta.url).href}`);
-  return (timeMs) => writeFileSync(file, String(timeMs - Date.now()));
+  return (timeMs) => {
+    writeFileSync(`${file}.new`, String(timeMs - Date.now()));
+    renameSync(`${file}.new`, file);
+  };
 }
 
 /** One o'clock on the first day of the next month that has 31 days. */
@@ -147,7 +150,8 @@ test(
       passUntil(timeMs);
       const decideTime = async () => {
         const answer = await call(members, 'alice', 'Propose', { record: loan(crypto.randomUUID()), wait: '10s' });
-        return answer.act === 'YES' ? Date.parse(answer.decideTime) : 0;
+        expect(answer.act ?? answer.code).toBe('YES');
+        return Date.parse(answer.decideTime);
       };
       await expect.poll(decideTime, SOON).toBeGreaterThanOrEqual(timeMs);
     }
