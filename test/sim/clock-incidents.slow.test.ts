@@ -186,6 +186,36 @@ test('a member whose blocks are ahead stops nobody, also after another such memb
     expect([await it.send('b'), await it.send('c'), it.status().problem]).toEqual(['YES', 'YES', null]);
   }));
 
+test.each([0, 3])('after a gradual correction of two clocks, a restart of validator %i ends CLOCK_SKEW', (index) =>
+  play(4, async (it) => {
+    // As with a time service that slews, the steady clock moves too. It gains a minute within two, and loses it after a pause.
+    const startMs = it.now() + MINUTE;
+    const gainMs = (fromMs) => Math.floor(Math.min(Math.max(0, it.now() - fromMs) / 2, MINUTE));
+    const errorMs = () => gainMs(startMs) - gainMs(startMs + 5 * MINUTE);
+    for (const each of it.all.slice(2)) {
+      const { partsOf } = each;
+      each.partsOf = ({ clock }) => ({
+        ...partsOf(),
+        clock: {
+          now: () => clock.now() + errorMs(),
+          systemMs: () => clock.systemMs() + errorMs(),
+          after: (delayMs, run) => clock.after(delayMs, run),
+        },
+      });
+      await it.restart(each);
+    }
+    await it.sleep(3 * MINUTE);
+    await it.send('ahead');
+    await it.sleep(6 * MINUTE);
+    expect([errorMs(), await it.send('a')]).toEqual([0, 'CLOCK_SKEW']);
+    await it.restart(it.all[index]);
+    expect([await it.send('a'), ...it.all.map(({ node }) => node.status().problem)]).toEqual([
+      'YES',
+      ...it.all.map(() => null),
+    ]);
+  }),
+);
+
 test('a veto that fires only because a long stop does not count yet tells the client to try again', async () => {
   const rules = await Rulebook.of([{ kind: 'card', name: 'daily', when: 'n > 1', verdict: 'veto' }], new Map());
   const steps = async (it) => {
