@@ -19,8 +19,15 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'restart: a proposal that a commit did not open is emitted again without end',
     file: 'consensus/photon/mempool.ts',
-    from: ' || this.#retries[place]! >= MAX_EMISSION_RETRIES',
-    to: '',
+    from: 'this.#retries[place]! >= MAX_EMISSION_RETRIES',
+    to: 'false',
+    tests: ['consensus/photon/mempool'],
+  },
+  {
+    name: 'a proposal that no commit opens holds up its lane',
+    file: 'consensus/photon/mempool.ts',
+    from: 'return this.#leaveBlock(place, false);',
+    to: 'return;',
     tests: ['consensus/photon/mempool'],
   },
   {

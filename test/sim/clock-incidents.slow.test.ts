@@ -186,6 +186,23 @@ test('a member whose blocks are ahead stops nobody, also after another such memb
     expect([await it.send('b'), await it.send('c'), it.status().problem]).toEqual(['YES', 'YES', null]);
   }));
 
+test.each([
+  [100_000, 1],
+  [100_000, 20],
+  [DAY, 1],
+])('after a start %i ms ahead, the %i records of that time hold up no later ones', (errorMs, count) =>
+  play(4, async (it) => {
+    it.stage.restart(it.all[0], 2000);
+    await it.sleep(1000);
+    it.stage.setClock(it.all[0], errorMs);
+    await it.sleep(8000);
+    const early = await Promise.all(Array.from({ length: count }, (_, i) => it.send(`early ${i}`)));
+    expect(early).not.toContain('CLOCK_SKEW');
+    await it.setClocks(0);
+    expect([it.status().problem, await it.send('later')]).toEqual([null, 'YES']);
+  }),
+);
+
 test.each([0, 3])('after a gradual correction of two clocks, a restart of validator %i ends CLOCK_SKEW', (index) =>
   play(4, async (it) => {
     // As with a time service that slews, the steady clock moves too. It gains a minute within two, and loses it after a pause.

@@ -142,7 +142,9 @@ export class Mempool {
   /** A commit has this proposal and did not open it. The commit's time may have been too old, so the proposal waits for another block. */
   retry(id: Uint8Array): void {
     const place = this.#places.find(id, 0);
-    if (!this.#emitted.has(place) || this.#retries[place]! >= MAX_EMISSION_RETRIES) return;
+    if (!this.#emitted.has(place)) return;
+    // No votes will come for it, so it must not fill its lane's window until it expires.
+    if (this.#retries[place]! >= MAX_EMISSION_RETRIES) return this.#leaveBlock(place, false);
     this.#retries[place]! += 1;
     this.#wait(place);
   }

@@ -274,6 +274,22 @@ test('a proposal that no commit opens enters a limited number of blocks', () => 
   expect(blocks).toBe(1 + MAX_EMISSION_RETRIES);
 });
 
+test('a record that no commit opens leaves its place in the window to the next one', () => {
+  const records = [1, 2].map((a) =>
+    encodeProposal(recordProposal(hashing, { kind: 'loan', data: { a } }, new Uint8Array(16), 1000)),
+  );
+  const payload = payloadOf(...identifyProposals(hashing, records));
+  const mempool = filled();
+  mempool.add(payload, 0);
+  for (let i = 0; i <= MAX_EMISSION_RETRIES; i++) {
+    expect(mempool.take(OWN_PAYLOAD_BYTES, ++round).positions).toEqual([0]);
+    mempool.retry(payload.idOf(0));
+  }
+  mempool.add(payload, 1);
+  expect(mempool.take(OWN_PAYLOAD_BYTES, ++round).positions).toEqual([1]);
+  expect(mempool.lapse(1001, 1001, () => false)).toHaveLength(2);
+});
+
 test('large records keep their pace and their order, and take no room from other clients', () => {
   const records = [200_000, 200_001, 1, 2].map((length) =>
     encodeProposal(
