@@ -50,7 +50,7 @@ export function probe(
   const status = statusNow();
   const problem = status === undefined ? 'NODE_STARTING' : status.problem;
   if (problem === null) return { code: 200, text: 'ok\n' };
-  // A validator whose clock differs still signs with a quorum. All members may say so at once, and a restart sets no clock right.
+  // A validator whose clock differs still signs with a quorum. All members may say so at once, and a restart does not correct a clock.
   const code = query === 'for=consensus' && (isInConsensus(problem) || problem === 'CLOCK_SKEW') ? 200 : 503;
   return { code, text: `${problem}: ${reasonFor(problem, status)}\n` };
 }

@@ -190,7 +190,7 @@ test.each([
   [100_000, 1],
   [100_000, 20],
   [DAY, 1],
-])('after a start %i ms ahead, the %i records of that time hold up no later ones', (errorMs, count) =>
+])('a validator whose clock was %i ms ahead for %i records decides later ones', (errorMs, count) =>
   play(4, async (it) => {
     it.stage.restart(it.all[0], 2000);
     await it.sleep(1000);
@@ -198,14 +198,17 @@ test.each([
     await it.sleep(8000);
     const early = await Promise.all(Array.from({ length: count }, (_, i) => it.send(`early ${i}`)));
     expect(early).not.toContain('CLOCK_SKEW');
+    expect(early).toContain('NOT_YET');
     await it.setClocks(0);
-    expect([it.status().problem, await it.send('later')]).toEqual([null, 'YES']);
+    expect(it.status().problem).toBeNull();
+    expect(await it.send('later')).toBe('YES');
   }),
 );
 
 test.each([0, 3])('after a gradual correction of two clocks, a restart of validator %i ends CLOCK_SKEW', (index) =>
   play(4, async (it) => {
-    // As with a time service that slews, the steady clock moves too. It gains a minute within two, and loses it after a pause.
+    // Two clocks run fast until they are a minute ahead. Later they run slow until they are right.
+    // Their monotonic clocks move with them, so no validator sees a step.
     const startMs = it.now() + MINUTE;
     const gainMs = (fromMs) => Math.floor(Math.min(Math.max(0, it.now() - fromMs) / 2, MINUTE));
     const errorMs = () => gainMs(startMs) - gainMs(startMs + 5 * MINUTE);
@@ -224,12 +227,11 @@ test.each([0, 3])('after a gradual correction of two clocks, a restart of valida
     await it.sleep(3 * MINUTE);
     await it.send('ahead');
     await it.sleep(6 * MINUTE);
-    expect([errorMs(), await it.send('a')]).toEqual([0, 'CLOCK_SKEW']);
+    expect(errorMs()).toBe(0);
+    expect(await it.send('a')).toBe('CLOCK_SKEW');
     await it.restart(it.all[index]);
-    expect([await it.send('a'), ...it.all.map(({ node }) => node.status().problem)]).toEqual([
-      'YES',
-      ...it.all.map(() => null),
-    ]);
+    expect(await it.send('a')).toBe('YES');
+    for (const { node } of it.all) expect(node.status().problem).toBeNull();
   }),
 );
 
