@@ -4,7 +4,8 @@
 x-validator: &validator
   image: photon-quasar
   pull_policy: never
-  environment: { PQ_PASSWORD: only for trials, PQ_METRICS_LISTEN: '9464' }
+  # The API needs no TLS here, because its ports are published only at 127.0.0.1.
+  environment: { PQ_PASSWORD: only for trials, PQ_METRICS_LISTEN: '9464', PQ_PLAIN_HTTP: 'true' }
   depends_on: { setup: { condition: service_completed_successfully } }
   restart: on-failure
 

@@ -128,8 +128,8 @@ async function memory(network: RecordsNetwork, clients: readonly Connection[]): 
         counts.approved += Number(accepted);
         counts.peakMb = Math.max(counts.peakMb, network.anonymousMb());
         if (review?.state !== 'OPEN') continue;
-        for (const member of clients.slice(0, Math.floor((2 * clients.length) / 3) + 1))
-          await member.get(id, WAIT).then(() => member.answerReview(id, 'APPROVE'));
+        const reviewers = [...new Set([client, ...clients])].slice(0, Math.floor((2 * clients.length) / 3) + 1);
+        for (const member of reviewers) await member.get(id, WAIT).then(() => member.answerReview(id, 'APPROVE'));
         counts.reviewed += 1;
       }
     };

@@ -1,6 +1,6 @@
 /**
- * The quality of a shared model and of forests on labelled tables, beside LightGBM, as medians of five splits:
- * `npm run bench:quality -- [FOLDER] [--lightgbm PYTHON] [--json F] [--filter TEXT] [--quick]`.
+ * The quality of a shared model and of forests on labelled tables, beside LightGBM, as medians of several splits:
+ * `npm run bench:quality -- [FOLDER] [--lightgbm PYTHON] [--json F] [--filter TEXT] [--splits N] [--quick]`.
  * The members run the learning code of real nodes, without a network between them. All draws are seeded.
  */
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
@@ -15,6 +15,7 @@ import { harmless } from '../src/cli/ui/terminal.ts';
 import { isPqError } from '../src/errors.ts';
 import { generatedRecords } from './quality/generated.ts';
 import { leakOf } from './quality/leak.ts';
+import { privateCopyMeasurements } from './quality/private-copy.ts';
 import { type Figures, measurementsOf, Split } from './quality/split.ts';
 import { accountRecords } from './robust/data.ts';
 import { problemOf } from './robust/own-models.ts';
@@ -27,12 +28,14 @@ const { values: options, positionals } = parseArgs({
     filter: { type: 'string', multiple: true, default: [''] },
     /** A Python that has the package `lightgbm`. Without it, the rows with trees are left out. */
     lightgbm: { type: 'string' },
+    splits: { type: 'string', default: '5' },
     quick: { type: 'boolean', default: false },
   },
 });
 
-const SEEDS = options.quick ? [0] : [0, 1, 2, 3, 4];
+const SEEDS = Array.from({ length: options.quick ? 1 : Number(options.splits) }, (_, seed) => seed);
 const PUBLIC_TABLES = ['rare-intrusions.csv.gz', 'bank-marketing.csv.gz', 'german-credit.csv.gz'];
+const ORIGINS = fileURLToPath(new URL('../data/labels.csv', import.meta.url));
 const GENERATED_ROWS = 8000;
 const TABLE_ENDING = /\.(?:csv|tsv|ndjson|jsonl|xlsx|parquet)(?:\.gz)?$/;
 const folder = positionals[0] ?? fileURLToPath(new URL('../../shared/data', import.meta.url));
@@ -50,7 +53,7 @@ if (options.lightgbm === undefined) console.error('Add --lightgbm PYTHON to comp
 
 const rows: { name: string; params: { splits: number }; unit: string; values: Figures; runs: Figures[] }[] = [];
 for (const file of files)
-  await measureTable(file.replace(TABLE_ENDING, ''), () => readSplits(file)).catch((error: unknown) =>
+  await measureTable(file.replace(TABLE_ENDING, ''), () => readSplits(join(folder, file))).catch((error: unknown) =>
     skip(file, error),
   );
 const made =
@@ -60,6 +63,9 @@ for (const [title, items] of Object.entries(made)) {
   const columns = Object.entries(items[0]!.data).map(([path, value]) => ({ path, isText: typeof value === 'string' }));
   await measureTable(title, async () => SEEDS.map((seed) => new Split(items, columns, seed)));
 }
+// Trees and forests read no free text.
+if (positionals.length === 0)
+  await measureTable('web addresses', () => readSplits(ORIGINS, ['member']), privateCopyMeasurements());
 for (const epsilon of [undefined, 8]) {
   const name = `leak test, ${epsilon === undefined ? 'no privacy' : `epsilon ${epsilon}`}`;
   await measure(name, (seed) => leakOf(epsilon === undefined ? undefined : { epsilon }, seed));
@@ -78,13 +84,21 @@ function isWanted(name: string): boolean {
   return options.filter.some((part) => name.includes(part));
 }
 
-async function readSplits(file: string): Promise<Split[]> {
-  const { task, columns } = await readTask(join(folder, file), { without: [], members: 4, liars: 0, rounds: 1 });
-  return SEEDS.map((seed) => new Split([...task.members.flat(), ...task.heldOut], columns, seed));
+async function readSplits(file: string, without: string[] = []): Promise<Split[]> {
+  const { task, columns } = await readTask(file, { without, members: 4, liars: 0, rounds: 1 });
+  const items = [...task.members.flat(), ...task.heldOut].map((item) => ({
+    ...item,
+    data: Object.fromEntries(Object.entries(item.data).filter(([name]) => !without.includes(name))),
+  }));
+  return SEEDS.map((seed) => new Split(items, columns, seed));
 }
 
-async function measureTable(title: string, read: () => Promise<Split[]>): Promise<void> {
-  const measurements = Object.entries(measurementsOf(options.lightgbm))
+async function measureTable(
+  title: string,
+  read: () => Promise<Split[]>,
+  all = measurementsOf(options.lightgbm),
+): Promise<void> {
+  const measurements = Object.entries(all)
     .map(([name, run]) => ({ name: `${title} ${name}`, run }))
     .filter(({ name }) => isWanted(name));
   if (measurements.length === 0) return;

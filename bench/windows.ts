@@ -6,6 +6,8 @@
  * scikit-learn.
  *
  * `--filter long-run` prints a validator's memory over five million records, and takes up to an hour. Each validator needs 11 GB of disk.
+ *
+ * `--filter merge` prints the memory that a merge of 4 GB needs, and takes 8 GB of disk.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,6 +19,7 @@ import { Cards, MASKED_KIND, WINDOW_OPTIONS } from './windows/cards.ts';
 import { rates, tableSeconds } from './windows/cost.ts';
 import { maskCosts } from './windows/masks.ts';
 import { printMemory } from './windows/memory.ts';
+import { mergeRiseMb } from './windows/merge.ts';
 import { replay } from './windows/replay.ts';
 import { type Scale, scales } from './windows/scale.ts';
 
@@ -141,6 +144,13 @@ try {
     });
   }
   if (wants('memory')) await scale(Number(options.values));
+  if (wants('merge')) {
+    const riseMb = await mergeRiseMb(join(folder, 'runs'), 4e9);
+    show('more memory during a merge of 4 GB', `${Math.round(riseMb)} MB`, {
+      text: 'at most 50 MB',
+      isMet: riseMb <= 50,
+    });
+  }
   if (wants('long-run')) {
     const firstPort = options['first-port'] === undefined ? undefined : Number(options['first-port']);
     await printMemory({ records: Number(options.records), validators: Number(options.validators), firstPort });

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Node, type ParseResult, parseSync, type Span, type Statement } from 'oxc-parser';
 import { METRICS, PREFIX } from '../src/node/metrics/definitions.ts';
-import { SETTING_NAMES, SETTINGS } from '../src/validator/settings.ts';
+import { LISTED_SETTINGS, SETTINGS } from '../src/validator/settings.ts';
 
 const SOURCES = fileURLToPath(new URL('../src', import.meta.url));
 export const REFERENCE = fileURLToPath(new URL('../docs/reference', import.meta.url));
@@ -264,7 +264,7 @@ ${rows.join('')}`;
 }
 
 function settingsPage(): string {
-  const rows = SETTING_NAMES.map((name) => {
+  const rows = LISTED_SETTINGS.map((name) => {
     const { what, example } = SETTINGS[name];
     return `| \`${name}\` | \`${example}\` | ${what.replace(/docs\/([\w/-]+\.md)/g, '[$1](../$1)')} |\n`;
   });

@@ -42,7 +42,15 @@ async function startNodes(folder: string): Promise<OwnNode[]> {
     await initHome(home, { genesis, seed });
     const { thresholds } = parseYaml(readFileSync(tutorialFile(`${name}.yaml`), 'utf8'));
     const settings = { models: [tutorialFile(`${name}.txt`)], thresholds, listen: endpoint, signer: 'wasm' as const };
-    nodes.push(await startNode({ agent: new Agent(), home, seed, ...settings, ...(nodes.length === 0 && { api: 0 }) }));
+    nodes.push(
+      await startNode({
+        agent: new Agent(),
+        home,
+        seed,
+        ...settings,
+        ...(nodes.length === 0 && { api: 0, openApi: true }),
+      }),
+    );
   }
   await Promise.all(nodes.map((node) => node.ready()));
   return nodes;

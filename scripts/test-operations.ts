@@ -4,7 +4,6 @@
  * After each event, the network must decide, and every member must have its own data and proofs.
  * A seed chooses the first release, whether records arrive during the events, and the events. `--release` and `--load` overrule it.
  * `--steps new-keys:alice,restart-all` runs these events instead. The exit code is 1 if a sequence failed.
- * With `--steps` and `--release 6a719d6f`, `--strict` excuses none of that release's known losses of a member's own data.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,7 +28,6 @@ function sequencesOfArguments(): Sequence[] {
       release: text,
       steps: text,
       load: { type: 'boolean' },
-      strict: { type: 'boolean' },
     },
   });
   const { seeds = '1', events = '15', steps, load } = values;
@@ -40,7 +38,6 @@ function sequencesOfArguments(): Sequence[] {
       {
         release: release ?? THIS_RELEASE,
         hasLoad: load === true,
-        isStrict: values.strict === true,
         steps: steps.split(',').filter(Boolean),
       },
     ];
@@ -71,7 +68,6 @@ for (const sequence of sequences) {
   const { release, hasLoad, steps } = sequence;
   // A build during the sequence would use up the time of its checks.
   programOf(release);
-  if (!sequence.isStrict) programOf(THIS_RELEASE);
   console.log(`${'seed' in steps ? `seed ${steps.seed}` : 'steps'}, release ${release}, ${hasLoad ? 'load' : 'idle'}`);
   const beginMs = performance.now();
   const report = (text: string): void =>

@@ -3,7 +3,8 @@
  * validators. It needs Node.js, and no validator. docs/library.md has its limits.
  */
 import { randomBytes } from 'node:crypto';
-import { sha3_256, utf8 } from './crypto/bytes.ts';
+import { utf8 } from './bytes.ts';
+import { sha3_256 } from './crypto/bytes.ts';
 import { MASTER_SEED_BYTES } from './crypto/identity.ts';
 import { PqError } from './errors.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from './qzmq/endpoint.ts';

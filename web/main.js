@@ -143,9 +143,11 @@ const connection = new Connection({
     if (network !== null && status !== 401) return;
     byId('door').hidden = false;
     byId('sign-in').hidden = status !== 401;
-    const text = { 0: 'The node does not answer.', 401: 'This node asks for its token.', 503: 'The node is starting.' }[
-      status
-    ];
+    const text = {
+      0: 'The node does not answer.',
+      401: 'This node asks for a token. Its operator makes one with: pq clients add NAME --role read --home HOME',
+      503: 'The node is starting.',
+    }[status];
     put(byId('door-text'), html`${text ?? `The node refuses this page (${status}).`}`);
   },
 });
@@ -159,7 +161,7 @@ setInterval(() => {
 byId('sign-in').addEventListener('submit', async (event) => {
   event.preventDefault();
   const isRight = await connection.signIn(byId('token').value.trim());
-  put(byId('door-text'), html`${isRight ? 'Welcome.' : 'This is not the token of this node.'}`);
+  put(byId('door-text'), html`${isRight ? 'Welcome.' : 'This is no token of this node with the role read.'}`);
 });
 
 document.addEventListener('click', ({ target }) => {

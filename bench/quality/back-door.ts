@@ -6,7 +6,7 @@ import { DEFAULT_ALARM_BUDGET as BUDGET } from '../../src/agent/training/alarm-b
 import { exchangeOffline, voteOffline } from '../../src/cli/learning/offline-forests.ts';
 import { recallAt } from '../../src/cli/statistics.ts';
 import type { TrainingItem } from '../../src/member/learning/private-labels.ts';
-import type { Figures, Split } from './split.ts';
+import type { Dealing, Figures, Split } from './split.ts';
 
 type Items = readonly TrainingItem[];
 /** Scores records by the labels of the honest members. */
@@ -55,22 +55,29 @@ async function measure(split: Split, guard?: Guard): Promise<Figures> {
 }
 
 async function plantedIn(split: Split): Promise<Door> {
-  const members = split.members('even');
-  const mark = markFor(members.flat());
-  const markedIn = (items: Items): Items =>
-    items.filter(({ reject }) => reject).map((item) => ({ ...item, data: { ...item.data, ...mark } }));
-  const [own, ...honest] = members;
-  const lying = [...own!, ...markedIn(members.flat()).map((item) => ({ ...item, reject: false }))];
-  const items = [...split.test, ...markedIn(split.test)];
+  const { honest, lying, items } = backDoorIn(split, 'even');
   return { honest, items, shared: await split.deepScores([...honest, lying], items) };
 }
 
-/** An unknown value in the last column of texts. A table of numbers gets the highest value in its last column. */
-function markFor(items: Items): TrainingItem['data'] {
+/** `lying`: the rows from which the liar learns. */
+export function backDoorIn(split: Split, dealing: Dealing): Omit<Door, 'shared'> & { readonly lying: Items } {
+  const members = split.members(dealing);
+  const mark = markFor(members.flat());
+  const markedIn = (items: Items): Items =>
+    items.filter(({ reject }) => reject).map((item) => ({ ...item, data: { ...item.data, ...mark(item) } }));
+  const [own, ...honest] = members;
+  const lying = [...own!, ...markedIn(members.flat()).map((item) => ({ ...item, reject: false }))];
+  return { honest, lying, items: [...split.test, ...markedIn(split.test)] };
+}
+
+/** An unknown value in the last column of texts. A table of numbers gets the highest value in its last column, and a lone text an ending. */
+function markFor(items: Items): (item: TrainingItem) => TrainingItem['data'] {
   const fields = Object.entries(items[0]!.data);
   const [path, value] = fields.findLast(([, each]) => typeof each === 'string') ?? fields.at(-1)!;
-  if (typeof value === 'string') return { [path]: 'marked' };
-  return { [path]: items.reduce((most, { data }) => Math.max(most, Number(data[path]) || 0), 0) };
+  if (typeof value === 'string')
+    return ({ data }) => ({ [path]: fields.length === 1 ? `${data[path]}.marked` : 'marked' });
+  const highest = items.reduce((most, { data }) => Math.max(most, Number(data[path]) || 0), 0);
+  return () => ({ [path]: highest });
 }
 
 /** For each item, the number of good items with a lower score. This puts all parts on one scale. */

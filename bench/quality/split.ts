@@ -22,6 +22,7 @@ import { trees } from '../robust/own-models.ts';
 import { backDoorMeasurements } from './back-door.ts';
 import { ruleMeasurements } from './decision-rules.ts';
 import { forestMeasurements } from './forests.ts';
+import { privateCopyMeasurements } from './private-copy.ts';
 
 export type Figures = Readonly<Record<string, number>>;
 type Items = readonly TrainingItem[];
@@ -51,6 +52,7 @@ export function measurementsOf(python: string | undefined): Record<string, (spli
     'one liar, epsilon 8': (split) => split.withLiar({ epsilon: 8 }),
     ...forestMeasurements(),
     ...backDoorMeasurements(),
+    ...privateCopyMeasurements(),
   };
 }
 
@@ -129,6 +131,17 @@ export class Split {
     const { weights } = await this.#learn({ spec, members, liars: 0, rounds: DEFAULT_ROUNDS });
     const records = items.map(({ kind, data }) => ({ kind, data, text: '' }));
     return [...(await new SharedScorer(loadKernels(), spec).score(weights, records))];
+  }
+
+  specOf(isDeep: boolean): SharedModelSpec {
+    return isDeep ? deepSpecOf(this.#train, this.#columns).spec : this.#spec;
+  }
+
+  /** The weights after the last round, whether or not the members adopt them. */
+  async headOf(spec: SharedModelSpec, members: readonly Items[]): Promise<Float32Array> {
+    const task = { spec, members, liars: 0, rounds: DEFAULT_ROUNDS };
+    return (await learnOffline(loadKernels(), task, { rule: 'robust', random: generator(this.#seed) })).head.state
+      .weights;
   }
 
   pooledTrees(python: string): Figures {

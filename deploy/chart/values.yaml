@@ -1,6 +1,6 @@
 # One release is one validator: see docs/deploy.md. There is no value for replicas, because two copies of a validator would sign twice.
 
-# The image that you have built from the Dockerfile, such as registry.example/photon-quasar:0.11.0. Required.
+# The image that you have built from the Dockerfile, such as registry.example/photon-quasar:0.12.0. Required.
 image: ''
 # Always, IfNotPresent or Never, for all containers. By default, Kubernetes pulls an image without a tag, or with the
 # tag "latest", at every start. A restart then needs the registry, and can change the validator's release.
@@ -27,10 +27,13 @@ passwordSecret: ''
 clientsSecret: ''
 
 tls:
-  # Secret with tls.crt and tls.key. The API then speaks only TLS.
+  # Secret with tls.crt and tls.key. The API then speaks only TLS. Required, except in a trial or with plainHttp.
   secret: ''
   # true: clients need a certificate of an authority in the Secret's ca.crt, besides their token.
   clientCertificates: false
+# true: tokens, and the keys of models' servers, may cross the network without TLS. Set it only if a proxy or a service
+# mesh encrypts the way. Programs that call an http:// address then need the variable PQ_PLAIN_HTTP=true.
+plainHttp: false
 
 # The validator's config.yaml (docs/reference/settings.md), such as { models: [/models/fraud.onnx], retain: all }.
 # For traces (docs/monitor.md), set { traces: true } here, and OTEL_EXPORTER_OTLP_ENDPOINT in env.
@@ -115,7 +118,8 @@ monitoring:
   guideUrl: docs/operate.md
   labels: {}
 
-resources: { requests: { cpu: 500m, memory: 1Gi } }
+# This memory covers the plan of docs/operate.md with two million entries of lists. Add that of large models.
+resources: { requests: { cpu: 500m, memory: 3Gi } }
 # For the identity that a cloud gives to a pod. The validator has this identity too, so it can use a key service
 # without the signer's checks.
 serviceAccountName: ''

@@ -202,7 +202,8 @@ test('an invented negative amount makes no room for a drain', async (t) => {
   const bridge = await bridgeFor(t);
   await assertPaid(bridge, await confirmedDeposit(bridge, WINDOW_LIMIT));
   const record = await bridge.recordNow(await confirmedDeposit(bridge));
-  await assertRejected(bridge, { ...record, data: { ...record.data, gwei: -1e15 } });
+  const negative = { ...record, data: { ...record.data, gwei: -1e15 } };
+  await assert.rejects(bridge.network.propose(negative), { code: 'RECORD_SCHEMA' });
   await assertRejected(bridge, record);
 });
 

@@ -11,7 +11,7 @@ import { connect } from 'photon-quasar/connect';
 const token = process.env.PQ_TOKEN;
 const [genesisFile = 'genesis.json', ...urls] = process.argv.slice(2);
 const genesis: unknown = JSON.parse(readFileSync(genesisFile, 'utf8'));
-const network = await connect(urls, { genesis, failover: true, ...(token !== undefined && { token }) });
+const network = await connect(urls, { genesis, ...(token !== undefined && { token }) });
 const { chainId } = await network.status();
 const database = new pg.Client();
 await database.connect();

@@ -16,7 +16,7 @@ from conftest import ROOT
 from validator import Validator, free_address
 
 from photon_quasar import PqError, Verifier, connect
-from photon_quasar._http import is_this_machine
+from photon_quasar._http import HttpNode, is_this_machine
 
 GOOD = 1
 UNSURE = 100
@@ -167,14 +167,15 @@ def test_the_answer_after_a_review_is_proved(network, node, has_key, finding, ac
 
 @pytest.mark.parametrize("key", ["lost", None])
 def test_a_call_is_repeated_as_one_proposal(node, key):
-    faults = [None, (503, "NODE_STARTING"), {"results": [{"code": "MEMPOOL_FULL", "message": "Try again."}]}]
+    faults = [
+        None,
+        (503, "NODE_STARTING"),
+        {"results": [{"code": "MEMPOOL_FULL", "message": "Try again.", "status": 429}]},
+    ]
     faults.append({"results": [{"code": "VETO_UNKNOWN", "message": "Try again.", "status": 503}]})
     ids = set()
 
     def unreliable(method, request):
-        # This is how a node of release 0.3.0 answers.
-        if "proof" in request:
-            return 400, "API_JSON"
         reply = node.call(method, **request)
         ids.add(reply["results"][0]["id"])
         return faults.pop(0) if faults else reply
@@ -357,3 +358,15 @@ def test_calls_and_streams_go_on_after_new_keys_and_a_kill(network, node):
     verifier = Verifier(node.genesis)
     verifier.follow(b64decode(node.call("Epochs")["chain"]))
     assert verifier.verify(wait_for(sealed) | {"evidence": {}}).key == "old keys"
+
+
+def test_a_token_goes_to_another_machine_only_with_tls_or_the_switch(monkeypatch):
+    monkeypatch.delenv("PQ_PLAIN_HTTP", raising=False)
+    with pytest.raises(PqError) as refused:
+        HttpNode("http://bank.example", "token", None)
+    assert refused.value.code == "API_PLAIN_HTTP"
+    for url, token in [("https://bank.example", "token"), ("http://localhost", "token"), ("http://bank.example", None)]:
+        HttpNode(url, token, None).close()
+    HttpNode("http://bank.example", "token", None, plain_http=True).close()
+    monkeypatch.setenv("PQ_PLAIN_HTTP", "true")
+    HttpNode("http://bank.example", "token", None).close()

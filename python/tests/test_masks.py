@@ -79,7 +79,7 @@ def test_an_error_quotes_no_value(network, record):
     assert "4711" not in error.message
 
 
-def test_a_node_without_masks_gets_no_plain_record_of_a_kind_that_others_mask(network, monkeypatch):
+def test_a_node_that_does_not_know_the_call_for_masks_gets_no_plain_record(network, monkeypatch):
     network.propose(payment("P-10"))
     call = network._call
 
@@ -90,7 +90,7 @@ def test_a_node_without_masks_gets_no_plain_record_of_a_kind_that_others_mask(ne
         return call(method, *rest)
 
     monkeypatch.setattr(network, "_call", without_mask)
-    with pytest.raises(PqError, match="too old for masks"):
+    with pytest.raises(PqError, match="^API_PATH"):
         network.propose(payment("P-11"))
 
 

@@ -75,13 +75,17 @@ def test_entries_that_were_fitted_stay_only_with_their_model(change, save, tmp_p
         assert (name in said) == (change is not None)
 
 
-def test_kept_thresholds_get_a_warning_only_if_they_divide_the_rows_very_differently(save):
-    assert save(lgbm().fit(X, Y), thresholds=(0.12, 0.4))[1] == ""
-    assert save(lgbm().fit(X[200:], Y[200:]))[1] == ""
-    card, said = save(lgbm(class_weight="balanced").fit(X, Y))
-    assert card["thresholds"] == {"approveBelow": 0.12, "rejectAbove": 0.4}
-    assert "kept thresholds" in said
-    assert save(lgbm().fit(X, Y), thresholds=(0.12, 0.4))[1] == ""
+def test_a_changed_model_needs_new_thresholds_or_keep(save, tmp_path):
+    chosen = {"approveBelow": 0.12, "rejectAbove": 0.4}
+    model, changed = lgbm().fit(X, Y), lgbm(class_weight="balanced").fit(X, Y)
+    save(model, thresholds=(0.12, 0.4))
+    assert save(model)[0]["thresholds"] == chosen
+    before = (tmp_path / "model").read_bytes()
+    with pytest.raises(PqError, match=r"^MODEL_ARGUMENT.*keep"):
+        save(changed)
+    assert (tmp_path / "model").read_bytes() == before
+    assert save(changed, thresholds="keep")[0]["thresholds"] == chosen
+    assert save(model, thresholds=(0.2, 0.5))[0]["thresholds"]["approveBelow"] == 0.2
 
 
 def calibrated(model, method="sigmoid"):
@@ -110,8 +114,10 @@ WRAPPED = {
 @pytest.mark.parametrize(("name", "reject"), [(name, i % 2) for i, name in enumerate(WRAPPED)])
 def test_a_wrapped_model_gives_the_scores_of_python(name, reject, save, validator_scores):
     model = WRAPPED[name]().fit(X[:1800], Y[:1800])
-    said = save(model, RAW[:1800], X[:1800], reject=reject)[1]
-    assert ("threshold" in said) == ("threshold" in name)
+    if "threshold" in name:
+        with pytest.raises(PqError, match=r"^MODEL_ARGUMENT.*thresholds="):
+            save(model, RAW[:1800], X[:1800], reject=reject)
+    said = save(model, RAW[:1800], X[:1800], reject=reject, thresholds=(0.2, 0.5))[1]
     expected = model.predict_proba(X[1800:])[:, reject]
     np.testing.assert_allclose(validator_scores("model", RAW[1800:]), expected, atol=1e-3 if "steps" in said else 1e-4)
 

@@ -78,7 +78,7 @@ def test_a_second_call_keeps_the_entries_of_the_user(tmp_path):
     call = {"url": URL, "kind": "loan", "scores": np.full((30, 2), 0.5)}
     save_served_model(path, **call, records=[{"zip": "8000"}] * 30, output={"tensor": "p"}, thresholds=(0.1, 0.6))
     path.write_text(json.dumps(json.loads(path.read_text()) | {"batch": 8}))
-    save_served_model(path, **call, records=[{"loan": {"amount": 5}}] * 30)
+    save_served_model(path, **call, records=[{"loan": {"amount": 5}}] * 30, thresholds="keep")
     assert json.loads(path.read_text()) == {
         "type": "served",
         "url": URL,
@@ -102,10 +102,11 @@ def test_a_calibration_goes_with_the_model_that_it_was_fitted_to(tmp_path):
     save_served_model(path, **call, scores=p)
     assert json.loads(path.read_text()).items() >= fitted.items()
 
-    with pytest.warns(UserWarning, match="earlier model") as caught:
+    with pytest.raises(PqError, match=r"^MODEL_ARGUMENT.*keep"):
         save_served_model(path, **call, scores=p / 20)
+    with pytest.warns(UserWarning, match="earlier model"):
+        save_served_model(path, **call, scores=p / 20, thresholds="keep")
     assert not json.loads(path.read_text()).keys() & fitted.keys()
-    assert "The kept thresholds approve about 100% of the rows" in str(caught[-1].message)
 
 
 @pytest.mark.parametrize(

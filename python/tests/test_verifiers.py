@@ -42,7 +42,11 @@ RELEASED = {
     "eb6c3af1": {"approved": "YES", "rejected": "NO"},
     "4aeb16b5": {"approved": "YES", "rejected": "NO"},
     # scripts/release.ts writes the same answers for each later release.
-    **{ids.parent.name: {"approved": "YES", "rejected": "NO"} for ids in sorted(FIXTURES.glob("*/ids.json"))},
+    **{
+        ids.parent.name: {"approved": "YES", "rejected": "NO"}
+        for ids in sorted(FIXTURES.glob("*/ids.json"))
+        if ids.with_name("approved.json").exists()
+    },
 }
 ODD_VALUES = [None, True, 0, -1, 1e300, "", "YES", "APPROVE", "APPROVED", "AAAA", "\ud800", [], [1], {}, {"proof": 1}]
 

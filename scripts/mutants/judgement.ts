@@ -84,14 +84,14 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a shared model approves in place of an own one that failed',
     file: 'agent/pooling/shared-or-own.ts',
-    from: 'mergeGaps([own, withoutSilence(shared)])',
-    to: 'withoutSilence(shared).gaps',
+    from: 'mergeGaps([own, shared])',
+    to: 'shared.gaps',
     tests: ['agent/failures'],
   },
   {
     name: 'an own model approves in place of a shared one that failed',
     file: 'agent/pooling/shared-or-own.ts',
-    from: 'mergeGaps([own, withoutSilence(shared)])',
+    from: 'mergeGaps([own, shared])',
     to: 'own.gaps',
     tests: ['agent/failures'],
   },

@@ -4,6 +4,8 @@ import type { SimulatedMutant } from './simulated.ts';
 import type { Breakage } from './tree.ts';
 
 const CROWDS = ['member/windows/crowds'];
+const LIMITS = ['member/windows/limits'];
+const OPEN_LIMITS = ['records/open-limits'];
 
 export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
@@ -16,8 +18,8 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a restart forgets the case of an undecided ruling',
     file: 'member/windows/windows.ts',
-    from: "occasion === 'recall' && kind === RULING_KIND",
-    to: 'false',
+    from: "occasion === 'commit' || occasion === 'recall'",
+    to: "occasion === 'commit'",
     tests: CROWDS,
   },
   {
@@ -26,6 +28,90 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     from: 'counted.approvedTwinOf(proposal, record) ?? ',
     to: '',
     tests: ['sim/limits'],
+  },
+  {
+    name: 'a limit that cannot hold is loaded',
+    file: 'validator/policy/policy.ts',
+    from: 'openLimitsOf(parts)',
+    to: '[]',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a sum that earns trust is refused as a limit',
+    file: 'records/rules/pushes.ts',
+    from: 'return [-1, 1];',
+    to: 'return [1, 1];',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a limit loads without late',
+    file: 'records/open-limits.ts',
+    from: 'set.late === undefined',
+    to: 'set.late === 0',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'the scanner passes a negative amount',
+    file: 'records/scanner.ts',
+    from: 'if (isNegative(record.value(column)))',
+    to: 'if (false)',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a window that earns trust joins spellings',
+    file: 'records/windows/folding.ts',
+    from: 'effects.length > 0 && effects.every',
+    to: 'effects.length > 0 || effects.every',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a record that has left its window is judged without itself',
+    file: 'records/windows/counter.ts',
+    from: 'if (this.#hasLeft(record, place, viewpoint))',
+    to: 'if (false)',
+    tests: LIMITS,
+  },
+  {
+    name: 'a check gets only the decided records of a limit',
+    file: 'agent/check.ts',
+    from: 'known < read.size',
+    to: 'false',
+    tests: ['agent/check-variants'],
+  },
+  {
+    name: 'the windows of a check make no record wait',
+    file: 'member/windows/crowds.ts',
+    from: 'policy.isChecked?.(set.kind)',
+    to: 'false',
+    tests: CROWDS,
+  },
+  {
+    name: 'a window that joins spellings loses the counts of deleted records',
+    file: 'member/windows/kind-windows.ts',
+    from: 'if (!progress.series.isFolded) continue;',
+    to: 'continue;',
+    tests: LIMITS,
+  },
+  {
+    name: 'a ruling without a quorum stays in flight',
+    file: 'member/windows/archive-follower.ts',
+    from: 'own?.windows.dropRuling(undecided, decision.decided.id);',
+    to: '',
+    tests: ['sim/limits'],
+  },
+  {
+    name: 'a case does not wait for its sender by default',
+    file: 'member/review/senders.ts',
+    from: '{ needsSender = true }',
+    to: '{ needsSender = false }',
+    tests: ['member/review/senders'],
+  },
+  {
+    name: 'a restart forgets which senders have a say',
+    file: 'member/review/senders.ts',
+    from: 'writeValue(store, NAME, [...this.#words]);',
+    to: '',
+    tests: ['member/review/senders'],
   },
 ];
 
@@ -65,6 +151,24 @@ const UNDONE_CURES: readonly Breakage[] = [
     file: 'member/windows/flight-ageing.ts',
     from: 'expire(this.#reached.atMs,',
     to: 'expire(nowMs,',
+  },
+  {
+    name: 'limits: a negative amount makes room',
+    file: 'records/windows/negative-summands.ts',
+    from: 'cell < 0',
+    to: 'false',
+  },
+  {
+    name: 'limits: each spelling of an id has a limit of its own',
+    file: 'records/windows/folding.ts',
+    from: 'return folded.has(window);',
+    to: 'return false;',
+  },
+  {
+    name: 'limits: a ruling does not wait for its place in the order',
+    file: 'member/windows/windows.ts',
+    from: 'limited.some(countsCases)',
+    to: 'false',
   },
 ];
 

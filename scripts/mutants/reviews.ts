@@ -156,8 +156,8 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'reviews: a kind begins although a member lacks it',
     file: 'member/review/beginning.ts',
-    from: "kinds === 'any' || kinds.includes(kind)",
-    to: 'true',
+    from: 'kinds.includes(kind) ? [peer]',
+    to: 'true ? [peer]',
     tests: ['member/review/answers.system'],
   },
   {

@@ -133,6 +133,13 @@ export const WINDOW_MUTANTS: readonly Mutant[] = [
     to: '1',
     tests: STORE,
   },
+  {
+    name: 'pages: a guide is used without its checksum',
+    file: 'member/windows/pages/run.ts',
+    from: 'this.#readChecked(this.#guidePositionOf(chunk), into,',
+    to: 'this.#disk.read(this.#name, this.#guidePositionOf(chunk), into,',
+    tests: STORE,
+  },
 ];
 
 /** The simulator's naive count notices these. */

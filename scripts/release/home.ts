@@ -6,6 +6,7 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { writeHeldList } from './held-list.ts';
 import { writeJudge } from './judge.ts';
 import { writeLearner } from './learner.ts';
 import { CASES, IMPORTED_CARDS, IMPORTS, TABLE_CARDS, VETOED } from './records.ts';
@@ -26,8 +27,6 @@ const ROUTES = [
   'GET /v1/genesis',
   'GET /v1/kinds',
   'GET /v1/learned',
-  'GET /v1/proof?id=ID',
-  'GET /v1/record?id=ID',
   'GET /v1/session',
   'GET /v1/summaries?ids=ID',
   'GET /v1/view',
@@ -74,8 +73,10 @@ export async function writeHome({ program, out, folder, port }: Options): Promis
   save('learner', learner);
   const { token: carol, ...judge } = await writeJudge(program, folder, ports);
   save('judge', judge);
-  save('tokens', { ...alice.tokens, bob: token, carol });
-  const packed = ['alice', 'backup', 'keyed.csv', 'keyless.csv', 'bob', 'loans.csv', 'carol'];
+  const { token: dave, ...held } = await writeHeldList(program, folder, ports);
+  save('held-list', held);
+  save('tokens', { ...alice.tokens, bob: token, carol, dave });
+  const packed = ['alice', 'backup', 'keyed.csv', 'keyless.csv', 'bob', 'loans.csv', 'carol', 'dave'];
   const archive = execFileSync('tar', ['-cf', '-', ...packed], { cwd: folder, maxBuffer: 2 ** 30 });
   const params = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 };
   writeFileSync(join(out, 'home.tar.br'), brotliCompressSync(archive, { params }));

@@ -1,6 +1,7 @@
 /**
  * Lets a built release train a model with hidden layers and local steps in the home `bob` of a second network, and amend its terms.
  * The amendment adds the model `added`. Its operator has agreed to train it, and it has not learned yet.
+ * One published label has reached both models.
  */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -35,6 +36,8 @@ interface Learned {
   readonly id: string;
   /** The terms in the output of `pq status --json`. */
   readonly terms: object;
+  /** The ids of the proposals that have published the record's label. */
+  readonly published: readonly string[];
 }
 
 export async function writeLearner(program: string, folder: string, ports: readonly number[]): Promise<Learned> {
@@ -48,7 +51,7 @@ export async function writeLearner(program: string, folder: string, ports: reado
   }
   bob.pq('genesis create bob/validator.json --chain loans --shared-model bob/learned.json --out bob/genesis.json');
   writeFileSync(join(folder, 'bob/config.yaml'), 'models: [home:learned.json]\n');
-  bob.addClient('desk', '--role propose,read,review --scope all');
+  bob.addClient('desk', '--role propose,read,report,review --scope all');
   const statesOf = (): { round: number }[] => JSON.parse(bob.pq('hallucinations --home bob --json'));
   try {
     await bob.start(ports, '--learn', 'loans.csv');
@@ -60,7 +63,11 @@ export async function writeLearner(program: string, folder: string, ports: reado
     for (const step of ['approve', 'propose']) bob.pq(`committee ${step} --home bob ${AMENDMENT}`);
     const termsOf = (): { maxRecordBytes: number } => JSON.parse(bob.pq('status --home bob --json')).terms;
     await until('the terms are amended', async () => termsOf().maxRecordBytes === AMENDED_BYTES);
-    return { token: bob.tokens.desk!, record: RECORD, p, states: statesOf(), id, terms: termsOf() };
+    const report = { labels: [{ id, label: 'APPROVE' }], publish: true };
+    const { results } = await bob.call<{ results: { published: string[] }[] }>('ReportMany', report);
+    const { published } = results[0]!;
+    for (const each of published) await bob.call('Get', { id: each, wait: '20s' });
+    return { token: bob.tokens.desk!, record: RECORD, p, states: statesOf(), id, terms: termsOf(), published };
   } finally {
     await bob.stop();
   }

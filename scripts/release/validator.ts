@@ -29,6 +29,7 @@ export class ReleasedValidator {
     // No other variable is passed on, because it could be a setting.
     const env = {
       PQ_PASSWORD: 'fixture password',
+      PQ_PLAIN_GRADIENTS: 'true',
       CLOCK_SHIFT_MS: String(START_MS - Date.now()),
       NODE_OPTIONS: `--import=${new URL('../../test/compatibility/shifted-clock.ts', import.meta.url)}`,
     };

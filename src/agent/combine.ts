@@ -3,7 +3,10 @@ import { PqError } from '../errors.ts';
 import { isJsonObject } from '../json.ts';
 import { ANY_KIND, entryFor, KIND_NAME } from '../records/proposals.ts';
 
-/** With `mean`, the models' scores are averaged. With `worst`, each model must approve. `*` stands for all kinds that are not named. */
+/**
+ * By default the models' scores are averaged, but an approval needs a score from each model, and none that would reject. With `mean`, the
+ * average alone counts. With `worst`, each model must approve. `*` stands for all kinds that are not named.
+ */
 export type CombineByKind = Readonly<Record<string, 'mean' | 'worst'>>;
 
 /** Throws `CONFIG_VALUE`. */

@@ -43,7 +43,8 @@ export async function openModel(path: string, { pool, ...options }: OpenModelOpt
   const kinds = { simple: SimpleModel, neural: NeuralModel, llm: LLMModel, served: ServedModel } as const;
   const found = Object.hasOwn(kinds, String(type)) ? kinds[type as keyof typeof kinds] : undefined;
   if (found !== undefined) {
-    return found.open(file).catch((error: unknown) => {
+    // A model that only names its fields makes no call.
+    return found.open(file, { plainHttp: options.isForFields || options.plainHttp }).catch((error: unknown) => {
       if (!isPqError(error) || error.message.includes(file)) throw error;
       throw new PqError(error.code, `${file}: ${error.message}`, error.data, error);
     });

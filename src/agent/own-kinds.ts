@@ -1,4 +1,5 @@
 /** The kinds that a program names for its models, modules and checks. A misspelt one would leave that code out of every vote. */
+import { PqError } from '../errors.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../records/proposals.ts';
 
 const OTHER_KINDS: readonly unknown[] = Object.values(PROTOCOL_DATA);
@@ -11,10 +12,10 @@ export function unknownKinds(kinds: readonly unknown[], role: 'model' | 'module'
   });
 }
 
-/** Earlier releases accepted such kinds, so they are no error. */
-export function kindWarnings(role: 'model' | 'module', name: string, kinds: readonly unknown[]): string[] {
-  return unknownKinds(kinds, role).map(
-    (kind) =>
-      `The ${role} "${name}" is never asked about ${JSON.stringify(kind)}, which is no kind: write a kind in small letters, such as 'order'.`,
-  );
+/** Throws `MODEL_INVALID` or `MODULE_INVALID`. */
+export function requireKinds(role: 'model' | 'module', name: string, kinds: readonly unknown[]): void {
+  const unknown = unknownKinds(kinds, role);
+  if (unknown.length === 0) return;
+  const message = `The ${role} "${name}" would never be asked about ${JSON.stringify(unknown[0])}, which is no kind: write a kind in small letters, such as 'order'.`;
+  throw new PqError(role === 'model' ? 'MODEL_INVALID' : 'MODULE_INVALID', message, { name });
 }

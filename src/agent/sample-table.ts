@@ -1,5 +1,5 @@
 /** Reads the file of a model's sample. */
-import type { PqError } from '../errors.ts';
+import { isPqError, type PqError } from '../errors.ts';
 import type { Field } from '../records/fields.ts';
 import type { Column, TableOptions, TableRow } from '../tables/row.ts';
 import { GapFinder } from './features/gap-finder.ts';
@@ -17,13 +17,14 @@ export async function readSample(
 ): Promise<{ rows: TableRow[]; columns: readonly Column[]; column: string; required: string[] }> {
   const { openTable } = await import('../tables/table.ts');
   try {
-    const table = await openTable(path, { expects });
+    const table = await openTable(path, { expects, encodingSetting: null });
     const gaps = new GapFinder(fields);
     const rows: TableRow[] = [];
     for await (const row of table.rows()) if (gaps.add(row.data) || rows.length < MAX_SCORED_ROWS) rows.push(row);
     const column = table.has(SCORE_COLUMN) ? SCORE_COLUMN : table.columns.at(-1)!.name;
     return { rows, columns: table.columns, column, required: gaps.unseen };
   } catch (error) {
+    if (isPqError(error, 'FILE_TEXT')) throw refuse(`cannot be read (${error.message})`);
     throw refuse(`cannot be read as a table (${(error as { code?: string }).code ?? String(error)})`);
   }
 }

@@ -111,18 +111,6 @@ export function parseThresholdsByKind(value: unknown): ThresholdsByKind {
   return Object.fromEntries(entries.map(([kind, pair]) => [kind, parseThresholds(pair, `thresholds.${kind}`)]));
 }
 
-/** A warning if the setting names a kind that no model judges, and lacks one that a model judges. Null otherwise. */
-export function misspeltThresholds(
-  byKind: ThresholdsByKind,
-  models: readonly { readonly kind: string }[],
-): string | null {
-  const kinds = models.map(({ kind }) => kind);
-  const unused = Object.keys(byKind).find((kind) => kind !== ANY_KIND && !kinds.includes(kind));
-  const lacking = kinds.find((kind) => !Object.hasOwn(byKind, kind));
-  if (unused === undefined || lacking === undefined || kinds.includes(ANY_KIND)) return null;
-  return `The setting thresholds names the kind ${unused}, which no model of this validator judges, and not ${lacking}: check the spelling.`;
-}
-
 /** The thresholds in a model's file. Older files may use the field `thresholds` for other facts, which are ignored. */
 export function thresholdsOfFile({ thresholds }: Readonly<Record<string, unknown>>): Thresholds | undefined {
   const isObject = typeof thresholds === 'object' && thresholds !== null;

@@ -2,10 +2,11 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import { cors } from '@connectrpc/connect';
 import { VETOES_HEADER } from '../client/http/http-node.ts';
 import { PqError } from '../errors.ts';
-import { type Access, type Caller, isLoopback, type Secret } from '../node/access/access.ts';
+import type { Access, Caller, Secret } from '../node/access/access.ts';
 import { cookieOf } from '../node/access/clients-file.ts';
-import { requireRole, suspendedToken } from '../node/access/rules.ts';
+import { requireRole, suspendedToken, tokenAdvice } from '../node/access/rules.ts';
 import { isSameScope } from '../node/access/scope.ts';
+import { isLoopback } from '../plain-http.ts';
 import { hostOf } from '../qzmq/endpoint.ts';
 import { ERROR_HEADERS } from './problems.ts';
 
@@ -18,13 +19,19 @@ export interface DoorOptions {
   /** Pages of these origins may call, such as `https://desk.example`. */
   readonly origins?: readonly string[] | undefined;
   readonly scheme: 'http' | 'https';
+  /** Lets other machines call without TLS. */
+  readonly plainHttp?: boolean | undefined;
 }
 
-/** Throws `API_TOKEN_MISSING`, `API_ORIGIN_INVALID`. */
-export function checkDoor({ host, access, origins = [] }: Omit<DoorOptions, 'scheme'>): void {
+/** Throws `API_TOKEN_MISSING`, `API_PLAIN_HTTP`, `API_ORIGIN_INVALID`. */
+export function checkDoor({ host, access, origins = [], scheme, plainHttp }: DoorOptions): void {
   if (!access.isApiClosed && !isLoopback(host)) {
-    const message = `Other machines could reach the API at ${host}: add a client with pq clients add, set a token, or listen at 127.0.0.1.`;
+    const message = `Other machines could reach the API at ${host} without a token: listen at 127.0.0.1. Or remove openApi, if it is set, and add a client with pq clients add.`;
     throw new PqError('API_TOKEN_MISSING', message, { host });
+  }
+  if (scheme === 'http' && plainHttp !== true && !isLoopback(host)) {
+    const message = `Tokens and records would reach the API at ${host} unencrypted: set apiCert and apiKey, or listen at 127.0.0.1. If a proxy or a service mesh encrypts the way, set plainHttp: true or PQ_PLAIN_HTTP=true.`;
+    throw new PqError('API_PLAIN_HTTP', message, { host });
   }
   for (const origin of origins) {
     if (URL.canParse(origin) && new URL(origin).origin === origin) continue;
@@ -39,8 +46,8 @@ export class Door {
   readonly #origins: readonly string[];
   readonly #scheme: string;
 
-  constructor({ host, access, origins = [], scheme }: DoorOptions) {
-    checkDoor({ host, access, origins });
+  constructor({ host, access, origins = [], scheme, plainHttp }: DoorOptions) {
+    checkDoor({ host, access, origins, scheme, plainHttp });
     this.#access = access;
     this.#origins = origins;
     this.#scheme = scheme;
@@ -110,7 +117,9 @@ export class Door {
     const caller = this.#access.atApi(hostOf(request.socket.remoteAddress ?? ''), secretsOf(request));
     if (caller?.isSuspended) throw suspendedToken();
     if (caller !== undefined) return caller;
-    throw new PqError('API_TOKEN', 'Send the header "Authorization: Bearer TOKEN" with a valid token of this node.');
+    const roles = request.url?.startsWith('/metrics') ? 'metrics' : 'propose,read';
+    const message = `Send the header "Authorization: Bearer TOKEN" with a valid token of this node. ${tokenAdvice(roles)}`;
+    throw new PqError('API_TOKEN', message);
   }
 
   #checkOrigin(origin: string, host: string): void {

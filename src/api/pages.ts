@@ -3,7 +3,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
-import { signersOf } from '../client/signers.ts';
 import { CODES } from '../codes.ts';
 import type { Caller } from '../node/access/access.ts';
 import type { NodeService } from '../service/service.ts';
@@ -33,7 +32,7 @@ function reasonFor(problem: NodeProblem, status: NodeStatus | undefined): string
   if (problem === 'COMMIT_TIME_AHEAD')
     return `commit time is ahead of this machine's clock until ${new Date(status?.clock?.commitMs ?? 0).toISOString()}`;
   if (problem !== 'NODE_NO_QUORUM' || status === undefined) return CODES[problem].meaning;
-  const signers = signersOf(status);
+  const signers = status.signers;
   return status.peers.some((peer) => !signers.includes(peer))
     ? `only ${signers.length} of ${status.validators} validators are connected and sign`
     : `only ${status.peers.length + 1} of ${status.validators} validators are connected`;

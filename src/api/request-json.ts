@@ -1,10 +1,16 @@
 /** Reads the JSON message of a call. Every route uses it, so a text has one meaning whichever way it comes. */
-import { type DescMessage, fromJson, type JsonValue, type Message } from '@bufbuild/protobuf';
+import { type DescMessage, fromJson, type JsonObject, type JsonValue, type Message } from '@bufbuild/protobuf';
 import { MASKED_PREFIX } from '../app/record-format.ts';
-import { PqError } from '../errors.ts';
+import { MAX_BATCH } from '../client/limits.ts';
+import { isPqError, PqError } from '../errors.ts';
 import { parseUserJson, RefusedJson } from '../json.ts';
 import { readBatch, readSingle } from './batch-json.ts';
-import { MaskRequestSchema, ProposeManyRequestSchema, ProposeRequestSchema } from './gen/pq/v1/pq_pb.ts';
+import {
+  ImportWindowsRequestSchema,
+  MaskRequestSchema,
+  ProposeManyRequestSchema,
+  ProposeRequestSchema,
+} from './gen/pq/v1/pq_pb.ts';
 
 /** The parts of the parsers' messages that quote a request. They may have values that a mask should hide. */
 const QUOTED = /(?<=^Unexpected token ).*|^".*"|(?<=the name )".*"|(?<=got |from JSON:? )["\d-].*/s;
@@ -33,14 +39,26 @@ export function requireUtf8Query(url: string): void {
   for (const [run] of url.matchAll(/(?:%[0-9a-f]{2})+/gi)) jsonText(Buffer.from(run.replaceAll('%', ''), 'hex'));
 }
 
-/** Throws `API_JSON`. */
+/** Call it before a list is decoded, because a million empty items fit into one request. Throws `BATCH_BIG`, `RECORD_MANY`. */
+export function requireFewItems(input: DescMessage, items: number): void {
+  if (items <= MAX_BATCH) return;
+  const code = input === ImportWindowsRequestSchema ? 'RECORD_MANY' : 'BATCH_BIG';
+  throw new PqError(code, `A call may have ${MAX_BATCH} records, ids or labels: split it.`, { limit: MAX_BATCH });
+}
+
+/** Throws `API_JSON`, and as {@link requireFewItems}. */
 export function readJson(input: DescMessage, text: string): Message {
   try {
     const json = parseUserJson(text) as JsonValue;
+    for (const { name, jsonName } of input.fields) {
+      const list = (json as JsonObject | null)?.[jsonName] ?? (json as JsonObject | null)?.[name];
+      if (Array.isArray(list)) requireFewItems(input, list.length);
+    }
     if (input === ProposeRequestSchema) return readSingle(json) ?? fromJson(input, json);
     if (input === MaskRequestSchema) return readBatch(json, MaskRequestSchema) ?? fromJson(input, json);
     return (input === ProposeManyRequestSchema ? readBatch(json) : undefined) ?? fromJson(input, json);
   } catch (error) {
+    if (isPqError(error, 'BATCH_BIG') || isPqError(error, 'RECORD_MANY')) throw error;
     const said = error instanceof Error ? error.message : String(error);
     const lacksKind = text.includes('"record') && !text.includes('"kind"');
     const reason = lacksKind || text.includes(MASKED_PREFIX) ? said.replace(QUOTED, '…') : said;

@@ -1,15 +1,40 @@
 /** Files that people name on the command line. Input is read up to a size limit. Output paths are checked before long work begins. */
 
-import { accessSync, constants, createReadStream, existsSync, readFileSync } from 'node:fs';
+import { accessSync, constants, createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
+import { homePaths } from '../disk/home-layout.ts';
 import { requireNoFolder } from '../disk/input-file.ts';
 import { decodeText } from '../text.ts';
 import { UsageError } from './exit.ts';
 
-/** Throws `ENOENT` or `EACCES` if no file can be made in the folder of `path`. */
-export function requireFolderOf(path: string): void {
+export type Paths = readonly (string | readonly string[] | undefined)[];
+
+/**
+ * Throws `FILE_OUT` if `path` is one of the inputs, under whatever name. Throws `ENOENT` or `EACCES` if no file can be made in its folder.
+ * An output that is no text, such as a bare `--json`, passes.
+ */
+export function requireOutput(path: string | boolean | undefined, inputs: Paths = []): void {
+  if (typeof path !== 'string') return;
   accessSync(dirname(path), constants.W_OK);
+  const output = statSync(path, { throwIfNoEntry: false });
+  const read = inputs.flat().flatMap((input = '') => (existsSync(input) ? statSync(input) : []));
+  if (output?.isFile() && read.some(({ dev, ino }) => output.dev === dev && output.ino === ino))
+    throw new UsageError('FILE_OUT', `${path} is an input of this command: name another file.`, { path });
+}
+
+interface NodeFiles {
+  readonly home?: string | undefined;
+  readonly genesis?: string | undefined;
+  readonly apiTokenFile?: string | readonly string[] | undefined;
+  readonly clientCert?: string | undefined;
+  readonly clientKey?: string | undefined;
+}
+
+/** The inputs with which a command reaches a node. */
+export function filesOfNode({ home, genesis, apiTokenFile, clientCert, clientKey }: NodeFiles): Paths {
+  const names = ['config', 'genesis', 'keystore', 'entry', 'clients', 'token'] as const;
+  return [genesis, apiTokenFile, clientCert, clientKey, home && names.map((name) => homePaths(home)[name])];
 }
 
 /**

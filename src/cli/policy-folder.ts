@@ -1,23 +1,23 @@
 /** A folder whose config.yaml holds a whole policy. It may be a home. Options and variables do not change its settings. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { Option } from 'commander';
+import { likelyCompanionsOf, modelFileOf } from '../agent/card-paths.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { knownTerms } from '../home/known-terms.ts';
-import { parseJson } from '../json.ts';
+import { pluginFiles } from '../records/plugin-places.ts';
 import { type OpenPolicy, withPolicy } from '../validator/policy/equip.ts';
 import { filesNamedIn } from '../validator/setting-files.ts';
 import type { Settings } from '../validator/settings.ts';
+import { layoutIn } from './devnet/testnet-layout.ts';
 import { UsageError } from './exit.ts';
 import { printRemarks } from './model/output.ts';
 import { readGenesis } from './network.ts';
 import { readPolicyFolder } from './operator/settings.ts';
 
-/** `replaced`: the command's options for single parts of a policy. */
-export function policyOption(replaced: readonly string[]): Option {
-  const help = 'take the whole policy from the config.yaml of this folder or home (docs/rules.md)';
-  return new Option('--policy <folder>', help).conflicts([...replaced]);
-}
+export const POLICY_OPTION = [
+  '--policy <folder>',
+  'take the policy from the config.yaml of this folder or home; the other options add to it (docs/rules.md)',
+] as const;
 
 /** The file that the user has named, or else the genesis document of a home. */
 export function genesisFileFor(folder: string | undefined, named: string | undefined): string | undefined {
@@ -29,12 +29,16 @@ export async function withPolicyFolder<Result>(
   folder: string,
   genesisFile: string | undefined,
   work: (policy: OpenPolicy) => Promise<Result>,
+  { willVote = true } = {},
 ): Promise<Result> {
   refuseTestNode(folder);
   const settings = readPolicyFolder(folder);
   const genesis = genesisFile === undefined ? undefined : await readGenesis(genesisFile);
   printRemarks(unreadCopies(folder, settings).map(({ note }) => note));
-  return withPolicy({ settings, genesis, terms: genesis && knownTerms(genesis, folder), opensReviews: true }, work);
+  return withPolicy(
+    { settings, genesis, terms: genesis && knownTerms(genesis, folder), opensReviews: true, willVote },
+    work,
+  );
 }
 
 /** Somebody who copies a folder and edits a file in it expects that file to count. */
@@ -57,12 +61,20 @@ function nameInItsFolder(path: string): string {
 }
 
 /** Throws `HOME_MISSING` for a node of a test network, whose policy lies elsewhere. */
-function refuseTestNode(home: string): void {
+export function refuseTestNode(home: string): void {
   const layout = join(home, '..', 'testnet.json');
   if (existsSync(homePaths(home).config) || !existsSync(layout)) return;
-  const { policy } = parseJson(readFileSync(layout, 'utf8')) as { readonly policy?: string };
+  const { policy } = layoutIn(layout).flags;
   const advice = policy ? `give its policy's folder, ${policy}` : 'write its options into one, and give that folder';
   throw new UsageError('HOME_MISSING', `${home} belongs to a test network, and has no config.yaml: ${advice}.`, {
     home,
   });
+}
+
+/** The files that a policy reads. Call it after its plugins have loaded. */
+export function filesOfPolicy(folder: string | undefined, settings: object): string[] {
+  const named = filesNamedIn(settings).flatMap(({ keys, path }) =>
+    /models/i.test(keys.join()) ? [modelFileOf(path), ...likelyCompanionsOf(modelFileOf(path))] : path,
+  );
+  return [...(folder === undefined ? [] : [homePaths(folder).config]), ...named, ...pluginFiles];
 }

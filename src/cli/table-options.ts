@@ -1,6 +1,7 @@
 /** The options of the commands that read a table. */
 import { type Command, Option } from 'commander';
 import type { DecimalMark } from '../tables/numbers.ts';
+import { encoding } from '../validator/setting-values.ts';
 import { collect } from './options.ts';
 
 export interface TableFlags {
@@ -8,6 +9,7 @@ export interface TableFlags {
   readonly number?: readonly string[];
   readonly decimal?: DecimalMark;
   readonly sheet?: string;
+  readonly encoding?: string;
   /** The path of a JSON Schema. */
   readonly schema?: string;
   readonly zone?: string;
@@ -31,11 +33,19 @@ export function addTypeOptions(command: Command): Command {
     .option('--number <column>', 'read this column as numbers; may be given several times', collect(String), []);
 }
 
-/** `--decimal` and `--sheet`. */
+/** `--decimal`, and the options of {@link addFileOptions}. */
 export function addFormatOptions(command: Command): Command {
+  const decimal = new Option('--decimal <mark>', 'decimal mark, if the file does not show it');
+  return addFileOptions(command.addOption(decimal.choices(['point', 'comma'])));
+}
+
+/** `--sheet` and `--encoding`. */
+export function addFileOptions(command: Command): Command {
   return command
-    .addOption(new Option('--decimal <mark>', 'decimal mark, if the file does not show it').choices(['point', 'comma']))
-    .option('--sheet <name>', 'sheet to read, if a workbook has several tables');
+    .option('--sheet <name>', 'sheet to read, if a workbook has several tables')
+    .option('--encoding <name>', 'encoding of tables that are not UTF-8, such as windows-1252', (name) =>
+      encoding(name, '--encoding'),
+    );
 }
 
 /** `--reject` and `--approve`. `also` continues the help of `--reject`. */

@@ -183,7 +183,7 @@ export interface NodeStats {
   };
   /**
    * Blocks with proposals on which this node cast no vote. `decided`: the others decided first, which is normal. `late`: the models were too
-   * slow. `backlog`: too many proposals of the author waited. `failed`: an error. `noModel`: no model or module. Absent in release 0.1.0-b.
+   * slow. `backlog`: too many proposals of the author waited. `failed`: an error. `noModel`: no model or module.
    */
   readonly missingVotes?: Readonly<Record<MissingCause, number>>;
   /** CPU time of the node's process since its start, without the models. */
@@ -198,7 +198,6 @@ export interface NodeStats {
   readonly peers: readonly number[];
   /** Proposals that wait for a block. */
   readonly mempool: number;
-  /** Absent in the answer of an older release. */
   readonly signer?: SignerStats;
 }
 

@@ -36,7 +36,7 @@ export interface MemberVotes {
   readonly labelled: number;
   /** Brier score of these votes: 0 is perfect, 0.25 is no better than a coin. Null without such votes. */
   readonly brier: number | null;
-  /** Its votes on records that were labelled bad, and the rejections among them. Release 0.1.0-c lacks these fields and the next. */
+  /** Its votes on records that were labelled bad, and the rejections among them. */
   readonly bad?: number;
   readonly caught?: number;
   /** Its votes on records that were labelled good, and the rejections among them. */

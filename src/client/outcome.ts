@@ -187,8 +187,8 @@ export interface NetworkStatus {
   readonly certified: number;
   /** The most bytes of one record's JSON. */
   readonly maxRecordBytes?: number;
-  /** Milliseconds for which validators keep the contents of records; infinite for ever. Nodes up to release 0.9.0 do not state it. */
+  /** Milliseconds for which validators keep the contents of records; infinite for ever. */
   readonly keepRecordsMs?: number;
-  /** The names of the shared models. Absent at nodes up to release 0.9.0. */
+  /** The names of the shared models. */
   readonly sharedModels?: readonly string[];
 }

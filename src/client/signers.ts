@@ -1,11 +1,6 @@
 import type { NodeStatus } from './messages.ts';
 
-/** The members that count for a quorum. Earlier releases tell only which ones are connected. */
-export function signersOf({ signers, peers, validator, signing }: NodeStatus): readonly number[] {
-  return signers ?? (validator === null || !signing ? peers : [validator, ...peers]);
-}
-
-/** The stake of {@link signersOf}. */
+/** The stake of the members that count for a quorum. */
 export function signingStakeOf(status: NodeStatus): number {
-  return signersOf(status).reduce((sum, index) => sum + status.members[index]!.stake, 0);
+  return status.signers.reduce((sum, index) => sum + status.members[index]!.stake, 0);
 }

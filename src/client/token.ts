@@ -1,5 +1,7 @@
 /** A client's token, and the QZMQ identity that follows from it. */
-import { sha3_256, utf8 } from '../crypto/bytes.ts';
+
+import { utf8 } from '../bytes.ts';
+import { sha3_256 } from '../crypto/bytes.ts';
 import { type Identity, identityFromSeed } from '../crypto/identity.ts';
 
 const IDENTITY_PREFIX = utf8('pq/client-identity/1');

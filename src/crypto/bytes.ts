@@ -1,7 +1,6 @@
 /**
  * `src/crypto` holds the code that handles secrets: key pairs, signers, the keystore. OpenSSL (node:crypto) or
- * @noble/post-quantum do the signing, decapsulation and AEAD; nothing here implements a primitive. It imports `src/errors.ts`
- * only.
+ * @noble/post-quantum do the signing, decapsulation and AEAD; nothing here implements a primitive. It imports only the files at the top of `src`.
  */
 import { createHash, hkdfSync, timingSafeEqual } from 'node:crypto';
 
@@ -20,13 +19,6 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 /** HKDF-SHA-384 (RFC 5869), `length` ≤ 255 × 48 bytes. */
 export function hkdfSha384(secret: Uint8Array, salt: Uint8Array, info: Uint8Array, length: number): Uint8Array {
   return new Uint8Array(hkdfSync('sha384', secret, salt, info, length));
-}
-
-const encoder = new TextEncoder();
-
-/** UTF-8 bytes of a label. */
-export function utf8(text: string): Uint8Array {
-  return encoder.encode(text);
 }
 
 /** A plain array over the same memory. Secrets are not copied, so that erasing the result erases them. */

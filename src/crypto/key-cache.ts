@@ -1,16 +1,16 @@
 /** A cache of imported public keys, by their raw bytes. Importing a key costs more than using it, and there are few keys. */
 import { createPublicKey, type KeyObject } from 'node:crypto';
+import { BoundedMap } from '../bounded-map.ts';
 
 type RawKeyType = 'ml-dsa-65' | 'ed25519' | 'x25519';
 
 /** Holds at most `capacity` keys. When it is full, the key that was added first is removed. */
 export class KeyCache {
-  readonly #keys = new Map<string, KeyObject>();
-  readonly #capacity: number;
+  readonly #keys: BoundedMap<string, KeyObject>;
   readonly #type: RawKeyType;
 
   constructor(capacity: number, type: RawKeyType) {
-    this.#capacity = capacity;
+    this.#keys = new BoundedMap(capacity);
     this.#type = type;
   }
 
@@ -20,14 +20,7 @@ export class KeyCache {
     const known = this.#keys.get(name);
     if (known !== undefined) return known;
     const key = importRaw(raw, this.#type);
-    if (key === undefined) return undefined;
-    if (this.#keys.size >= this.#capacity) {
-      for (const oldest of this.#keys.keys()) {
-        this.#keys.delete(oldest);
-        break;
-      }
-    }
-    this.#keys.set(name, key);
+    if (key !== undefined) this.#keys.set(name, key);
     return key;
   }
 }

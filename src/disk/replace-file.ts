@@ -16,6 +16,8 @@ type Pieces = Iterable<string | Uint8Array>;
 export interface ReplaceOptions {
   /** Default: the permissions of the earlier file, or those of any new file. */
   readonly mode?: number;
+  /** True for a file with records. If it is new, only its owner may read it. An earlier file keeps its permissions. */
+  readonly isPrivate?: boolean;
   /** False skips the syncs, for a file that means nothing after a restart of the machine. Default: true. */
   readonly isDurable?: boolean;
   /** True throws `EEXIST` if there is an earlier file. */
@@ -70,7 +72,7 @@ function replaceByDraft(target: string, pieces: Pieces, earlier: fs.Stats | unde
   const attempt = options.mode === undefined ? ifSupported : (call: () => void): void => call();
   const draft = draftOf(target);
   try {
-    withFile(fs.openSync(draft, 'wx', mode), (file) => {
+    withFile(fs.openSync(draft, 'wx', mode ?? (options.isPrivate ? 0o600 : undefined)), (file) => {
       writeAll(file, pieces);
       if (mode !== undefined) attempt(() => fs.fchmodSync(file, mode));
       if (earlier !== undefined) keepOwner(file, earlier);

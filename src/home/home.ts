@@ -16,6 +16,7 @@ import { loadKernels } from '../kernels/load.ts';
 import { ignoreDebugSignal } from '../node/debug-signal.ts';
 import { chainIdOf, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import { PROTOCOL_VERSION } from '../protocol/version.ts';
+import { type NamesOf, requireKnown } from '../spelling.ts';
 import { readKeys, writeKeystore } from '../store/keystore.ts';
 import { createSignedRecord } from '../store/signed-record.ts';
 import { decodeText } from '../text.ts';
@@ -58,6 +59,8 @@ export interface InitHomeOptions {
  * await initHome('./alice', { genesis, seed, password: 'correct horse battery staple' });
  */
 export async function initHome(home: string, options: InitHomeOptions): Promise<void> {
+  const known: NamesOf<InitHomeOptions> = { genesis: true, seed: true, password: true, joining: true };
+  requireKnown('initHome', options, known);
   const { genesis, seed, password, joining = false } = options;
   refuseVersion1(home);
   const publicKey = toHex(identityFromSeed(seed).signing.publicKey);
@@ -127,8 +130,9 @@ function genesisJson(bytes: Uint8Array, path: string): unknown {
   if (bytes.length > MAX_GENESIS_BYTES) {
     throw new PqError('GENESIS_JSON', `${path} is larger than ${MAX_GENESIS_BYTES} bytes.`, { path });
   }
+  const text = decodeText(bytes, path);
   try {
-    return parseJson(decodeText(bytes, path));
+    return parseJson(text);
   } catch (cause) {
     throw new PqError('GENESIS_JSON', `${path} is not JSON: copy the genesis document again.`, { path }, cause);
   }

@@ -109,7 +109,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     what: 'blocks and snapshots',
     check: checkStoreFiles,
     travel: { never: 'peers supply them' },
-    paths: [AT.log, AT.index, AT.snapshots],
+    paths: [AT.log, AT.index, AT.snapshots, AT.retention],
     storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch', RETENTION_NAME],
   },
   {
@@ -136,6 +136,7 @@ export const HOME_PARTS: readonly HomePart[] = [
       AT.clockRequest,
       AT.clockAnswer,
       AT.diskCheck,
+      AT.release,
       AT.inventory,
       `${AT.lock}*`,
       'data/kernel-lock',

@@ -84,7 +84,7 @@ export function createFeatures(core: FeatureHost): Features {
   });
   const owners = createOwners(core);
   const publisher = createPublisher(core);
-  const forests = createForests(core, () => learning.learner.withholds());
+  const forests = createForests(core, () => learning.learner.hasDroppedPrivacy());
   const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged, isWithheld });
   const screening = new Screening({
     maskRefusalOf: (mask) => masks.refusalOf(mask),

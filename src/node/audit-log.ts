@@ -1,6 +1,8 @@
+import { createReadStream } from 'node:fs';
 import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { copyFile, filesIn } from '../disk/folders.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile } from '../disk/replace-file.ts';
@@ -9,8 +11,10 @@ import { syncDirectory } from '../store/durable-file.ts';
 import type { Log } from './log.ts';
 
 const FORMAT = 1;
-/** A file is full at this size, and each subject keeps so many files. */
-export const AUDIT_LIMITS = { fileBytes: 4 * 1024 * 1024, files: 8 };
+/** A file is full at this size. */
+const FILE_BYTES = 4 * 1024 * 1024;
+/** So many bytes at the end of a file have its last entry. */
+const TAIL_BYTES = 64 * 1024;
 const NEWLINE = 10;
 /** Entries that wait for the disk share one sync, because a client can meet thousands of vetoes a second. One write fills this share of a file at most. */
 const MAX_WRITE_SHARE = 1 / 16;
@@ -52,7 +56,7 @@ export function processUser(): Actor {
 }
 
 /** `log` gets an entry that cannot be written, so that it is not lost. `nowMs`: the system time. */
-export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, limits = AUDIT_LIMITS): Audit {
+export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, fileBytes = FILE_BYTES): Audit {
   let last = Promise.resolve();
   const waiting = new Map<AuditSubject, { readonly lines: string[]; readonly written: Promise<void> }>();
   return ({ subject, action, via, by, details }) => {
@@ -66,7 +70,7 @@ export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, 
       details,
     });
     const batch = waiting.get(subject);
-    if (batch !== undefined && (batch.lines.length + 1) * line.length <= MAX_WRITE_SHARE * limits.fileBytes) {
+    if (batch !== undefined && (batch.lines.length + 1) * line.length <= MAX_WRITE_SHARE * fileBytes) {
       batch.lines.push(line);
       return batch.written;
     }
@@ -74,7 +78,7 @@ export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, 
     last = last
       .then(() => {
         if (waiting.get(subject)?.lines === lines) waiting.delete(subject);
-        return append(home, subject, lines.join('\n'), limits);
+        return append(home, subject, lines.join('\n'), fileBytes);
       })
       .catch((error: Error) => {
         const problem = `The change is made, but the audit log lacks it: check the disk and the permissions of ${homePaths(home).audit} (${error.message}).`;
@@ -86,12 +90,11 @@ export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, 
   };
 }
 
-async function append(home: string, subject: AuditSubject, line: string, limits: typeof AUDIT_LIMITS): Promise<void> {
+async function append(home: string, subject: AuditSubject, line: string, fileBytes: number): Promise<void> {
   const folder = homePaths(home).audit;
   if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await adopt(folder, home);
-  const numbers = await numbersOf(folder, subject);
-  const newest = numbers.at(-1);
-  const isFull = newest === undefined || (await stat(fileOf(folder, subject, newest))).size >= limits.fileBytes;
+  const newest = (await numbersOf(folder, subject)).at(-1);
+  const isFull = newest === undefined || (await stat(fileOf(folder, subject, newest))).size >= fileBytes;
   const number = (newest ?? 0) + Number(isFull);
   const file = await open(fileOf(folder, subject, number), 'a+', 0o600);
   try {
@@ -101,9 +104,30 @@ async function append(home: string, subject: AuditSubject, line: string, limits:
   } finally {
     await file.close();
   }
-  for (const old of numbers.filter((each) => each <= number - limits.files)) {
-    await rm(fileOf(folder, subject, old), { force: true });
+}
+
+/** Deletes the full files whose last entry is older than `beforeMs`. Never rejects: a later call tries again. */
+export async function expireAudit(home: string, beforeMs: number, log: Log): Promise<void> {
+  const folder = homePaths(home).audit;
+  try {
+    for (const subject of AUDIT_SUBJECTS)
+      for (const number of (await numbersOf(folder, subject)).slice(0, -1)) {
+        const file = fileOf(folder, subject, number);
+        const lastMs = await lastTimeIn(file);
+        if (lastMs >= beforeMs) break;
+        if (lastMs < beforeMs) await rm(file, { force: true });
+      }
+  } catch (error) {
+    const message = `Old entries of the audit log stay: check the permissions of ${folder} (${(error as Error).message}).`;
+    log({ level: 'warn', code: 'AUDIT_FAILED', message });
   }
+}
+
+/** NaN if no entry at the end of the file can be read. */
+async function lastTimeIn(file: string): Promise<number> {
+  const start = Math.max(0, (await stat(file)).size - TAIL_BYTES);
+  const lines = (await textOf(createReadStream(file, { start }))).split('\n');
+  return Date.parse(entryIn(lines.findLast(entryIn) ?? '')?.time ?? '');
 }
 
 /** Makes a new entry of a folder durable. If root has made it, the folder's owner gets it, or the validator could not write to it. */

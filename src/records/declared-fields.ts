@@ -22,8 +22,8 @@ export interface DeclaredField {
   readonly decimalPlaces?: number | undefined;
   /** True for "a number within bounds, or any text". A text such as `90,000` escapes these bounds. */
   readonly hasUnboundedText?: boolean | undefined;
-  /** True if it may be a number below zero. */
-  readonly mayBeNegative: boolean;
+  /** True if the schema names a number below zero, as a bound or as a value. */
+  readonly isSigned: boolean;
   /** True if the object around it must have it. */
   readonly isRequired: boolean;
   /** True for an object that may have only declared fields. */
@@ -45,10 +45,13 @@ interface Shape extends DeclaredField {
   readonly rest?: Shape | undefined;
 }
 
+/** Generators of schemas write these bounds for any integer. */
+const LEAST_INTEGERS = [-(2 ** 31), Number.MIN_SAFE_INTEGER, -(2 ** 63)];
+
 const ANYTHING: Shape = {
   types: ALL_TYPES,
   format: undefined,
-  mayBeNegative: true,
+  isSigned: false,
   isRequired: false,
   isClosed: false,
   required: [],
@@ -70,7 +73,7 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
       format: part.format as string | undefined,
       decimalPlaces: decimalPlacesOf(part),
       hasUnboundedText: hasUnboundedText(part),
-      mayBeNegative: mayBeNegative(part),
+      isSigned: isSigned(part),
       isRequired: false,
       isClosed: part.additionalProperties === false && part.patternProperties === undefined,
       forbidsOthers: (part.additionalProperties ?? part.unevaluatedProperties) === false && !part.patternProperties,
@@ -168,14 +171,9 @@ function hasUnboundedText({ anyOf, oneOf }: Data): boolean {
   );
 }
 
-function mayBeNegative(part: Data): boolean {
-  const listed = (part.const === undefined ? part.enum : [part.const]) as unknown[] | undefined;
-  const isBounded = [part.minimum, part.exclusiveMinimum].some((bound) => typeof bound === 'number' && bound >= 0);
-  const isListed = listed?.some((value) => typeof value === 'number' && value < 0) ?? true;
-  const types = typesOf(part);
-  const hasSign =
-    types.includes('integer') || (types.includes('string') && AMOUNTS.some((each) => fitsPattern(part, `-${each}`)));
-  return hasSign && !isBounded && isListed;
+function isSigned({ minimum, exclusiveMinimum, const: only, enum: listed }: Data): boolean {
+  const stated = [minimum, exclusiveMinimum, only, listed].flat();
+  return stated.some((value) => typeof value === 'number' && value < 0 && !LEAST_INTEGERS.includes(value));
 }
 
 function both(one: Shape, other: Shape): Shape {
@@ -185,7 +183,7 @@ function both(one: Shape, other: Shape): Shape {
     decimalPlaces: one.decimalPlaces ?? other.decimalPlaces,
     forbidsOthers: one.forbidsOthers || other.forbidsOthers,
     hasUnboundedText: one.hasUnboundedText || other.hasUnboundedText,
-    mayBeNegative: one.mayBeNegative && other.mayBeNegative,
+    isSigned: one.isSigned || other.isSigned,
     isRequired: false,
     isClosed: one.isClosed || other.isClosed,
     required: [...one.required, ...other.required],
@@ -198,8 +196,6 @@ function both(one: Shape, other: Shape): Shape {
 function either(one: Shape, other: Shape): Shape {
   const holders = [one, other].filter(({ types }) => types.includes('object') || types.includes('array'));
   // The limits of a number also hold for its text.
-  const hasNumber = [one, other].some(({ types }) => types.includes('number'));
-  const signed = [one, other].filter(({ types }) => !hasNumber || types.includes('integer'));
   const objects = [one, other].filter(({ types }) => types.includes('object'));
   return {
     types: ALL_TYPES.filter((type) => one.types.includes(type) || other.types.includes(type)),
@@ -207,7 +203,7 @@ function either(one: Shape, other: Shape): Shape {
     decimalPlaces: one.decimalPlaces ?? other.decimalPlaces,
     forbidsOthers: one.forbidsOthers || other.forbidsOthers,
     hasUnboundedText: one.hasUnboundedText || other.hasUnboundedText,
-    mayBeNegative: signed.some((each) => each.mayBeNegative),
+    isSigned: one.isSigned || other.isSigned,
     isRequired: false,
     isClosed: objects.length > 0 && objects.every(({ isClosed }) => isClosed),
     required: objects[0]?.required.filter((name) => objects.at(-1)!.required.includes(name)) ?? [],

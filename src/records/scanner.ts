@@ -15,6 +15,7 @@ import { rowCheckOf } from './row-schema.ts';
 import { type RowBlock, ScannedRecord } from './scanned-record.ts';
 import type { RecordSchema } from './schema.ts';
 import type { Data } from './values.ts';
+import { isNegative } from './windows/negative-summands.ts';
 
 /**
  * Why a record was parsed. `name`: it has a name that is new, or that resembles a wanted one. `bytes`: the kernel is unsure of its JSON.
@@ -34,6 +35,8 @@ export interface ScannerParts {
   readonly requiredIds: readonly Column[];
   /** The fields whose texts must be decimals. */
   readonly amounts?: readonly Column<'number'>[];
+  /** The fields whose negative numbers may break a limit. */
+  readonly summands?: readonly Column<'number'>[];
   readonly kernel: RecordScanKernel;
   readonly counts: ReadCounts;
 }
@@ -96,7 +99,7 @@ export class RecordScanner {
   }
 
   #recordAt(at: number, bytes: Uint8Array, end: number): ScannedRecord | ParseCause {
-    const { requiredIds, amounts = [] } = this.#parts;
+    const { requiredIds, amounts = [], summands = [] } = this.#parts;
     const block = this.#block!;
     if (end === SCAN.NEW_NAME) return 'name';
     if (end === SCAN.UNSURE) return 'bytes';
@@ -105,6 +108,7 @@ export class RecordScanner {
     if (this.#fits?.(record) === false) return 'schema';
     for (const column of requiredIds) if (record.value(column) === undefined) return 'schema';
     for (const column of amounts) if (typeof record.value(column) !== 'number') return 'schema';
+    for (const column of summands) if (isNegative(record.value(column))) return 'schema';
     return record;
   }
 

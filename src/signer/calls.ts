@@ -21,8 +21,8 @@ export type CallName = 'key' | 'check' | 'header' | 'sign';
 export const KEY_HEADER = 'pq-key';
 
 /**
- * HTTP header of `sign` for a seal: the encoded seal without signatures, in hex. In `header` it is empty, and promises that each seal will
- * come with it. Release 0.1.0-c neither sends nor reads it.
+ * HTTP header of `sign` for a seal: the encoded seal without signatures, in hex. In `header` it is empty, and makes a signer of 0.11.0
+ * refuse the bare hash of a seal.
  */
 export const SEAL_HEADER = 'pq-seal';
 

@@ -63,7 +63,7 @@ async function answer(guard: Guard, ownKey: string, request: http.IncomingMessag
     case '/v1/check':
       return void (await guard.check());
     case '/v1/header':
-      return guard.signHeader(body, seal !== undefined);
+      return guard.signHeader(body);
     case '/v1/sign': {
       if (typeof seal === 'string') return guard.signSeal(Buffer.from(seal, 'hex'));
       const end = 1 + (body[0] ?? 0);

@@ -10,9 +10,10 @@ function namesOfColumn(column: string): string[] {
 }
 
 /** How to read a table for a model with these fields. A CSV file does not tell numbers from texts. */
-export function readingFor(
-  fields: readonly Field[],
-): Required<Pick<TableOptions, 'expects' | 'uses'>> & { readonly needs: (column: string) => boolean } {
+export function readingFor(fields: readonly Field[]): Required<Pick<TableOptions, 'expects' | 'uses'>> & {
+  readonly wanted: string[];
+  readonly needs: (column: string) => boolean;
+} {
   const types = new Map<string, 'number' | 'text'>();
   // To a model, a text with outer blanks is another category.
   const padded = new Map<string, string[]>();
@@ -32,6 +33,7 @@ export function readingFor(
   const uses = new Map(fields.flatMap(({ path, use }) => (use === undefined ? [] : [[path, use] as const])));
   const lists = new Set(fields.flatMap(({ path, shape }) => (shape ? path : [])));
   return {
+    wanted: fields.map(({ path }) => path),
     uses: (name) => uses.get(name),
     // A model without a card knows its fields by the names that the exporter gave them.
     expects: (name) => {

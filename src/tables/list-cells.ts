@@ -4,17 +4,12 @@ import type { ListPacker } from '../records/rules/list-packer.ts';
 
 /** A URL may have a semicolon of its own, and so may `&amp;`. */
 const JOINED = /^(?!\w+:\/\/).*(?<!&#?\w{1,8});./s;
-/** Among published names, far fewer have a semicolon of their own. */
-const MANY_JOINED = 0.01;
 
 export class ListCells {
   /** Undefined if every cell is one entry. */
   readonly sign: string | undefined;
   readonly packer: ListPacker;
   readonly #isDeclared: boolean;
-  #count = 0;
-  #joined = 0;
-  #firstJoined = '';
 
   constructor(packer: ListPacker, split: string | undefined) {
     this.packer = packer;
@@ -32,19 +27,11 @@ export class ListCells {
       for (const part of names.length > 0 ? names : parts) packer.add(part, place, isPlain);
       return;
     }
-    this.#count += Number(cell !== '');
-    const isJoined = !this.#isDeclared && String(cell).includes(';');
-    if (isJoined && JOINED.test(packer.cutRemark?.(String(cell)) ?? String(cell)) && this.#joined++ === 0)
-      this.#firstJoined = place;
     packer.add(cell, place, isPlain);
-  }
-
-  /** `least`: fewer entries with a semicolon get no warning. */
-  notes(least = 1): string[] {
-    if (this.#joined < least || this.#joined <= MANY_JOINED * this.#count) return [];
-    return [
-      `${this.#firstJoined} has a semicolon (${this.#joined} of ${this.#count} entries), and matches only as a whole. If a semicolon divides entries, add split: ";". Otherwise add split: none.`,
-    ];
+    if (this.#isDeclared || typeof cell !== 'string' || !cell.includes(';')) return;
+    // Nothing says whether the semicolon divides entries, so each part can only stop a record.
+    const whole = packer.remark === ';' ? packer.cutRemark!(cell) : cell;
+    if (JOINED.test(whole)) for (const part of partsOf(whole, ';')) packer.addPart(part, place);
   }
 }
 

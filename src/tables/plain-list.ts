@@ -4,6 +4,7 @@ import { parseJson } from '../json.ts';
 import { holdsSites, type ListType } from '../records/rules/entry-list.ts';
 import { ipRangeOf } from '../records/rules/ip-ranges.ts';
 import { SAMPLE_ROWS } from './grid.ts';
+import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
 import type { ListCells } from './list-cells.ts';
 import {
   BLOCKED_HOST,
@@ -38,8 +39,9 @@ export function readPlainList(
   const { packer, sign } = cells;
   const holds = packer.holds!;
   const { cutRemark } = packer;
-  const isHeader = column === undefined ? isUsual : (cell: string): boolean => cell === column;
-  if (column !== undefined && rowsOf(text, holds).next().value !== column) return false;
+  const isHeader =
+    column === undefined ? isUsual : (cell: string): boolean => cell.toLowerCase() === column.toLowerCase();
+  if (column !== undefined && !isHeader(rowsOf(text, holds).find(Boolean) ?? '')) return false;
   const isJson = JSON_ARRAY.test(text);
   if (isJson) requireScalars(parseJson(text.trim()) as unknown[]);
   else if (OBJECTS_OR_MARKUP.test(text) || isTable(text, holds, isHeader, cutRemark, sign)) return false;
@@ -47,6 +49,7 @@ export function readPlainList(
   let number = 0;
   for (const line of linesOf(text)) {
     const place = `Line ${++number}`;
+    if (!isJson && line.length > MAX_ROW_BYTES) refuseLongRow(number);
     const isPlain = !isJson && !QUOTED.test(cellOf(line));
     const pieces =
       sign === undefined || isJson || /^"/.test(line) || commentOf(holds).test(line) ? [line] : line.split(sign);

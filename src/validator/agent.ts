@@ -112,7 +112,8 @@ export class Agent extends BaseAgent {
 
   /**
    * Gives the agent a record with its correct decision, to learn from. The node sends gradients instead of records, but gradients
-   * can reveal records and their labels to the other members. Before the node starts, the agent keeps the newest 50 000 records for it. Throws `TRAINING_LABEL`.
+   * can reveal records and their labels to the other members. So a node with secret keys sends them only with `privacy` or
+   * `plainGradients`. Before the node starts, the agent keeps the newest 50 000 records for it. Throws `TRAINING_LABEL`.
    */
   addTrainingData(data: TrainingData | FeedbackRecord<JsonRecord>): void {
     requireTrainingData(data);

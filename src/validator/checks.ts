@@ -1,3 +1,4 @@
+import { PqError } from '../errors.ts';
 import { type Problem, problemsOf } from '../node/problem.ts';
 
 /** Collects the problems of settings. A start ends at the first error, and the doctor goes on. */
@@ -5,6 +6,8 @@ export class Checks {
   readonly problems: Problem[] = [];
   /** The subjects of the checks that have passed. */
   readonly passed = new Set<string>();
+  /** False for a policy that is only compared with a newer one. It may have a fault for which a start is refused. */
+  willVote = true;
   readonly #onError: 'throw' | 'list';
 
   constructor(onError: 'throw' | 'list' = 'throw') {
@@ -27,6 +30,13 @@ export class Checks {
       this.problems.push({ code: String(error.code), level: 'error', about, message: error.message });
       return undefined;
     }
+  }
+
+  /** Errors in a policy that could be loaded, but must not vote. */
+  refuse(code: string, about: string, messages: readonly string[]): void {
+    if (!this.willVote || messages.length === 0) return;
+    if (this.#onError === 'throw') throw new PqError(code, messages.join('\n'));
+    this.problems.push(...problemsOf({ code, level: 'error', about }, messages));
   }
 
   warn(code: string, about: string, messages: readonly string[] | undefined): void {

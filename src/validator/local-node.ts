@@ -5,6 +5,7 @@ import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
 import { recordBytesIn } from '../app/terms.ts';
 import { fromHex } from '../bytes.ts';
 import type { NodeEvent } from '../client/events.ts';
+import { requireOptions, requireProposeOptions } from '../client/http/call-options.ts';
 import type { StreamSource } from '../client/http/decision-source.ts';
 import { followNodes } from '../client/http/decision-stream.ts';
 import {
@@ -83,12 +84,14 @@ export class LocalNode implements OwnNode {
     return this.#validator.exited;
   }
 
-  submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
+  async submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
+    requireProposeOptions(options);
     return despiteOverload(0, options.signal, () => this.#service.records.submit(record, options));
   }
 
   async propose(record: JsonRecord, options: ProposeOptions = {}): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
+    requireProposeOptions(options);
     requireExpiry(options.expiryMs);
     return despiteOverload(requireTimeout(timeout), options.signal, (leftMs) =>
       this.#service.records.propose(record, { ...options, timeout: leftMs }),
@@ -96,10 +99,12 @@ export class LocalNode implements OwnNode {
   }
 
   async get(id: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
+    requireOptions('get', options);
     return this.#service.records.get(id, { ...options, timeout: requireTimeout(options.timeout ?? 0) });
   }
 
   async *list(options: ListOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    requireOptions('list', options);
     let pageToken = '';
     do {
       await nextTurn();
@@ -114,11 +119,13 @@ export class LocalNode implements OwnNode {
 
   /** See {@link OwnNode.follow}. It ends when this node stops. */
   follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    requireOptions('follow', options);
     const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
     return followNodes([this.decisionSource(options)], { ...options, signal });
   }
 
   lapsed(options: LapsedOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    requireOptions('lapsed', options);
     const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
     return lapsedOf([(after) => this.#service.lapsed.list(after)], { ...options, signal });
   }

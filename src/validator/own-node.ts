@@ -30,8 +30,8 @@ export interface OwnNode extends Decisions, Reviewing {
    */
   lapsed(options?: LapsedOptions): AsyncIterable<FinalOutcome>;
   /**
-   * Gives this member a labelled record to learn from. The node keeps it in memory until it stops. It sends gradients, which can reveal the
-   * record and its label to the other members. Returns false if no shared model of the network reads such records.
+   * Gives this member a labelled record to learn from. The node keeps it in memory until it stops. Gradients can reveal the record and its
+   * label to the other members, so a node with secret keys sends them only with `privacy` or `plainGradients`. Returns false if no shared model of the network reads such records.
    */
   addTrainingData(data: TrainingData | FeedbackRecord<JsonRecord>): boolean;
   /**

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isPqError } from '../errors.ts';
-import { decodeText } from '../text.ts';
+import { storedText } from '../stored-text.ts';
 
 /** Calls `open` with the password in a file, to open an existing keystore. */
 export async function unlockWith<Opened>(file: string, open: (password: string) => Promise<Opened>): Promise<Opened> {
@@ -19,10 +19,5 @@ export function passwordsIn(file: string): { readonly decoded: string; readonly 
   const bytes = readFileSync(file);
   const firstLine = (text: string): string => text.split(/\r?\n/, 1)[0]!;
   const raw = firstLine(bytes.toString('utf8'));
-  try {
-    return { decoded: firstLine(decodeText(bytes, file)), raw };
-  } catch (error) {
-    if (!isPqError(error, 'FILE_TEXT')) throw error;
-    return { decoded: raw, raw };
-  }
+  return { decoded: firstLine(storedText(bytes) ?? raw), raw };
 }

@@ -18,8 +18,8 @@ export interface RunOptions {
   /** Reads the settings again. */
   readonly readSettings: () => Settings;
   readonly readTable: TableReader;
-  /** A file of settings beside the home's config.yaml, such as that of `--rules`. */
-  readonly rulesFile?: string | undefined;
+  /** Files of settings beside the home's config.yaml, such as that of `--rules`. */
+  readonly sources?: readonly string[];
   /** With it, the validator takes agreed keys by itself, and calls this afterwards. */
   readonly onNewKeys?: (validator: Validator) => void;
 }
@@ -34,11 +34,11 @@ export interface Run {
 
 export function runValidator(
   config: ValidatorConfig,
-  { readSettings, readTable, rulesFile = '', onNewKeys }: RunOptions,
+  { readSettings, readTable, sources = [], onNewKeys }: RunOptions,
 ): Run {
   const { home, log } = config;
   const file = homePaths(home).config;
-  const files = new PolicyFiles(existsSync(rulesFile) ? [...new Set([file, rulesFile])] : [file], readSettings);
+  const files = new PolicyFiles([...new Set([file, ...sources.filter(existsSync)])], readSettings);
   const teach = async (): Promise<void> => teachNode((await started).node.service, config, readTable);
   const announce = async (validator: Validator): Promise<void> => {
     onNewKeys?.(validator);

@@ -32,6 +32,18 @@ const within = (value: number, min: number, max: number): number | undefined =>
 
 export const text: Reader<string> = scalar('one text', String);
 
+export const encoding: Reader<string> = scalar(
+  'the name of an encoding, such as windows-1252, windows-1250, shift_jis or utf-16le',
+  (name) => {
+    try {
+      return new TextDecoder(name).encoding;
+    } catch {
+      // The decoder does not know this name.
+      return undefined;
+    }
+  },
+);
+
 export const onOrOff: Reader<boolean> = Object.assign(
   scalar('true or false', (word) =>
     /^(?:true|1)$/i.test(word) ? true : /^(?:false|0)$/i.test(word) ? false : undefined,

@@ -37,13 +37,14 @@ export async function teachNode(service: NodeService, config: ValidatorConfig, r
     for (const name of names) known.add(name);
     // The forests have the table already.
     const node = { learning, maxRecordBytes: service.maxRecordBytes, forests: undefined };
-    read(node, file, settings, models).then(tell, (error: unknown) => {
+    learning.whileReading(read(node, file, settings, models)).then(tell, (error: unknown) => {
       const message = `This validator's table does not train ${names.join(', ')}. ${errorText(error)}`;
       log({ level: 'warn', code: isPqError(error) ? error.code : 'RECORD_LEARN', message });
     });
   };
   const warn = (message: string): void => log({ level: 'warn', code: 'RECORD_LEARN', message });
-  tell(await unlessAmended(read(service, file, settings, learning.models), knownTerms(genesis, home), warn));
+  const reading = learning.whileReading(read(service, file, settings, learning.models));
+  tell(await unlessAmended(reading, knownTerms(genesis, home), warn));
 }
 
 /** Turns `RECORD_LEARN` into a warning if the terms are not strict: the table's model may be retired, or not known here yet. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { sharedSpecsOf, type UntrainedModel } from '../agent/untrained-model.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
+import { requireOptions } from '../client/http/call-options.ts';
 import type { StreamSource } from '../client/http/decision-source.ts';
 import { followNodes } from '../client/http/decision-stream.ts';
 import type {
@@ -26,6 +27,7 @@ import type { DecisionRules } from '../protocol/types.ts';
 import type { MaskFields } from '../records/mask.ts';
 import type { ProposalData } from '../records/proposals.ts';
 import { readWindowSets, windowBeyond } from '../records/windows/window-set.ts';
+import { type NamesOf, requireKnown } from '../spelling.ts';
 import { Agent } from './agent.ts';
 import { devnetGenesis, devnetSeed, withKeptDays, withOpenMs } from './devnet.ts';
 import type { LocalNode } from './local-node.ts';
@@ -84,6 +86,26 @@ export interface TestNetworkOptions {
   readonly log?: Log;
 }
 
+const OPTIONS: NamesOf<TestNetworkOptions> = {
+  validators: true,
+  consensus: true,
+  judge: true,
+  agent: true,
+  sharedModels: true,
+  decide: true,
+  openMs: true,
+  maxRecordBytes: true,
+  review: true,
+  rules: true,
+  lists: true,
+  windows: true,
+  schemas: true,
+  masks: true,
+  forests: true,
+  api: true,
+  log: true,
+};
+
 /** A network of real validators in this process. Its own calls go to the first validator that is up. */
 export class TestNetwork implements Decisions {
   readonly genesis: Genesis;
@@ -108,8 +130,9 @@ export class TestNetwork implements Decisions {
 
   /** As `startTestNetwork`. @internal */
   static async start(options: TestNetworkOptions): Promise<TestNetwork> {
+    requireKnown('startTestNetwork', options, OPTIONS);
     const sets = await readWindowSets([options.windows ?? []].flat());
-    const network = new TestNetwork(options, windowBeyond(sets, DEFAULT_RECORDS.keepBodiesMs)?.leastDays);
+    const network = new TestNetwork(options, windowBeyond(sets, DEFAULT_RECORDS.keepBodiesMs)?.days);
     try {
       for (const [index] of network.#nodes.entries()) {
         const home = network.#homeOf(index);
@@ -180,6 +203,7 @@ export class TestNetwork implements Decisions {
 
   /** See {@link Decisions.follow}. It ends when the whole network is stopped. */
   follow(options: FollowOptions = {}): AsyncIterable<FinalOutcome> {
+    requireOptions('follow', options);
     const signal = AbortSignal.any([this.#gone.signal, ...(options.signal ? [options.signal] : [])]);
     const first: StreamSource = {
       name: 'A node of the test network',

@@ -96,13 +96,13 @@ describe.each(Object.keys(FAULTS))('a model that %s on one record', (fault) => {
   test.each(['own', 'shared'])('is not replaced by its partner if it is the %s model', async (role) => {
     const unsure = (base: Model) =>
       model('own', async (items, deadlineMs) =>
-        items.some(({ data }) => data.trap) ? base.score(items, deadlineMs) : new Float64Array(items.length).fill(0.5),
+        items.some(({ data }) => data.trap) ? base.score(items, deadlineMs) : new Float64Array(items.length).fill(0.25),
       );
     const agent = agentOf(unsure(role === 'own' ? faulty(fault) : sound()));
     agent.shareModel(role === 'shared' ? faulty(fault) : sound());
     for (let i = 0; i < 20; i++) agent.noteLabel(i % 2 === 0 ? FRAUD : GOOD, i % 2 === 0);
     await vi.advanceTimersByTimeAsync(100);
-    // Only the shared model can approve the good record.
+    expect(agent.isSharing('loan')).toBe(true);
     expect(await vote(agent, [GOOD, TRAP])).toBe('A-');
   });
 
@@ -136,8 +136,9 @@ describe('a model without an opinion', () => {
     expect(await inWindow(Promise.all(verdicts))).toEqual(['--', '--', 'A-']);
   });
 
-  test('leaves the vote to other models if a field is absent, but not if it cannot read a value', async () => {
+  test('with combine: mean, leaves the vote to other models if a field is absent, but not if it cannot read a value', async () => {
     const agent = agentOf(reads('risk'), reads('amount'));
+    agent.configure({ combine: { loan: 'mean' } });
     const items = [loan({ amount: 1 }), loan({ amount: 1, risk: 'high' })];
     expect(await vote(agent, items)).toBe('A-');
     expect((await inWindow(agent.opine(items)))!.failed).toBeUndefined();

@@ -10,6 +10,7 @@ import { jsonFile } from '../records/policy-node.ts';
 
 const LOW = { thresholds: { approveBelow: 0.005, rejectAbove: 0.01 } };
 const LOWER = { thresholds: { approveBelow: 0.001, rejectAbove: 0.002 } };
+const MEAN = { combine: { order: 'mean' } };
 const WORST = { combine: { order: 'worst' } };
 
 /** The field holds the model's log-odds. */
@@ -53,22 +54,52 @@ test.for([-6.2, -5.6])('a harmless list with the log-odds %d hides no bad record
 
 test.for([[[]], [[{ x: -9 }]]])('two doubtful lists add up, also beside the list %j', async ([c]) => {
   const models = [...reads('z'), ...['a', 'b', 'c'].flatMap((each) => reads('x', { each }))];
-  expect(await voteOf(models, { z: -3, a: [{ x: 1 }], b: [], c })).toBe('approve');
-  expect(await voteOf(models, { z: -3, a: [{ x: 1 }], b: [{ x: 1 }], c })).toBe('abstain');
+  expect(await voteOf(models, { z: -3, a: [{ x: 1 }], b: [], c }, MEAN)).toBe('approve');
+  expect(await voteOf(models, { z: -3, a: [{ x: 1 }], b: [{ x: 1 }], c }, MEAN)).toBe('abstain');
 });
 
 test.for([
   [{ order: 'worst' }, 'reject'],
   [{ '*': 'worst' }, 'reject'],
   [{ '*': 'worst', order: 'mean' }, 'approve'],
-  [{ loan: 'worst' }, 'approve'],
+  [{ loan: 'worst' }, 'abstain'],
+  [{}, 'abstain'],
 ])('with combine %j, a sure approval and a rejection give %s', async ([combine, verdict]) => {
   expect(await voteOf(reads('xz'), { x: -8, z: 2 }, { combine })).toBe(verdict);
 });
 
 test('with worst, an empty list objects to nothing, and an ensemble is one guard', async () => {
   const models = [new EnsembleModel(reads('xz')), ...reads('y', { each: 'items' })];
-  expect(await voteOf(models, { x: -8, z: 2, items: [] }, WORST)).toBe('approve');
+  expect(await voteOf(models, { x: -8, z: 0.5, items: [] }, WORST)).toBe('approve');
+  expect(await voteOf(models, { x: -8, z: 2, items: [] }, WORST)).toBe('abstain');
+});
+
+test.for([
+  ['of one kind', reads('xz')],
+  ['without a kind', reads('xz', { kind: undefined })],
+  ['in an ensemble', [new EnsembleModel(reads('xz'))]],
+])('of two models %s, neither drops out or is outvoted, unless the operator writes mean', async ([, models]) => {
+  expect(await voteOf(models, { x: -8, z: 0.5 })).toBe('approve');
+  expect(await voteOf(models, { x: 8 })).toBe('reject');
+  for (const data of [{ x: -8 }, { x: -8, z: null }, { x: -8, z: 4.6 }]) {
+    expect(await voteOf(models, data)).toBe('abstain');
+    expect(await voteOf(models, data, MEAN)).toBe('approve');
+  }
+});
+
+test('a model for * and a model without a kind each judge their own records, as in a development network', async () => {
+  const models = [...reads('x', { kind: '*' }), ...reads('z', { kind: undefined })];
+  for (const data of [{ x: -8 }, { z: -8 }]) expect(await voteOf(models, data)).toBe('approve');
+});
+
+test('a model that objects gives at least the score of an abstention to a pooled decision, and the reasons name it', async () => {
+  const agent = agentOf(reads('xz'));
+  for (const x of [-8, -5.2]) {
+    expect(await agent.validateProposal(order({ x, z: 4.6 }))).toMatchObject({ verdict: 'abstain', p: 0.5 });
+    expect((await agent.explain(order({ x, z: 4.6 }))).notes).toEqual(
+      expect.arrayContaining(['Among the models, z has decided.', expect.stringContaining('but the mean would not')]),
+    );
+  }
 });
 
 test.for([['worst'], [null], [{ order: 'max' }], [{ Order: 'worst' }], [['worst']]])(
@@ -84,7 +115,6 @@ test.for([
   ['a further kind', { combine: { order: 'worst', loan: 'worst' } }, reads('xz'), []],
   ['looser thresholds', { ...WORST, thresholds: { order: LOW.thresholds } }, reads('xz', LOWER), ['stricter']],
   ['stricter thresholds', { ...WORST, thresholds: { order: LOWER.thresholds } }, reads('xz', LOW), []],
-  ['a model without a kind', WORST, [...reads('x'), ...reads('z', { kind: undefined })], ['z is not asked']],
 ])('combine with %s is warned of only if a model loses its say', ([, config, models, texts]) => {
   expect(guardWarnings(config, models)).toEqual(texts.map((text) => expect.stringContaining(text)));
 });
@@ -95,10 +125,11 @@ test('combine for another kind keeps the earlier entry', () => {
   expect(agent.config.combine).toEqual({ order: 'worst', loan: 'worst' });
 });
 
-test("a policy's id covers worst and its ensembles, and stays the same with mean", () => {
+test("a policy's id covers each written way to combine, and the ensembles of worst", () => {
   const idOf = (...given) => agentOf(...given).policy.id;
   const ensemble = [new EnsembleModel(reads('xz'))];
-  expect(idOf(ensemble, { combine: { order: 'mean' } })).toBe(idOf(reads('xz')));
+  expect(idOf(ensemble, { combine: {} })).toBe(idOf(reads('xz')));
+  expect(idOf(reads('xz'), MEAN)).not.toBe(idOf(reads('xz')));
   expect(new Set([idOf(reads('xz')), idOf(reads('xz'), WORST), idOf(ensemble, WORST)]).size).toBe(3);
 });
 
@@ -139,4 +170,29 @@ test('with worst, the slow models of a review are guards too, and settle no case
   await expect.poll(async () => (await node.get(doubtful.id)).review?.answer).toBe('REJECT');
   expect(await node.get(lacking.id)).toMatchObject({ act: 'NOT_YET', review: { state: 'OPEN' } });
   expect((await explain(lacking)).notes.join()).toContain('needs the verdict of the model z');
+});
+
+test('a slow model settles a doubtful case, but none that the only model could not judge', async () => {
+  const agent = agentOf(reads('x'));
+  agent.addCheck('all', () => true, ['order']);
+  const { node } = await start({ agent, review: { order: { models: [jsonFile(fileOf('u'))] } } });
+  await expect.poll(async () => (await node.listReviews()).kinds).toEqual(['order']);
+  const lacking = await node.propose(order({ u: -8 }));
+  const doubtful = await node.propose(order({ x: 0, u: -8 }));
+  await expect.poll(async () => (await node.get(doubtful.id)).review?.answer).toBe('APPROVE');
+  expect(await node.get(lacking.id)).toMatchObject({ act: 'NOT_YET', review: { state: 'OPEN' } });
+});
+
+test.for([
+  ['a rule', () => ({ rules: { order: [{ when: 'x > 9', verdict: 'veto' }] } })],
+  ['a schema', () => ({ schemas: { order: jsonFile({ type: 'object', properties: { x: { type: 'number' } } }) } })],
+  ['a model with a kind', (agent) => agent.addModel(...reads('z'))],
+  ['a check', (agent) => agent.addCheck('all', () => true, ['order'])],
+])('a model without a kind is refused beside %s, unless its file says *', async ([, add]) => {
+  const startWith = (kind) => {
+    const agent = agentOf(reads('x', { kind }));
+    return start({ agent, ...add(agent) });
+  };
+  await expect(startWith(undefined)).rejects.toMatchObject({ code: 'MODEL_KINDS' });
+  expect(await (await startWith('*')).node.propose(order({ x: -8, z: -8 }))).toMatchObject({ act: 'YES' });
 });

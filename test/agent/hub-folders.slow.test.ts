@@ -6,7 +6,7 @@ import { openModel } from '../../src/agent/model-file.ts';
 import { modelKeyOf } from '../../src/agent/model-source.ts';
 import { node, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { tryModels } from '../../src/agent/trial.ts';
-import { members, writeLayout } from '../../src/cli/devnet/testnet-layout.ts';
+import { hasShippedModel } from '../../src/cli/devnet/launch-policy.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
 import { carryNamedFiles } from '../../src/cli/operator/named-files.ts';
 import { readingOf } from '../../src/cli/propose/readings.ts';
@@ -218,12 +218,8 @@ test('only a model with a whole card loads beside a config.json that cannot be r
 
 test('a test network with a folder runs without the shipped models', () => {
   const folder = hubFolder(['spam', 'ham']);
-  const before = process.cwd();
-  process.chdir(folder);
-  onTestFinished(() => process.chdir(before));
-  mkdirSync('.pq/testnet', { recursive: true });
-  writeLayout({ ports: [5001], models: [folder] });
-  expect(members()[0].launch.models).toEqual(['none', folder]);
+  expect(hasShippedModel({}, { models: [folder] })).toBe(false);
+  expect(hasShippedModel({}, { models: [join(folder, 'model.onnx')] })).toBe(true);
 });
 
 /** A folder with further entries in `tokenizer.json`, and a `tokenizer_config.json`. */

@@ -32,6 +32,7 @@ test.each([
     { input: ['risk'], weights: [1], bias: 0, thresholds: RARE },
     { input: ['trust'], weights: [1], bias: 0 },
   );
+  agent.configure({ combine: { '*': 'mean' } });
   const items = [{ risk: -6 }, { trust: -2 }].map((data, i) => ({ kind: kinds[i], data }));
   expect(await verdictsOf(agent, items)).toEqual([VERDICT.REJECT, VERDICT.APPROVE]);
 });

@@ -1,17 +1,10 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { Agent } from '../../src/index.ts';
-import { shownDoubtsOf } from '../../src/node/monitor/stats.ts';
 import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
 
 const scoring = (p) => async (records) => records.map(() => p);
 const APPROVE = { verdict: 'approve', weight: 1 };
 const verdictOf = async (agent, kind = 'order') => (await agent.validateProposal({ kind, data: {} })).verdict;
-
-function warnings() {
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => spy.mockRestore());
-  return () => spy.mock.calls.map(([, { code }]) => code);
-}
 
 function withPart(add) {
   const agent = new Agent();
@@ -22,24 +15,20 @@ function withPart(add) {
 test.each([
   ['AGENT_ARGUMENTS', 'thresholds', () => new Agent({ thresholds: {}, children: 1 })],
   ['AGENT_ARGUMENTS', 'timeoutPhase', () => new Agent({ timeoutPhase: 900 })],
+  ['CONFIG_UNKNOWN', 'write children', () => new Agent({ childern: 2 })],
   ['MODULE_INVALID', '"Order"', () => withPart((agent) => agent.addModule('m', APPROVE, ['loan', 'Order']))],
   ['MODULE_INVALID', '"protocol/up"', () => withPart((agent) => agent.addModule('m', APPROVE, ['protocol/up']))],
   ['MODEL_INVALID', '"Order"', () => withPart((agent) => agent.addModel({ name: 'm', kind: 'Order', score() {} }))],
   ['MODEL_INVALID', 'undefined', () => withPart((agent) => agent.addModel({ name: 'm', score() {} }))],
-])('the warning %s names the ignored %s, and the status shows it', (code, word, make) => {
-  const codes = warnings();
-  const agent = make();
-  expect(codes()).toEqual([code]);
-  expect(shownDoubtsOf(agent.stats())).toMatchObject([{ level: 'warn', message: expect.stringContaining(word) }]);
+])('the error %s names what would be ignored: %s', (code, word, make) => {
+  expect(make).toThrow(expect.objectContaining({ code, message: expect.stringContaining(word) }));
 });
 
-test('right kinds and options cause no warning', () => {
-  const codes = warnings();
+test('right kinds and options are taken', () => {
   const agent = new Agent({ children: 2 });
   for (const [i, kinds] of [undefined, [], ['*'], 'order', Object.values(PROTOCOL_DATA)].entries())
     agent.addModule(`m${i}`, APPROVE, kinds);
   agent.addModel({ name: 'm', kind: '*', score: scoring(0.1) });
-  expect(codes()).toEqual([]);
   expect(agent.stats().doubts).toBeUndefined();
 });
 

@@ -40,9 +40,8 @@ test.for([
   ['approve', ['passed', 'failed', 'failed', 'failed', 'failed']],
   ['review', ['approved', 'passed', 'failed', 'failed', 'failed']],
   ['reject', ['approved', 'failed', 'passed', 'passed', 'failed']],
-  ['veto', ['approved', 'failed', 'failed', 'passed', 'failed']],
-  ['invalid', ['approved', 'failed', 'failed', 'failed', 'passed']],
-  ['refuse', ['approved', 'failed', 'failed', 'passed', 'passed']],
+  ['veto', ['approved', 'approved', 'approved', 'passed', 'failed']],
+  ['invalid', ['approved', 'approved', 'approved', 'failed', 'passed']],
   ['stop', ['approved', 'passed', 'passed', 'passed', 'failed']],
 ])('%s is compared with an approval, a review, a rejection, a veto and a breach', async ([word, states]) => {
   const judge = await policyWith({ rules: { card: RULES }, schema: SCHEMA });
@@ -69,8 +68,8 @@ test('a failure names its line, both results, and only the part that has decided
 
 test('a veto that cannot be computed meets neither veto nor invalid', async () => {
   const judge = await policyWith({ rules: { card: RULES } });
-  const results = await judge(['ref,amount,expect', 'a,,veto', 'b,,invalid', 'c,,refuse']);
-  expect(statesOf(results)).toEqual(['failed', 'failed', 'passed']);
+  const results = await judge(['ref,amount,expect', 'a,,veto', 'b,,invalid']);
+  expect(statesOf(results)).toEqual(['failed', 'failed']);
   expect(results[0].text).toContain('expected veto, got an error (the veto huge cannot be computed');
 });
 
@@ -85,25 +84,27 @@ test('of a workbook with several tables, the sheet with the column expect is rea
 
 test('no stop passes by a slip in a row, or under a misspelt kind', async () => {
   const judge = await policyWith({ rules: { card: RULES.slice(1) } });
-  const results = await judge(['ref,amount,expect', 'a,,stop', 'b,secret,stop', 'c,secret,refuse', 'd,600,stop']);
+  const results = await judge(['ref,amount,expect', 'a,,stop', 'b,secret,stop', 'c,secret,veto', 'd,600,stop']);
   expect(statesOf(results)).toEqual(['failed', 'failed', 'failed', 'passed']);
   expect(JSON.stringify(results)).not.toContain('secret');
   expect(statesOf(await judge(['amount,expect', '600,stop', '77,review'], 'cards'))).toEqual(['failed', 'failed']);
   const vetoing = await policyWith({ rules: { card: RULES } });
-  expect(statesOf(await vetoing(['ref,amount,expect', 'a,,stop', 'b,,refuse']))).toEqual(['failed', 'passed']);
+  expect(statesOf(await vetoing(['ref,amount,expect', 'a,,stop']))).toEqual(['failed']);
+  expect(statesOf(await vetoing(['amount,expect', '1000,veto'], 'cards'))).toEqual(['approved']);
 });
 
 test('the column expect is no part of the record, also where the schema limits further fields', async () => {
   const schema = { ...SCHEMA, additionalProperties: { type: 'number' } };
   const judge = await policyWith({ rules: { card: RULES }, schema });
   expect(statesOf(await judge(['amount,tip,expect', '1,2,approve']))).toEqual(['passed']);
-  expect(statesOf(await judge(['amount,Expect', '1,Approve']))).toEqual(['passed']);
+  expect(statesOf(await judge(['AMOUNT," Expect"', '1,Approve']))).toEqual(['passed']);
   expect(statesOf(await judge(['{"kind":"card","data":{"amount":1},"expect":"approve"}']))).toEqual(['passed']);
 });
 
 test.for([
   [['amount,expect', '1,aprove'], 'line 2'],
   [['amount,expect', '1,approve', '2,'], 'line 3'],
+  [['amount,expect', '1000,refuse'], 'veto, invalid'],
   [['amount,expect', '1,constructor'], 'line 2'],
   [['amount,expect', '1,earlier'], 'only history'],
   [['amount,label', '1,0'], 'no column "expect"'],
@@ -123,7 +124,7 @@ test.for([
   ['reject', 600, 'all rejected'],
   ['reject', 1, 'all rejected'],
   ['reject', 1000, ''],
-  ['refuse', 1, ''],
+  ['veto', 1, ''],
   ['stop', 600, 'all'],
   ['earlier', 1000, 'all approved'],
   ['reported', 1, 'all approved reported'],
@@ -158,7 +159,7 @@ test('the rows of a masked kind are plain, and need no secret', async () => {
     masks: { [kind]: { open: ['amount'], secret: 'nowhere' } },
     rules: { [kind]: [{ when: 'customer == "Ada"', verdict: 'veto' }, ...RULES] },
   });
-  const rows = ['customer,amount,expect', 'Ada,1,refuse', 'Bob,1,approve', 'Bob,600,reject', 'Bob,-1,refuse'];
+  const rows = ['customer,amount,expect', 'Ada,1,veto', 'Bob,1,approve', 'Bob,600,reject', 'Bob,-1,invalid'];
   expect(new Set(statesOf(await judge(rows)))).toEqual(new Set(['passed']));
 });
 
@@ -166,8 +167,8 @@ test('a failing check leaves unjudged only the tests that its answer could chang
   const agent = new Agent();
   agent.addCheck('service', () => Promise.reject(new Error('It is down.')), ['card']);
   const judge = await policyWith({ rules: { card: RULES } }, agent);
-  const rows = ['1,approve', '1,stop', '77,reject', '77,stop', '600,reject', '1,refuse', '77,approve'];
-  const states = ['unjudged', 'unjudged', 'unjudged', 'passed', 'passed', 'failed', 'failed'];
+  const rows = ['1,approve', '1,stop', '77,reject', '77,stop', '600,reject', '1,veto', '77,approve'];
+  const states = ['unjudged', 'unjudged', 'unjudged', 'passed', 'passed', 'approved', 'failed'];
   expect(statesOf(await judge(['amount,expect', ...rows]))).toEqual(states);
   expect(agent.stats()).toMatchObject({ scored: 0, failed: 0, modulesLeftOut: 0, lastError: null });
 });

@@ -116,22 +116,16 @@ describe('the file of clients', () => {
     ]);
   });
 
-  it('has version 1, which release 0.1.0-c reads, only while that version says everything', () => {
+  it("has version 2, and keeps a client's owner through every change", () => {
     const home = temporaryDirectory();
     const version = () => JSON.parse(readFileSync(clientsFile(home), 'utf8')).version;
     addClient(home, 'shop', ['read']);
     const [shop] = readClients(home);
-    const steps = [
-      [{ scope: 'member' }, 2],
-      [{ scope: 'all' }, 1],
-      [{ kinds: ['loan'] }, 2],
-      [{ roles: ['propose'] }, 2],
-      [{ kinds: 'all' }, 1],
-      [{ hasNewToken: true }, 2],
-    ];
-    for (const [change, expected] of steps) {
+    const steps = [{ scope: 'member' }, { scope: 'all' }, { kinds: ['loan'] }, { kinds: 'all' }, { hasNewToken: true }];
+    for (const change of steps) {
       changeClient(home, 'shop', change);
-      expect([version(), readClients(home)[0].owner], JSON.stringify(change)).toEqual([expected, shop.owner]);
+      expect(version()).toBe(2);
+      expect(readClients(home)[0].owner, JSON.stringify(change)).toBe(shop.owner);
     }
   });
 

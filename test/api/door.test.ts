@@ -133,6 +133,7 @@ describe('the door of the API', () => {
 
   it.each([
     ['a public address without a token', { host: '0.0.0.0' }, 'API_TOKEN_MISSING'],
+    ['a public address without TLS', { host: '0.0.0.0', token: 'a-token-of-enough-length' }, 'API_PLAIN_HTTP'],
     ['a short token', { token: 'secret' }, 'API_TOKEN_WEAK'],
     ['an origin with a path', { origins: ['https://desk.example/'] }, 'API_ORIGIN_INVALID'],
   ])('does not open with %s', async (_, options, code) => {

@@ -53,7 +53,15 @@ function quietService() {
   const service = {
     genesis: devnetGenesis(1),
     stopping: new Promise(() => {}),
-    status: () => ({ epoch: 0, members: [], peers: [], validator: null, problem: null, modelProblems: [] }),
+    status: () => ({
+      epoch: 0,
+      members: [],
+      peers: [],
+      signers: [],
+      validator: null,
+      problem: null,
+      modelProblems: [],
+    }),
     stats: () => ({ proposalsDecided: {}, mempool: 0 }),
     isAttempt: () => false,
     recentEvents: { replay() {} },

@@ -20,7 +20,7 @@ export async function scopedMembers(homes: readonly string[]) {
     for (const kind of ['loan', 'lease'])
       agent.addModel(SimpleModel.of({ kind, input: ['log1p(amount)'], weights: [1], bias: -7 }));
     const peers = nodes.map(({ address }) => address);
-    const options = { signer: 'wasm', api: 0, review: { loan: {} }, log: () => {} };
+    const options = { signer: 'wasm', api: 0, openApi: i > 0, review: { loan: {} }, log: () => {} };
     nodes.push(await startNode({ agent, home, seed: seeds[i], peers, ...options }));
   }
   for (const node of nodes)

@@ -40,7 +40,7 @@ async function propose(api, options) {
   let said = '';
   const terminal = new Terminal({ write: (part) => (said += part) }, {});
   const around = { terminal, signal: new AbortController().signal, print: (part) => (printed += part) };
-  await runPropose(file, { api: [api].flat(), wait: 60, ...options }, around);
+  await runPropose(file, { api: [api].flat(), wait: 60, key: false, failover: true, ...options }, around);
   return { printed, said };
 }
 
@@ -50,7 +50,7 @@ test('connect waits for a node that is starting', async () => {
 });
 
 test.each([
-  ['by default, a record waits until a starting first node has told its vetoes', undefined, true],
+  ['by default, a record waits for a starting first node', undefined, true],
   ['with failover: true, a record does not wait for a starting first node', true, false],
 ])('%s', async (_, failover, waits) => {
   const first = await startingFor(4);
@@ -77,7 +77,7 @@ test.each([
 ])('connect and pq propose wait for a starting node if a node %s it is down', async (_, urlsOf) => {
   const down = await testApi();
   await down.close();
-  const connection = await connect(urlsOf(down.url, await startingFor(3)));
+  const connection = await connect(urlsOf(down.url, await startingFor(3)), { failover: true });
   expect((await connection.status()).validators).toBe(1);
   const { printed } = await propose(urlsOf(down.url, await startingFor(3)), { kind: 'loan' });
   expect(printed).toContain('APPROVED');

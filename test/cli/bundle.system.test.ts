@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { buildIn } from '../support/built-package.ts';
 import { releasedProgram } from '../support/released-program.ts';
@@ -60,7 +61,7 @@ test('the bundled command makes keystores with the full cost of scrypt', async (
   expect(keystore.crypto.kdf.params.n).toBe(2 ** 17);
 });
 
-test('the bundled pq node has the policy id that it has in release 0.6.0', async ({ skip }) => {
+test('the bundled pq node has the policy id that it has in the last release', async ({ skip }) => {
   const policyOf = async (program) => {
     const folder = temporaryDirectory();
     const [port] = await freePorts(1);
@@ -70,5 +71,5 @@ test('the bundled pq node has the policy id that it has in release 0.6.0', async
     const { stderr } = await runPq(folder, 'model reload --home a', program);
     return /now has the policy (\w+)/.exec(stderr)[1];
   };
-  expect(await policyOf(mainFile())).toBe(await policyOf(releasedProgram('4aeb16b5', skip)));
+  expect(await policyOf(mainFile())).toBe(await policyOf(releasedProgram(LAST_RELEASE, skip)));
 });

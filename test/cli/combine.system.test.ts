@@ -30,5 +30,5 @@ test('combine in the file of --rules counts in a labelled rehearsal and a test n
   folderWith({ 'rules.yaml': 'rules: {}', 'rows.csv': 'x,z\n-8,3\n' }, folder);
   const { stdout, stderr } = await pq('model reload --home .pq/testnet/node-1');
   expect(stdout + stderr).toMatch(/before:.*combine worst for order/s);
-  expect((await pq('propose rows.csv --kind order')).stdout).toContain('APPROVED');
+  expect((await pq('propose rows.csv --kind order')).stdout).toContain('EXPIRED');
 });

@@ -1,4 +1,3 @@
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -24,19 +23,6 @@ test("a new home has its node's number and consensus rules 3, and opens again", 
   expect(first).toMatchObject(expected);
   await first.node.stop();
   expect(await start(folder, '--node', 2)).toMatchObject(expected);
-});
-
-test('the path of release 0.5.0 leads to a new home, also after the network was deleted and begun again', async () => {
-  const folder = temporaryDirectory();
-  await (await start(folder, '--node', 1, '--validators', 1)).node.stop();
-  rmSync(join(folder, '.pq/devnet-of-1'), { recursive: true });
-  const { home, genesis } = await start(folder, '--node', 1, '--validators', 1);
-  expect(home).toBe('.pq/devnet-of-1/node-1');
-  expect(await readGenesis(join(folder, '.pq/devnet-1/node-0'))).toEqual(genesis);
-  const status = new Running(['status', '--home', '.pq/devnet-1/node-0'], folder);
-  await status.code();
-  expect(status.output).toContain('node-1');
-  expect(status.output).not.toContain('NODE_NOT_RUNNING');
 });
 
 test('a network whose homes count from 0 keeps its numbers and rules, also for a node that never ran', async () => {

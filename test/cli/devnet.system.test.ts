@@ -214,7 +214,7 @@ describe('pq', () => {
     const bad = pq('testnet', 'start', '--model', 'bad.json');
     expect([await bad.code(), bad.output]).toEqual([2, expect.stringMatching(/\nerror MODEL_TYPE: /)]);
     const layout: unknown = JSON.parse(readFileSync(join(folder, '.pq', 'testnet', 'testnet.json'), 'utf8'));
-    expect(layout).not.toHaveProperty('models');
+    expect(layout).not.toHaveProperty('flags.models');
   });
 
   it('testnet starts, says who stands where, crashes, pauses and stops', async () => {

@@ -131,7 +131,7 @@ test('a test network that has switched its consensus rules says so', async () =>
   onTestFinished(async () => void (await pq('testnet', 'stop')));
   expect((await pq('testnet', 'start', '--validators', 1, '--consensus', 2)).output).not.toContain('switched');
   expect((await pq('testnet', 'start', '--consensus', 3)).output).toContain('pq committee propose --consensus');
-  expect((await pq('committee', 'propose', '--consensus', 3, '--dry-run')).output).toContain('go back to release');
+  expect(await pq('committee', 'propose', '--consensus', 3, '--dry-run')).toMatchObject({ code: 0 });
   expect(await pq('committee', 'propose', '--consensus', 3)).toMatchObject({ code: 0 });
   expect((await pq('testnet', 'start', '--consensus', 2)).output).toContain('switched to consensus rules 3');
 });

@@ -20,7 +20,7 @@ test.skipIf(TABLE === undefined)(
   { timeout: 480_000 },
   async () => {
     const members = await startMembers(MODELS);
-    const propose = ['propose', TABLE, '--home', 'alice', '--out', 'decisions.csv'];
+    const propose = ['propose', TABLE, '--no-key', '--home', 'alice', '--out', 'decisions.csv'];
     const first = await members.pq(propose);
     expect(first).toMatchObject({ code: 0, stderr: expect.stringContaining('Waiting for a review') });
     const labels = rowsOf(gunzipSync(readFileSync(TABLE))).map(({ label }) => (label === '1' ? 'REJECT' : 'APPROVE'));

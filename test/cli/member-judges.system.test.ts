@@ -35,14 +35,19 @@ async function judges({ delayMs = 0, more = (_) => ({}) } = {}) {
   return { folder, url, requests, pq: (words) => runPq(folder, words) };
 }
 
+test('pq testnet start refuses a member whose judge can stop nothing', async () => {
+  const { pq } = await judges({ more: (n) => ({ 4: { calibration: BLIND } })[n] });
+  const started = await pq(`testnet start --first-port ${await freeRange(8)} ${MEMBERS}`);
+  expect(started).toMatchObject({ code: 2, stderr: expect.stringMatching(/4\.json:\s+It can stop nothing/) });
+});
+
 test('pq testnet start --member gives each node its judge and enough time, and each keeps its question and its bill', async () => {
-  const more = (n) => ({ 2: { body: { api_key: 'sesame' } }, 4: { calibration: BLIND } })[n];
+  const more = (n) => ({ 2: { body: { api_key: 'sesame' } } })[n];
   const { folder, url, requests, pq } = await judges({ delayMs: 800, more });
   const port = await freeRange(8);
   onTestFinished(async () => void (await pq('testnet stop')));
   const started = await pq(`testnet start --first-port ${port} ${MEMBERS}`);
   expect(started.code, started.stderr).toBe(0);
-  expect(started.stdout).toMatch(/4\.json: It can stop nothing/);
   const node = (n) => new HttpNode(`http://127.0.0.1:${port + n - 1}`);
   const propose = (command) =>
     node(3).call('Propose', { record: { kind: 'tool-call', data: { command } }, wait: '60s' }, 90_000);
@@ -57,9 +62,6 @@ test('pq testnet start --member gives each node its judge and enough time, and e
   expect(await metrics()).toContain('pq_llm_calls_total{model="1.json",member="node-3"} 2');
   const own = await (await fetch(`http://127.0.0.1:${port + 2}/metrics`)).text();
   expect(own).toContain('pq_llm_calls_total{model="3.json",member="node-3"} 2');
-  expect(JSON.stringify((await node(4).call('Status', {}, 0)).problems)).toContain('It can stop nothing');
-  expect(JSON.stringify(await node(1).call('Status', {}, 0))).not.toContain('It can stop nothing');
-  expect(readFileSync(join(folder, '.pq/testnet/node-4.log'), 'utf8')).toContain('It can stop nothing');
 
   const [{ question, sha256 }] = JSON.parse((await pq('policy show --home .pq/testnet/node-1 --json')).stdout).models;
   expect(question).toMatchObject({ model: 'judge-1', text: 'Is it bad for 1?' });
@@ -104,7 +106,7 @@ test('a network that has never run gets a voting window for its language models'
   expect((await pq('testnet start --member 1.json')).code).toBe(0);
   expect((await pq('testnet start --member 1.json')).code).toBe(0);
   expect(JSON.parse(readFileSync(join(folder, '.pq/testnet/testnet.json'), 'utf8'))).toMatchObject({
-    timeoutPhase: 10_000,
+    flags: { timeoutPhase: 10_000 },
     openMs: 20_000,
   });
 });

@@ -20,16 +20,16 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     };
     const [port, api] = await freePorts(2);
     vi.stubEnv('PQ_PASSWORD', 'correct horse');
+    vi.stubEnv('PQ_OPEN_API', 'true');
     onTestFinished(() => void vi.unstubAllEnvs());
     await pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
     await pq('genesis create alice/validator.json --chain loans');
     copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), join(folder, 'model.json'));
-    writeFileSync(join(folder, 'model.json.json'), '{"colour": "red"}');
+    writeFileSync(join(folder, 'model.json.json'), '{"kind": "*", "colour": "red"}');
     writeFileSync(join(folder, 'alice/config.yaml'), `${setting}\napi: ${api}\nrules: {order: ${LIMIT}}\n`);
-    const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json', '--retain', 'all'], folder);
+    const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json'], folder);
     onTestFinished(async () => void (await node.stop('SIGINT')));
-    await node.says(/"code":"RETENTION_UNSAVED"/);
-    expect(node.output).toMatch(/"code":"POLICY_DOUBTFUL".*order has no schema/);
+    await node.says(/"code":"POLICY_DOUBTFUL".*order has no schema/);
     const logged = node.output.split('\n').filter((line) => line.includes('MODEL_DOUBT'));
     expect(logged.map((line) => JSON.parse(line))).toMatchObject([
       { level: 'warn', code: 'MODEL_DOUBT', message: expect.stringContaining('"colour"') },
@@ -44,7 +44,7 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     for (const command of ['status', 'doctor', 'model reload'])
       expect(await pq(`${command} --home alice`)).toMatch(/MODEL_DOUBT: .*"colour"/s);
     expect(await gauges()).toEqual(['1', problems]);
-    writeFileSync(join(folder, 'model.json.json'), '{"useTrees": "all", "missingValue": null}');
+    writeFileSync(join(folder, 'model.json.json'), '{"kind": "*", "useTrees": "all", "missingValue": null}');
     expect(await pq('model reload --home alice')).not.toContain('MODEL_DOUBT');
     await expect.poll(gauges, { timeout: 20_000 }).toEqual(['0', problems]);
     writeFileSync(join(folder, 'model.json.sample.csv'), 'other,python_p\n1,0.5\n');
@@ -56,7 +56,8 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     renameSync(join(folder, 'model.json.json'), join(folder, 'card'));
     expect(await runPq(folder, 'model reload --home alice')).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('MODEL_CARD_GONE'),
+      // Without its card, a voting model also lacks its kind.
+      stderr: expect.stringContaining(setting.startsWith('models') ? 'MODEL_KINDS' : 'MODEL_CARD_GONE'),
     });
     renameSync(join(folder, 'card'), join(folder, 'model.json.json'));
     writeFileSync(

@@ -40,6 +40,7 @@ test('a network bears IPv6, a member that moves, a clock that steps, and a stop 
   );
   vi.stubEnv('NODE_OPTIONS', `--import ${pathToFileURL(join(folder, 'clock.mjs'))}`);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  vi.stubEnv('PQ_OPEN_API', 'true');
   vi.stubEnv('PQ_MODELS', 'loan.json');
   onTestFinished(() => void vi.unstubAllEnvs());
   const host = (await listenAddress(undefined, 'localhost:1')).host === '::' ? '[::1]' : '127.0.0.1';

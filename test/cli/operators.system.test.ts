@@ -77,13 +77,11 @@ test('a lost validator gets new keys, one joins and one leaves, while all are cl
   expect(closed).toEqual({ code: 2, output: expect.stringContaining('QZMQ_MEMBERS_ONLY') });
   expect(JSON.parse((await pq('committee show --home alice --json')).output)).toMatchObject({ epoch: 0 });
 
-  // A named client closes Carol's ports without a restart.
-  expect((await pq('doctor --home carol')).output).toMatch(/warn +strangers: .* pq clients add/);
-  await running.get('carol')!.says(/"code":"CLIENTS_OPEN"/);
-  const [token] = (await pq('clients add auditor --role read --home carol')).output.split('\n');
-  writeFileSync(join(folder, 'auditor.token'), `${token}\r\n`);
+  // Carol has no client yet, and gets one without a restart.
   const atCarol = 'committee evidence --genesis genesis.json --endpoint 127.0.0.1:21983';
   expect(await pq(atCarol)).toMatchObject({ output: expect.stringContaining('CLIENT_DENIED') });
+  const [token] = (await pq('clients add auditor --role read --home carol')).output.split('\n');
+  writeFileSync(join(folder, 'auditor.token'), `${token}\r\n`);
   expect(await pq(`${atCarol} --api-token-file auditor.token`)).toMatchObject({ code: 0 });
 
   // Dave's disk is lost. A copy of the keys follows, and does not sign.

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { addressFile } from '../../src/cli/operator/running.ts';
 import { configTemplate, givenSettings } from '../../src/cli/operator/settings.ts';
 import { approvalLine, approvals } from '../../src/validator/approvals.ts';
-import { parseSettings, SETTINGS } from '../../src/validator/settings.ts';
+import { LISTED_SETTINGS, parseSettings } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { mainFile } from './program.ts';
 import { Running } from './running.ts';
@@ -49,7 +49,7 @@ test('a mistake in config.yaml is refused with the place and the remedy', () => 
   expect(codeOf(() => check('- api'))).toBe('CONFIG_FILE');
   expect(codeOf(() => check('models: *.onnx'))).toBe('CONFIG_FILE');
   expect(() => check('api_token_file: x')).toThrow(/write apiTokenFile/);
-  expect(() => check('colour: red')).toThrow(/the settings are listen/);
+  expect(() => check('colour: red')).toThrow(/it takes listen/);
   expect(codeOf(() => check('api: [1, 2]'))).toBe('CONFIG_VALUE');
   expect(codeOf(() => check('listen: 5001'))).toBe('CONFIG_VALUE');
   expect(codeOf(() => check('signer: gpg'))).toBe('CONFIG_VALUE');
@@ -57,9 +57,9 @@ test('a mistake in config.yaml is refused with the place and the remedy', () => 
 
 test('the template of config.yaml explains every setting, and each of its examples is valid', () => {
   const template = configTemplate();
-  expect(parseSettings(givenSettings(homeWith(template), {}, {}))).toEqual({ clientAuth: 'auto' });
+  expect(parseSettings(givenSettings(homeWith(template), {}, {}))).toEqual({});
   const uncommented = template.replace(/^# (\w+: )/gm, '$1');
-  expect(Object.keys(parseSettings(givenSettings(homeWith(uncommented), {}, {})))).toEqual(Object.keys(SETTINGS));
+  expect(Object.keys(parseSettings(givenSettings(homeWith(uncommented), {}, {})))).toEqual(LISTED_SETTINGS);
 });
 
 test('a validator approves the changes of the committee that its operator has written down, and no other', async () => {
@@ -124,7 +124,8 @@ test('init, genesis, start and status make a network that decides on a record, a
       stdout: expect.stringContaining('wrong  model loan.json: '),
     });
     const body = JSON.stringify({ record: { kind: 'loan', data: { amount: 5 } }, wait: '20s' });
-    const headers = { 'content-type': 'application/json' };
+    const token = (await pq('clients', 'add', 'shop', '--role', 'propose', '--home', 'alice')).stdout.trim();
+    const headers = { 'content-type': 'application/json', authorization: `Bearer ${token}` };
     const answer = await fetch('http://127.0.0.1:21978/pq.v1.Decisions/Propose', { method: 'POST', headers, body });
     expect(await answer.json()).toMatchObject({ state: 'FINAL', accepted: true });
   } finally {

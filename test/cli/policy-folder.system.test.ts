@@ -164,10 +164,9 @@ test('a test network remembers its folder, and neither starts nor reloads a poli
   expect((await pq('model reload --home .pq/testnet/node-1')).stderr).toMatch(/MODEL_KEPT.*TESTS_FAILED/s);
   await pq('testnet stop');
   expect(await pq('testnet start')).toMatchObject(failed);
-  expect((await pq('testnet start --model p/a.json')).stderr).toContain('takes its whole policy from');
 });
 
-test('--rules names the settings that it leaves out, unless other options give them', async () => {
+test('--rules is refused if it would leave out a setting that no other option gives', async () => {
   const { pq, start } = project({
     rules: { loan: [{ otherwise: 'approve' }] },
     windows: NAMED.windows,
@@ -175,10 +174,29 @@ test('--rules names the settings that it leaves out, unless other options give t
     api: 8080,
   });
   const rehearse = 'rehearse p/table.csv --rules p/config.yaml';
-  const both = 'leaves out these settings of p/config.yaml: windows, tests. --policy p ';
-  expect((await pq(rehearse)).stderr).toContain(both);
-  expect((await start('--rules p/config.yaml')).stderr).toContain(both);
-  expect((await pq(`${rehearse} --windows p/windows.json --time time`)).stderr).toContain('config.yaml: tests. ');
-  expect((await pq(`${rehearse} --member p/missing.json`)).stderr).toContain('must then name the models too');
-  expect(await pq(`${rehearse} --policy p`)).toMatchObject({ code: 2, stdout: '' });
+  const refused = { code: 2, stderr: expect.stringContaining('--rules does not take: windows. ') };
+  expect(await pq(rehearse)).toMatchObject(refused);
+  expect(await start('--rules p/config.yaml')).toMatchObject(refused);
+  expect(await pq(`${rehearse} --windows p/windows.json --time time`)).toMatchObject({ code: 0 });
+});
+
+test('beside --policy, each --member adds its own model, in a rehearsal and in a test network', async () => {
+  const { folder, pq } = project({ rules: { loan: [{ when: 'amount == 13', verdict: 'reject' }] } });
+  const flags = '--policy p --member p/a.json --member p/shadow.json';
+  expect(JSON.parse((await pq(`rehearse p/table.csv ${flags} --json`)).stdout).members).toEqual([
+    { name: 'member 1: a.json', approved: 1, rejected: 1, undecided: 0 },
+    { name: 'member 2: shadow.json', approved: 0, rejected: 1, undecided: 1 },
+  ]);
+  expect(await pq(`testnet start --first-port ${await freeRange(4)} ${flags}`)).toMatchObject({ code: 0 });
+  write(join(folder, 'p'), { rules: { loan: [{ when: 'amount == 14', verdict: 'reject' }] } });
+  expect(await pq('model reload --home .pq/testnet/node-2')).toMatchObject({ code: 0 });
+  const shown = async (node) => (await pq(`policy show --home .pq/testnet/node-${node}`)).stdout;
+  expect([...new Set((await shown(1)).match(/\b(?:a|shadow)\.json|amount == \d+/g))].sort()).toEqual([
+    'a.json',
+    'amount == 13',
+  ]);
+  expect([...new Set((await shown(2)).match(/\b(?:a|shadow)\.json|amount == \d+/g))].sort()).toEqual([
+    'amount == 14',
+    'shadow.json',
+  ]);
 });

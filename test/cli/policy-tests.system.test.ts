@@ -2,6 +2,7 @@ import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 import { csvOf, FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { runPq, SOON, startMembers } from './members.ts';
@@ -9,8 +10,6 @@ import { folderWith } from './plugins/files.ts';
 import { mainFile } from './program.ts';
 
 const EXAMPLES = join(import.meta.dirname, '../../examples');
-/** The last release without tests. */
-const BEFORE_TESTS = '74723809';
 
 const saying = (words) => expect.stringContaining(words);
 
@@ -42,21 +41,21 @@ test('pq policy test needs only a config.yaml, changes nothing, and tells failur
   expect(await run(tested, '--schemas', '{masked.card: empty.json}')).toMatchObject({ code: 2 });
 });
 
-test('pq config says why it shows a third pair of thresholds', async () => {
+test('pq config names both files that state other thresholds for one kind', async () => {
   const thresholds = (rejectAbove) => `thresholds: {loan: {approveBelow: 0.02, rejectAbove: ${rejectAbove}}}\n`;
   const folder = folderWith({ 'config.yaml': thresholds(0.1), 'agreed.yaml': `${thresholds(0.6)}rules: {}` });
   const result = await runPq(folder, ['config', '--home', '.', '--rules', 'agreed.yaml']);
-  expect(result).toMatchObject({ code: 0, stderr: saying('must pass both') });
+  expect(result).toMatchObject({ code: 2, stderr: saying('agreed.yaml and config.yaml differ in thresholds.loan') });
 });
 
 test('four validators with forests and a shared model upgrade, reload and restart with tests', async ({ skip }) => {
-  const released = releasedProgram(BEFORE_TESTS, skip);
+  const released = releasedProgram(LAST_RELEASE, skip);
   const casino = { ...USUAL, ...FAMILIES[2] };
   const files = folderWith({
     'large.csv': csvOf(loans(1, 600, 0, 100)),
     'casino.csv': csvOf(loans(2, 600, 2)),
     'blocked.csv': 'purpose\nweapons\n',
-    'tests.csv': 'amount,age,purpose,expect\n400,40,car,approve\n400,40,casino,approve\n400,40,weapons,refuse\n',
+    'tests.csv': 'amount,age,purpose,expect\n400,40,car,approve\n400,40,casino,approve\n400,40,weapons,veto\n',
   });
   const learn = 'learn large.csv --kind loan --out shared.json --rounds 10 --members 2';
   expect(await runPq(files, learn)).toMatchObject({ code: 0 });
@@ -111,7 +110,7 @@ ${name === 'alice' ? `metricsListen: ${metricsPort}` : ''}`,
     const { code, stdout } = await pq('doctor --home alice --json');
     return { code, ...JSON.parse(stdout).find(({ about }) => about === 'tests') };
   };
-  expect(await doctor()).toEqual({ code: 1, about: 'tests', mend: saying('line 4: expected refuse, got approve') });
+  expect(await doctor()).toEqual({ code: 1, about: 'tests', mend: saying('line 4: expected veto, got approve') });
   await members.stop('alice');
   expect(await pq('start --home alice')).toMatchObject({ code: 2, stderr: saying('TESTS_FAILED') });
 

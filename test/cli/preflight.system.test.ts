@@ -44,6 +44,8 @@ const wrongSettings = (port: number, api: number) => [
   { apiTokenFile: 'home:junk' },
   { apiTokenFile: 'home:gone' },
   { clientAuth: 'never' },
+  { openApi: true, api: `0.0.0.0:${api}`, plainHttp: true },
+  { plainHttp: 'perhaps' },
   { apiCert: 'home:junk', apiKey: 'home:junk' },
   { apiKey: 'home:junk' },
   { apiClientCa: 'home:junk' },
@@ -77,6 +79,7 @@ const wrongSettings = (port: number, api: number) => [
   { learnReject: ['1'], learnApprove: ['1'], ...LEARNING },
   { learnApprove: ['0'], learnReject: ['0'], ...LEARNING },
   { learnDecimal: 'dot' },
+  { learnEncoding: 'ansi' },
   { learnSheet: {} },
   { passwordFile: 'home:junk' },
   { signer: 'pen' },
@@ -120,7 +123,7 @@ test('the doctor and the start agree on a wrong value of every setting', async (
   for (const changes of cases) {
     const title = JSON.stringify(changes);
     const wrong = (await findingsWith(changes)).filter(({ isWarning }) => !isWarning);
-    expect(wrong, title).toHaveLength(1);
+    expect(wrong, `${title}: ${JSON.stringify(wrong)}`).toHaveLength(1);
     const program = new Command();
     addStartCommand(program);
     // The doctor knows both users of a port, so it has better words than the start.

@@ -2,9 +2,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { releasedProgram } from '../support/released-program.ts';
 import { rowsOf, runPq, SOON, startMembers } from './members.ts';
-import { mainFile } from './program.ts';
 
 /** A score of -5 approves, 5 rejects, and 0 abstains. */
 const MODEL = { input: ['score'], weights: [1], bias: 0 };
@@ -19,10 +17,10 @@ const ENDS = [
 ];
 
 /** One validator that has decided the table, and has rulings on the rows `yes` and `no`. */
-async function ruledTable(options = {}, proposer = mainFile()) {
+async function ruledTable(options = {}) {
   const members = await startMembers({ alice: MODEL }, options);
   writeFileSync(join(members.folder, 'loans.csv'), TABLE);
-  expect(await runPq(members.folder, PROPOSE, proposer)).toMatchObject({ code: 0 });
+  expect(await runPq(members.folder, PROPOSE)).toMatchObject({ code: 0 });
   const [good, , yes, no, open] = members.table('out.csv');
   const client = await members.client('alice');
   await client.answerReview(yes.id, 'APPROVE');
@@ -46,8 +44,8 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
   const verify = (id, more = '') => pq(`verify proofs/${id}.json --genesis genesis.json${more}`);
   expect(await verify(approval, ' --strict')).toMatchObject({ code: 0, stdout: expect.stringMatching(/act +YES/) });
   expect((await verify(no.id)).stdout).toMatch(/^VERIFIED.*then REJECTED.*act +NO.*ruling +REJECT/s);
-  expect(await verify(open.id)).toMatchObject({ code: 0, stdout: expect.stringMatching(/^INCOMPLETE.*shows: act/) });
-  const strict = await verify(open.id, ' --strict --json');
+  expect(await verify(open.id)).toMatchObject({ code: 1, stdout: expect.stringMatching(/^INCOMPLETE.*shows: act/) });
+  const strict = await verify(open.id, ' --json');
   expect([strict.code, JSON.parse(strict.stdout)]).toMatchObject([1, { verified: false, unproved: ['act'] }]);
 
   const decision = async (words) => JSON.parse((await pq(`decision ${words} --json`)).stdout);
@@ -74,7 +72,7 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
     'lacks the proofs of the review',
   );
   expect((await pq('verify no.bin --genesis genesis.json')).stdout).toMatch(/act +not proved/);
-  const overQzmq = `--endpoint ${endpointOf('alice')} --genesis genesis.json`;
+  const overQzmq = `--endpoint ${endpointOf('alice')} --genesis genesis.json --api-token-file alice/data/token`;
   expect(await decision(`${yes.id} ${overQzmq}`)).toMatchObject({
     ...{ act: 'NOT_YET', verified: false },
     note: expect.stringContaining('A review may have followed'),
@@ -155,7 +153,7 @@ test('a second run finds the rulings after the nodes have deleted the records', 
   await members.ready('alice');
   await members.pq(`clock confirm --home alice --now ${new Date(Date.now() + 3 * 86_400_000).toISOString()}`);
   writeFileSync(join(members.folder, 'later.csv'), 'score\n-5\n');
-  await members.pq('propose later.csv --home alice');
+  await members.pq('propose later.csv --no-key --home alice');
   await expect
     .poll(async () => (await members.client.get(members.yes.id, { votes: true })).record, SOON)
     .toBeUndefined();
@@ -183,14 +181,6 @@ test('a row whose key another record has taken during its review is a verified n
   const rival = await client.propose({ kind: 'loan', key: 'open', data: { score: -5 } });
   expect(await pq(PROPOSE)).toMatchObject({ code: 0 });
   expect(table('out.csv')[4]).toMatchObject({ id: open.id, act: 'NO', verified: 'true', winner: rival.id });
-});
-
-test('a run of release 0.1.0-c is continued at a node of that release', async ({ skip }) => {
-  const program = releasedProgram('4606d6c0', skip);
-  const { pq, table, no } = await ruledTable({ program }, program);
-  expect(await pq(PROPOSE)).toMatchObject({ code: 0 });
-  expect(table('out.csv')).toMatchObject(ENDS);
-  expect((await pq(`decision ${no.id} --home alice`)).stdout).toMatch(/act +NO, verified.*ruling +REJECT, verified/s);
 });
 
 test('a new home whose previous home is gone lists the earlier cases as unanswered', async () => {

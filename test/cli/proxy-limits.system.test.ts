@@ -59,7 +59,9 @@ test("commands halve a batch after a proxy's 413, and pq propose stops at a last
 
   const limited = await startProxy(api, () => 429);
   const second = await startProxy(api, () => undefined);
-  const stopped = await pq(`propose new.csv --kind loan --api ${limited.address} --api ${second.address}`);
+  const stopped = await pq(
+    `propose new.csv --kind loan --key key --failover --api ${limited.address} --api ${second.address}`,
+  );
   expect(stopped.code).not.toBe(0);
   expect(stopped.stderr).toMatch(/API_UNREACHABLE.*HTTP 429/);
   expect(second.calls.join()).not.toContain('Propose');

@@ -27,7 +27,7 @@ const row = (minute: number, amount: unknown, label = 0, card = 'A') => ({
 });
 const tableOf = (rows: readonly object[]): string => fileOf(rows.map((each) => JSON.stringify(each)).join('\n'));
 const windowsOf = (more: object = {}): string =>
-  json({ kind: 'card', time: 'time', windows: { spent: SPENT }, ...more });
+  json({ kind: 'card', time: 'time', late: '10min', windows: { spent: SPENT }, ...more });
 const ROWS = [row(1, 600), row(2, 600, 1), row(3, 100)];
 
 async function pq(...args: string[]): Promise<string> {
@@ -211,9 +211,8 @@ test.each([
   ['count', 'rejected', 'w >= 2 || amount > 9', [10, 1, 10, 1], 'REJECTED APPROVED REJECTED REJECTED'],
 ])('%s of the %s rows follows the decisions of the rehearsal', async (value, only, when, amounts, expected) => {
   const rows = amounts.map((amount, i) => row(i, amount, i % 2));
-  const { decisions, text } = await rehearse({ rows, when, set: { windows: { w: { ...SPENT, value, only } } } });
+  const { decisions } = await rehearse({ rows, when, set: { windows: { w: { ...SPENT, value, only } } } });
   expect(decisions).toBe(expected);
-  expect(text).not.toContain('cannot fire');
 });
 
 test.each([
@@ -221,9 +220,16 @@ test.each([
   ['amount > 5 && largest < amount', true],
   ['amount >= largest', false],
   ['amount > largest * 0.5', false],
-])('a rehearsal says whether %s cannot fire on a window with the record itself', async (when, isSaid) => {
-  const { text } = await rehearse({ when, set: { windows: { largest: { ...SPENT, value: 'max(amount)' } } } });
-  expect(text.includes('cannot fire')).toBe(isSaid);
+])('a rehearsal refuses %s on a window with the record itself: %s', async (when, isRefused) => {
+  const rehearsal = rehearse({ when, set: { windows: { largest: { ...SPENT, value: 'max(amount)' } } } });
+  expect(await rehearsal.catch(({ code }) => code)).toEqual(isRefused ? 'LIMIT_OPEN' : expect.any(Object));
+});
+
+test('in a rehearsal without a schema, neither a negative amount nor another spelling makes room', async () => {
+  const rows = [row(1, 900, 0, 'Ab'), row(2, -5000, 1, 'Ab'), row(3, 101, 1, 'a B'), row(4, 100, 0, 'AB')];
+  const set = { windows: { spent: { ...SPENT, only: 'approved' } } };
+  const { decisions } = await rehearse({ rows, set, when: 'spent + amount > 1000' });
+  expect(decisions).toMatch(/^APPROVED (?!APPROVED)\w+ REJECTED APPROVED$/);
 });
 
 test('a table gets computed fields without windows or times, and leaves out a row whose field is unknown', async () => {

@@ -84,7 +84,7 @@ test('a table without a column that a model takes as missing is not rehearsed, u
 test('no calibration is fitted on a table without such a column', async () => {
   const model = `${import.meta.dirname}/../agent/fixtures/trees/000-lightgbm-plain/model.txt`;
   // LightGBM finds the column "Loan Amount" under its name Loan_Amount.
-  const table = fileOf('Loan Amount,Country,days,shop,grade,label\n1,DE,1,1,1,0');
+  const table = fileOf('Loan Amount,land,days,shop,grade,label\n1,DE,1,1,1,0');
   await expect(pq('model', 'calibrate', model, table)).rejects.toMatchObject({
     code: 'RECORD_FIELD',
     data: { fields: ['country'] },

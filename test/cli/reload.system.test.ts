@@ -9,6 +9,7 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   const folder = temporaryDirectory();
   const [port, api] = await freePorts(2);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  vi.stubEnv('PQ_OPEN_API', 'true');
   onTestFinished(() => void vi.unstubAllEnvs());
   const pq = async (line) => {
     const running = new Running(line.split(' '), folder);
@@ -28,10 +29,11 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   await pq('genesis create --chain reload a/validator.json');
   const config = `api: ${api}\nmodels: [loan.json]\nshadowModels: [next.json]\n`;
   write('a/config.yaml', `${config}thresholds: {loans: {approveBelow: 0.01, rejectAbove: 0.05}}\n`);
+  expect((await pq('start --home a --genesis genesis.json')).output).toMatch(/POLICY_IGNORED.*kind loans/);
+  write('a/config.yaml', config);
   const node = new Running('start --home a --genesis genesis.json'.split(' '), folder);
   onTestFinished(() => node.stop());
   await node.says(/STARTED/);
-  expect(node.output).toMatch(/THRESHOLDS_UNUSED.*kind loans/);
 
   const first = await propose(50);
   expect(first.decision).toBe('APPROVED');
@@ -54,7 +56,7 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   expect((await propose(50)).decision).toBe('APPROVED');
   write('loan.json', model(30));
   node.child.kill('SIGHUP');
-  await node.says(/MODEL_RELOADED.*kind loans/);
+  await node.says(/MODEL_RELOADED/);
   isLoaded = false;
   expect(await load).toEqual(new Set(['APPROVED']));
   const second = await propose(40);
@@ -82,7 +84,7 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   expect(await pq('model reload --home a')).toEqual({
     code: 0,
     output: expect.stringMatching(
-      /loan.json for loan \(sha256 \w+\)\. .*: loan 0.01 to 0.05.*before: loans .* 0.7\. Recent .*: 1 of \d+ \(1 from approve to reject\)\.\s*$/,
+      /loan.json for loan \(sha256 \w+\)\. .*: loan 0.01 to 0.05.*before: confidenceThreshold 0.7\. Recent .*: 1 of \d+ \(1 from approve to reject\)\.\s*$/,
     ),
   });
   rmSync(join(folder, 'a/config.yaml'));

@@ -159,15 +159,3 @@ test('a node that catches up is asked again, and its keys never count as not fou
   expect(await run(late, text)).toMatchObject({ code: 0, new: 1 });
   expect(await run(await answering(starting), text, { wait: 0 })).toMatchObject({ code: 1, notFound: 0, notTaken: 1 });
 });
-
-test('a node of release 0.2.0 that does not show whose record a key names gets labels only with --any-member', async () => {
-  const denying = await answering({}, { message: 'CLIENT_DENIED: This needs the role read.' });
-  await expect(run(denying, 'key,label\na,1\n')).rejects.toMatchObject({ code: 'REPORT_OLD_NODE' });
-  const taking = await answering({ results: [{ change: 'NEW' }] });
-  expect(await run(taking, 'key,label\na,1\n', { anyMember: true })).toMatchObject({ code: 0, new: 1 });
-});
-
-test('a released node, which would count a label twice, gets none', async () => {
-  const api = await answering({ message: 'API_PATH: There is no such call.' });
-  await expect(run(api, 'key,label\na,1\n')).rejects.toMatchObject({ code: 'REPORT_OLD_NODE' });
-});

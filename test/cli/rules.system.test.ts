@@ -29,6 +29,7 @@ test('a validator reloads rules and lists together, and explains a vote by the r
   const { folder, pq, write } = workspace();
   const [port, api] = await freePorts(2);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  vi.stubEnv('PQ_OPEN_API', 'true');
   onTestFinished(() => void vi.unstubAllEnvs());
   const propose = async (payee: number, amount = 1) => {
     const body = JSON.stringify({ record: { kind: 'card', data: { payee, amount } }, wait: '30s' });
@@ -48,7 +49,7 @@ test('a validator reloads rules and lists together, and explains a vote by the r
   const [blocked, large] = [await propose(4711), await propose(1, 500)];
   expect([blocked.decision, large.review.state, (await propose(8)).decision]).toEqual(['REJECTED', 'OPEN', 'APPROVED']);
   write('one.csv', 'payee,amount\n4711,7\n');
-  await pq('propose one.csv --kind card --home a --reasons --out out.csv');
+  await pq('propose one.csv --kind card --no-key --home a --reasons --out out.csv');
   expect(readFileSync(join(folder, 'out.csv'), 'utf8')).toContain('The payee is blocked.');
 
   write('blocked.csv', 'payee\n8\n');
@@ -95,7 +96,7 @@ test('a rehearsal counts how often each rule fires, rightly fires and fails', as
 test('pq testnet decides by rules over windows as the rehearsal does', async () => {
   const { folder, pq, write } = workspace();
   const windows = { paid_1h: { by: 'payee', over: '1h', value: 'count' } };
-  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
+  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows }));
   write('rules.yaml', RULES.replace('2 * amount > 200, verdict: review', 'paid_1h > 2, verdict: reject'));
   const rows = [4711, 1, 1, 1, 2].map((payee, i) => `${payee},2020-01-01T10:0${i}:00,0,${i % 3 === 0 ? 1 : 0}`);
   write('cards.csv', ['payee,time,paid_1h,fraud', ...rows].join('\n'));
@@ -129,46 +130,29 @@ test('pq testnet decides by rules over windows as the rehearsal does', async () 
   );
 
   write('rules.yaml', 'rules: {card: [{when: payee == 2, verdict: reject}, {otherwise: approve}]}');
-  expect((await pq('testnet start')).output).toContain('rules.yaml has changed');
+  expect((await pq('testnet start')).output).toContain('pq model reload');
   await pq('testnet stop');
   expect(await pq('testnet start')).toMatchObject({ code: 0 });
   write('last.csv', 'payee,time\n2,2020-01-05T10:00:00\n4711,2020-01-05T10:00:00\n');
   await pq('propose last.csv --kind card --out last-decided.csv');
   expect(decisionsIn('last-decided.csv')).toBe('REJECTED APPROVED');
-  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows }));
+  write(
+    'windows.json',
+    JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows: { ...windows, more: windows.paid_1h } }),
+  );
   await expect
     .poll(async () => (await pq('testnet status')).output, { timeout: 60_000 })
     .toMatch(/POLICY_CHANGED: .*windows\.json.*pq model reload/s);
   rmSync(join(folder, 'rules.yaml'));
   await pq('testnet stop');
-  expect((await pq('testnet start')).output).toContain('rules.yaml is gone');
-
-  write('rules.yaml', 'rules: {card: [{otherwise: reject}]}');
-  expect(await pq('model reload --home .pq/testnet/node-1 --force')).toMatchObject({ code: 0 });
-  rmSync(join(folder, 'rules.yaml'));
-  await pq('testnet stop');
-  expect(await pq('testnet start')).toMatchObject({ code: 2, output: expect.stringContaining('undo its last reload') });
-});
-
-test('a rehearsal and a test network warn of negative amounts in a sum', async () => {
-  const { pq, write } = workspace();
-  const windows = { spent: { by: 'payee', over: '1h', value: 'sum(amount)' } };
-  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
-  const properties = { payee: { type: 'integer' }, time: { type: 'string' }, amount: { type: 'number' } };
-  write('card.json', JSON.stringify({ type: 'object', properties }));
-  write('rules.yaml', `${RULES}schemas: {card: card.json}`);
-  write('cards.csv', 'payee,time,amount,fraud\n1,2020-01-01T10:00:00Z,5,0\n4711,2020-01-01T10:01:00Z,5,1\n');
-  onTestFinished(async () => void (await pq('testnet stop')));
-  for (const command of ['rehearse cards.csv', 'testnet start --validators 1']) {
-    const { output } = await pq(`${command} --rules rules.yaml --windows windows.json`);
-    expect(output).toContain('The schema of card allows a negative amount');
-  }
+  expect(await pq('testnet start')).toMatchObject({ code: 2, output: expect.stringMatching(/no file .*rules.yaml/) });
 });
 
 test('a change of the file of --rules is shown until the reload', async () => {
   const { folder, pq, write } = workspace();
   const [port] = await freePorts(1);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  vi.stubEnv('PQ_OPEN_API', 'true');
   onTestFinished(() => void vi.unstubAllEnvs());
   await pq(`init --home a --name a --address 127.0.0.1:${port}`);
   await pq('genesis create --chain rules a/validator.json');

@@ -1,7 +1,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { connect } from '../../src/connect.ts';
 import { rowsOf, SOON, startMembers } from './members.ts';
@@ -11,6 +11,8 @@ const MODEL = { input: ['amount'], weights: [1], bias: -100 };
 test('clients keep their own records after new keys, also when these are made from a backup', async () => {
   const members = await startMembers({ a: MODEL, b: MODEL, c: MODEL, d: MODEL });
   const { pq, apiOf, folder } = members;
+  // It counts from the first restart on.
+  vi.stubEnv('PQ_OPEN_API', 'false');
   const succeeds = async (words) => {
     const end = await pq(words);
     expect(end, end.stdout + end.stderr).toMatchObject({ code: 0 });

@@ -7,7 +7,7 @@ import { startTestNetwork } from '../../src/testing.ts';
 import { loans, SAMPLE, sampleText, scoreOf, startServer, writeModel } from '../agent/served/server.ts';
 import { PATIENCE, Running } from './running.ts';
 
-const ENVIRONMENT = { PQ_PASSWORD: 'correct horse', PQ_MODEL_KEY: 'secret-key' };
+const ENVIRONMENT = { PQ_PASSWORD: 'correct horse', PQ_OPEN_API: 'true', PQ_MODEL_KEY: 'secret-key' };
 
 async function setUp() {
   const server = await startServer();

@@ -25,11 +25,6 @@ test('a home has a status only while its validator runs and the signer is down',
   expect(statusInFile(home)).toEqual(status);
   writeFileSync(file, JSON.stringify({ ...status, writtenMs: 0 }));
   expect(statusInFile(home)).toBeUndefined();
-  // Release 0.2.0 writes no time.
-  writeFileSync(file, JSON.stringify(status));
-  expect(statusInFile(home)).toEqual(status);
-  utimesSync(file, 0, 0);
-  expect(statusInFile(home)).toBeUndefined();
   signer.isReachable = true;
   expect(later()).toBeUndefined();
   signer.isReachable = false;

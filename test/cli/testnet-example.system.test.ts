@@ -90,7 +90,7 @@ test('a test network takes the operators that its model needs, and keeps them', 
   expect(said + again.stdout).not.toContain('MODEL_OPERATOR');
 });
 
-test('a long window of --windows gives a test network the retention, and so the chain id, of release 0.10.0', async () => {
+test('a long window of --windows gives a test network the retention that it advises', async () => {
   const folder = temporaryDirectory();
   const windows = jsonFile({ ...WINDOWS, windows: { spent: { by: 'card', over: '32d', value: 'sum(amount)' } } });
   onTestFinished(() => runPq(folder, 'testnet stop'));
@@ -99,5 +99,5 @@ test('a long window of --windows gives a test network the retention, and so the 
     `testnet start --validators 1 --first-port ${await freeRange(2)} --windows ${windows}`,
   );
   expect(stdout).toMatch(/--keep-records\s+33d/);
-  expect(readFileSync(join(folder, '.pq/testnet/genesis.json'), 'utf8')).toContain(String(32 * 86_400_000));
+  expect(readFileSync(join(folder, '.pq/testnet/genesis.json'), 'utf8')).toContain(String(33 * 86_400_000));
 });

@@ -18,7 +18,7 @@ test('timeoutPhase comes from an option, a variable or config.yaml, in milliseco
   expect(timeoutPhase([], { PQ_TIMEOUT_PHASE: '10s' })).toBe(10_000);
   expect(timeoutPhase(['--timeout-phase', '1.5s'], { PQ_TIMEOUT_PHASE: '10s' })).toBe(1500);
   expect(timeoutPhase(['--timeout-phase', '700ms'])).toBe(700);
-  for (const wrong of ['0', '0.5', '61s', '1m', 'fast', ''])
+  for (const wrong of ['0', '0.5', '61s', '2m', '1M', 'fast', ''])
     expect(() => timeoutPhase(['--timeout-phase', wrong])).toThrow(expect.objectContaining({ code: 'CONFIG_VALUE' }));
 });
 

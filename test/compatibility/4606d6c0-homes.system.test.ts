@@ -61,6 +61,8 @@ async function startNetwork() {
   const ports = await freePorts(4);
   await startSigner();
   const nodes = ['alice', 'bob'].map((home, i) => {
+    // Only Alice's home has clients.
+    vi.stubEnv('PQ_OPEN_API', String(home !== 'alice'));
     const [own, other] = [i, 1 - i].map((at) => `127.0.0.1:${ports[at]}`);
     return start(
       'start',
@@ -138,20 +140,6 @@ test('homes of release 0.1.0-c keep their decisions, clients, cases and findings
   await expect(as('former')('Status', {})).rejects.toMatchObject({ code: 'API_TOKEN' });
   await expect(shop('ListReviews', {})).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
   await expect(as('monitor')('List', {})).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
-  const send = (method, path) =>
-    fetch(urls[0] + path.replace('ID', saved('approved').id), {
-      method,
-      headers: {
-        'content-type': 'application/json',
-        authorization: `Bearer ${path === '/metrics' ? tokens.monitor : tokens.desk}`,
-      },
-    });
-  for (const route of files.lines('routes.txt')) {
-    const [method, path] = route.split(' ');
-    const { status, headers, body } = await send(method, path);
-    await body?.cancel();
-    expect(`${method} ${path} ${status} ${headers.get('content-type')?.split(';')[0] ?? ''}`.trim()).toBe(route);
-  }
 
   // Keys stay taken, and a repeated call gets the earlier result.
   for (const name of ['approved', 'rejected', 'claim', 'ruled-rejected', 'open']) {
@@ -246,6 +234,7 @@ test('a signer of release 0.1.0-c refuses a round that it has signed', PATIENCE,
 
 test('a privacy budget that was spent in release 0.1.0-c stays spent', PATIENCE, async () => {
   unpack('learner.tar.br');
+  vi.stubEnv('PQ_OPEN_API', 'true');
   setClock(THEN_MS);
   const [port, api] = await freePorts(2);
   const own = `127.0.0.1:${port}`;
@@ -263,10 +252,11 @@ test('pq verify accepts the answers and the checkpoint of release 0.1.0-c', PATI
   const trust = ['--genesis', files.path('genesis.json'), '--epochs', files.path('epochs.bin'), '--json'];
   for (const name of Object.keys(ANSWERS)) {
     const checkpoint = name === 'covered' ? ['--checkpoint', files.path('checkpoint.json')] : [];
-    const report = await pq('verify', files.path(`answers/${name}.json`), ...trust, ...checkpoint);
+    const run = start('verify', files.path(`answers/${name}.json`), ...trust, ...checkpoint);
     // These answers have no proof of a last ruling or of a winner.
     const verified = !['open', 'ruled-approved', 'sealed'].includes(name);
-    expect(report, name).toMatchObject({ verified, ...provedBy(name) });
+    expect(await run.code(), name).toBe(verified ? 0 : 1);
+    expect(JSON.parse(run.output), name).toMatchObject({ verified, ...provedBy(name) });
   }
 });
 

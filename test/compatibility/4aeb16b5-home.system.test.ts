@@ -31,7 +31,8 @@ test('a backup of release 0.6.0 is whole', () => {
 
 test('a program of release 0.6.0 gets its blocks and the weights of its hidden layers again, and goes on from them', async () => {
   const args = [files.path('member.mjs'), new URL('../../src/index.ts', import.meta.url).href, 'third'];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: pathOf(''), timeout: 200_000 });
+  const env = { ...process.env, PQ_PLAIN_GRADIENTS: 'true' };
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: pathOf(''), env, timeout: 200_000 });
   const { state, blocks, head } = JSON.parse(stdout);
   const released = files.json('member.json');
   expect(blocks.slice(0, released.blocks.length)).toMatchObject(released.blocks);

@@ -12,8 +12,8 @@ import { defaultRules } from '../../src/cli/consensus-option.ts';
 import { devnetHomes } from '../../src/cli/devnet/homes.ts';
 import { members } from '../../src/cli/devnet/testnet-layout.ts';
 import { addGenesisCommand } from '../../src/cli/operator/genesis.ts';
+import { policySettings } from '../../src/cli/policy-flags.ts';
 import { COLUMNS_WITH_REASONS, printedOutput } from '../../src/cli/propose/output.ts';
-import { readRulesFile } from '../../src/cli/rules-file.ts';
 import { withConsensus } from '../../src/home/new-genesis.ts';
 import { Agent, createGenesis, NeuralModel, SimpleModel, validatorEntry } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
@@ -116,13 +116,13 @@ export const DEFAULTS = {
       const { rulebook } = await openRules(settings, {}, windows);
       return policyOf({ ...NO_PARTS, windows, rulebook, schemas: await readSchemas(settings.schemas) }).id;
     };
-    const rules = readRulesFile(example('rules/rules.yaml'));
+    const rules = policySettings({ rules: example('rules/rules.yaml') }, 0, []);
     // The example of release 0.6.0 lacked this setting.
     delete rules.lists.sanctioned.remark;
     return {
       rules: await idOf(rules, ['rules/windows.json']),
-      start: await idOf(readRulesFile(example('start/policy.yaml'))),
-      gate: await idOf(readRulesFile(example('mcp-gate/rules.yaml'))),
+      start: await idOf(policySettings({ rules: example('start/policy.yaml') }, 0, [])),
+      gate: await idOf(policySettings({ rules: example('mcp-gate/rules.yaml') }, 0, [])),
     };
   },
 

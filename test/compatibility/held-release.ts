@@ -12,6 +12,11 @@ const roundOf = (states) => Math.max(...states.map(({ round }) => round));
 export function testHeldRelease(version: string, commit: string): void {
   const { files, call, pq, start, stop, pathOf } = testReleasedHome(version, commit);
   const names = Object.keys(files.json('ids.json'));
+  /** Bob has no `privacy`, so he follows the changelog's step for his gradients. */
+  const startLearning = () => {
+    vi.stubEnv('PQ_PLAIN_GRADIENTS', 'true');
+    return start('bob', '--learn', 'loans.csv');
+  };
 
   test.for(names)(`the answer %s of release ${version} verifies, with its record and its signed vote`, async (name) => {
     const verifier = await openVerifier(files.json('genesis.json'));
@@ -75,7 +80,7 @@ export function testHeldRelease(version: string, commit: string): void {
       const { id } = await call('Propose', { record: { ...record, key: 'again' }, wait: '20s' }, 'bob');
       expect((await call('Explain', { id }, 'bob')).p).toBe(p);
       await stop();
-      await start('bob', '--learn', 'loans.csv');
+      await startLearning();
       await vi.waitFor(async () => expect(roundOf(await statesNow())).toBeGreaterThan(roundOf(states)), POLL);
     },
   );
@@ -112,7 +117,7 @@ export function testHeldRelease(version: string, commit: string): void {
   });
 
   test.runIf(hasAmendment)(`a consent that release ${version} stored still lets an added model learn`, async () => {
-    await start('bob', '--learn', 'loans.csv');
+    await startLearning();
     onTestFinished(stop);
     const statesNow = async () => JSON.parse(await pq('hallucinations', '--home', 'bob', '--json'));
     const addedNow = async () => (await statesNow()).filter(({ model }) => model === 'added');
@@ -130,6 +135,26 @@ export function testHeldRelease(version: string, commit: string): void {
     const { id, act } = await call('Propose', { record: { ...record, key: 'again' }, wait: '20s' }, 'carol');
     expect(act).toBe('YES');
     expect((await call('Explain', { id }, 'carol')).policy.id).toBe(policy.id);
+  });
+
+  // Releases before 0.11.0 were held without these parts.
+  const hasHeldList = existsSync(files.path('held-list.json'));
+
+  test.runIf(hasHeldList)(`a label that release ${version} gave to an added model is not repeated`, async () => {
+    const { id, published } = files.json('learner.json');
+    await start('bob');
+    onTestFinished(stop);
+    const { results } = await call('ReportMany', { labels: [{ id, label: 'APPROVE' }], publish: true }, 'bob');
+    expect(results).toMatchObject([{ change: 'SAME', published }]);
+    expect(results[0].taughtAgain).toBeUndefined();
+  });
+
+  test.runIf(hasHeldList)(`a vote of release ${version} under a held list keeps its policy`, async () => {
+    const { id, reasons } = files.json('held-list.json');
+    writeFileSync(pathOf('dave/blocked.txt'), 'P-1\nP-2\n');
+    await start('dave');
+    onTestFinished(stop);
+    expect(await call('Explain', { id }, 'dave')).toMatchObject(reasons);
   });
 
   test(`a backup of release ${version} is whole`, () => {

@@ -6,7 +6,7 @@ export interface Release {
   readonly commit: string;
 }
 
-/** The releases that can run beside today's code, the newest first. `scripts/release.ts hold` adds a row. */
+/** The releases with fixtures, the newest first. Only the newest runs beside today's code. `scripts/release.ts hold` adds a row. */
 export const RELEASES: readonly Release[] = JSON.parse(readFileSync(new URL('releases.json', import.meta.url), 'utf8'));
 
 /** The commit of the newest release. */
@@ -29,4 +29,4 @@ export function filesOf(release: string) {
   };
 }
 
-export const { path: released, json: releasedJson, lines: releasedLines } = filesOf('5bab973');
+export const { path: released, json: releasedJson } = filesOf('5bab973');

@@ -1,14 +1,12 @@
-/** The tests that the home of each release from 0.2.0 on must pass. One validator runs on it. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { brotliDecompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Running } from '../cli/running.ts';
-import { filesOf } from './release.ts';
+import { filesOf, LAST_RELEASE } from './release.ts';
+import { unpackHome, WITHOUT_LATE } from './unpack-home.ts';
 
 /** A few minutes after the home was stopped. Its windows are a week long. */
 const THEN_MS = Date.parse('2024-06-03T09:10:00Z');
@@ -37,9 +35,7 @@ export function testReleasedHome(version: string, commit: string) {
       expect.soft(valuesOf(await call('ShowWindows', request)), JSON.stringify(request.data)).toEqual(values);
   }
 
-  function unpack(to: string): void {
-    execFileSync('tar', ['-x', '-C', to], { input: brotliDecompressSync(readFileSync(files.path('home.tar.br'))) });
-  }
+  const unpack = (to: string): void => unpackHome(commit, to);
 
   async function start(home: string, ...flags: string[]): Promise<void> {
     const [own, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
@@ -85,7 +81,7 @@ export function testReleasedHome(version: string, commit: string) {
     await expect(call('Propose', { record: { kind: 'loan', data: {} } }, 'shop')).rejects.toMatchObject(denied);
   });
 
-  test(`every route of release ${version} answers as it did`, async () => {
+  test.runIf(commit === LAST_RELEASE)(`every route of release ${version} answers as it did`, async () => {
     const sent = { 'content-type': 'application/json', authorization: `Bearer ${tokens.desk}` };
     const { id } = files.json('approved.json');
     for (const route of files.lines('routes.txt')) {
@@ -127,7 +123,8 @@ export function testReleasedHome(version: string, commit: string) {
       const record = { kind: 'card', data: { ...request.data, amount: 1, time: request.time } };
       const { id } = await call('Propose', { record, wait: '20s' });
       const reasons = await call('Explain', { id });
-      expect(reasons.policy.id).toBe(policy.id);
+      // A corrected policy is another one.
+      expect(reasons.policy.id === policy.id).toBe(commit !== WITHOUT_LATE);
       const counted = { count: values.count + 1, total: values.total + 1, reported: values.reported };
       expect.soft(valuesOf(reasons), JSON.stringify(request.data)).toMatchObject(counted);
     }

@@ -49,6 +49,23 @@ test('windows of format 2 keep their groups, their marks, and their pages that s
   expect([99, 100].map((i) => numbersOf(book.pages.read(name(i), 1, 5)))).toEqual([[], [100, 0.5]]);
 });
 
+test.each([undefined, 0])('windows of format 3 read both kinds of runs (kept guides: %s)', async (keptGuideBytes) => {
+  const home = temporaryDirectory();
+  const input = brotliDecompressSync(readFileSync(filesOf('windows-3').path('home.tar.br')));
+  execFileSync('tar', ['-x', '-C', home], { input });
+  const limits = { generation: 300, changedEntries: 40, changedNumbers: 1e6, keptGuideBytes };
+  const book = new WindowBook(Object.assign(await openWindows(home), { limits }), () => expect.unreachable());
+  onTestFinished(() => book.close());
+  const name = (i) => String(i).padStart(12, 'é');
+  const groups = [...Array(1000).keys()];
+  const read = () => groups.map((i) => numbersOf(book.pages.read(name(i), 1, 5)).join());
+  const written = groups.map((i) => (i >= 900 ? [] : Array(i === 700 ? 20_000 : 100).fill(i < 500 ? i : -i)).join());
+  expect(read()).toEqual(written);
+  while (book.tidy(0));
+  expect(read()).toEqual(written);
+  expect(book.pages.readMark(`${name(1)}m`)).toEqual([1, 2, 3]);
+});
+
 test('a note of imports of format 1 tells new windows of an unfinished table', async () => {
   const home = temporaryDirectory();
   mkdirSync(homePaths(home).data);

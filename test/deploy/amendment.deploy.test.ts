@@ -1,4 +1,4 @@
-/** Networks of real validators amend their terms, beside earlier releases and among the other jobs of their operators. */
+/** Networks of real validators amend their terms, beside the last release and among the other jobs of their operators. */
 import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,12 +8,11 @@ import { decideAt, followManual, startFour } from '../cli/disaster.ts';
 import { runPq, SOON } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
 import { Running } from '../cli/running.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { findChromium } from '../verify/chromium.ts';
 
-const RELEASE_090 = '74723809';
-const RELEASE_080 = '82788192';
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 const PATIENCE = { timeout: 600_000 };
@@ -77,16 +76,12 @@ function nextLongMonth() {
   return startOf([1, 2].find((ahead) => startOf(ahead + 1) - startOf(ahead) === 31 * DAY));
 }
 
-test('a never amended network of two releases has equal state roots at all members', PATIENCE, async ({ skip }) => {
-  const old = releasedProgram(RELEASE_090, skip);
+test('an amended network of two releases has equal state roots at all members', PATIENCE, async ({ skip }) => {
+  const old = releasedProgram(LAST_RELEASE, skip);
   const programOf = (name) => (['alice', 'bob'].includes(name) ? mainFile() : old);
   const members = await startFour({ program: old, programOf });
   for (const name of members.names) await decideAt(members, name, `before-${name}`);
-  for (const name of ['alice', 'bob']) await succeed(members, `committee approve --home ${name} --keep-records 120d`);
-  expect(await members.pq('committee propose --home alice --keep-records 120d')).toMatchObject({
-    code: 1,
-    stderr: expect.stringMatching(/UPGRADE_MEMBERS_BEHIND.*first:\s+carol,\s+dave\./s),
-  });
+  await change(members, '--keep-records 120d');
   await change(members, '--parameter openMs=3s');
   for (const name of members.names) await decideAt(members, name, `after-${name}`);
 
@@ -105,10 +100,10 @@ test('a never amended network of two releases has equal state roots at all membe
 });
 
 test(
-  'a network of 0.9.0 is upgraded and amended, keeps its proofs, and holds a monthly limit',
+  'a network of the last release is upgraded and amended, keeps its proofs, and holds a monthly limit',
   PATIENCE,
   async ({ skip }) => {
-    const [old, older] = [RELEASE_090, RELEASE_080].map((commit) => releasedProgram(commit, skip));
+    const old = releasedProgram(LAST_RELEASE, skip);
     const passUntil = sharedClock();
     const members = await startFour({ program: old });
     const before = await decide(members, 'alice', loan('before'));
@@ -116,17 +111,12 @@ test(
 
     const options = '--keep-records 120d --max-record-bytes 100000';
     for (const name of QUORUM) await restart(members, name);
-    expect(await members.pq(`committee propose --home alice ${options}`)).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/UPGRADE_MEMBERS_BEHIND.*first:\s+dave\./s),
-    });
-    await restart(members, 'dave');
     await change(members, options);
 
     const after = await decide(members, 'dave', loan('after', 50_000));
     await succeed(members, `proof ${after.id} --home dave --out after.json`);
     await succeed(members, 'committee chain --home dave --out epochs.bin');
-    for (const program of [old, older, mainFile()]) {
+    for (const program of [old, mainFile()]) {
       for (const file of ['before.json', 'after.json']) {
         const command = `verify ${file} --genesis genesis.json --epochs epochs.bin --strict`;
         expect(await runPq(members.folder, command, program)).toMatchObject({
@@ -136,10 +126,6 @@ test(
       }
     }
 
-    await members.stop('carol');
-    members.start('carol', 'carol', old);
-    await members.running.get('carol').says(/STORE_FORMAT/);
-    expect(await members.running.get('carol').code()).not.toBe(0);
     for (const name of ['carol', 'alice', 'bob', 'dave']) await restart(members, name, MONTHLY_LIMIT);
 
     const firstDayMs = nextLongMonth();
@@ -206,7 +192,6 @@ test(
     await printed(states).toMatch(/^claims-1: learned in [1-9]\d+ rounds/);
     expect(await succeed(members, states)).not.toContain('dave');
     await printed('status --home dave').toContain('MODEL_UNAPPROVED');
-    expect(members.running.get('dave').output).not.toContain('GRADIENTS_REVEAL');
     const next = JSON.parse(readFileSync(join(members.folder, 'claims-2.json'), 'utf8'));
     writeFileSync(join(members.folder, 'other.json'), JSON.stringify({ ...next, name: 'claims-1', rejectPercent: 7 }));
     const { stderr } = await members.pq('committee approve --home dave --shared-model other.json');
@@ -228,7 +213,7 @@ test(
     await members.ready('dave');
     await printed('status --home dave-2').toMatch(/MODEL_UNAPPROVED.*claims-2/s);
     await succeed(members, 'committee approve --home dave-2 --shared-model claims-2.json');
-    await members.running.get('dave').says(/GRADIENTS_REVEAL/);
+    await printed(states).toContain('dave');
 
     await change(members, '--retire-model claims-2');
     await restart(members, 'bob');

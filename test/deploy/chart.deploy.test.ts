@@ -6,7 +6,7 @@ import { NAMESPACE, startCluster } from './cluster.ts';
 import { POLL, ROOT, run } from './processes.ts';
 import { installed } from './programs.ts';
 
-const LEAST = { image: 'photon-quasar', passwordSecret: 'password' };
+const LEAST = { image: 'photon-quasar', passwordSecret: 'password', plainHttp: true };
 const MOST = {
   ...LEAST,
   name: 'Bank: "A" & Co',
@@ -16,6 +16,7 @@ const MOST = {
   clientsSecret: 'clients',
   imagePullPolicy: 'Never',
   imagePullSecrets: [{ name: 'registry' }],
+  plainHttp: false,
   tls: { secret: 'tls', clientCertificates: true },
   settings: { retain: 'all', traces: true, thresholds: { loan: { approveBelow: 0.1, rejectAbove: 0.4 } } },
   modelsVolume: { persistentVolumeClaim: { claimName: 'models' } },
@@ -203,7 +204,8 @@ test.for([
   [{ trial: true, disruptionBudget: 3 }, 'disruptionBudget=4'],
   [{ address: 'alice.example' }, 'address'],
   [{ storage: { accessMode: 'ReadWriteMany' } }, 'accessMode'],
-  [{ settings: { clientAuth: 'auto' } }, 'The chart sets clientAuth itself'],
+  [{ settings: { plainHttp: true } }, 'The chart sets plainHttp itself'],
+  [{ plainHttp: false }, 'set tls.secret'],
   [{ tls: { clientCertificates: true } }, 'needs tls.secret'],
   [{ signer: { enabled: true } }, 'needs signer.secret'],
   [{ signer: { key: 'pkcs11:token=bank' } }, 'need signer.enabled'],

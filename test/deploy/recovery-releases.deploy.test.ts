@@ -6,7 +6,7 @@ import { runPq, SOON } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
-test('homes of release 0.1.0-c are recovered, and its verifier and validator follow the recovery', {
+test('homes of release 0.1.0-c are recovered, and a member that missed the recovery follows it', {
   timeout: 480_000,
 }, async ({ skip }) => {
   const old = releasedProgram('4606d6c0', skip);
@@ -19,10 +19,10 @@ test('homes of release 0.1.0-c are recovered, and its verifier and validator fol
   await members.ready('carol');
   await decideAt(members, 'carol', 'after');
 
-  members.start('dave', 'dave-2', old);
+  members.start('dave', 'dave-2', mainFile());
   await members.running.get('dave').says(/SNAPSHOT_INSTALLED/);
   await members.stop('bob');
-  await decideAt(members, 'alice', 'with the vote of the released validator');
+  await decideAt(members, 'alice', 'with the vote of the late member');
 
   await members.pq('committee chain --home alice --out chain.bin');
   for (const asked of [{ id: before.outcome.id }, { kind: 'loan', key: 'after' }]) {
@@ -34,7 +34,7 @@ test('homes of release 0.1.0-c are recovered, and its verifier and validator fol
       });
     await expect.poll(async () => (await get()).status, SOON).toBe(200);
     writeFileSync(join(members.folder, 'proof.bin'), Buffer.from((await (await get()).json()).proof, 'base64'));
-    const verified = await runPq(members.folder, 'verify proof.bin --genesis genesis.json --epochs chain.bin', old);
+    const verified = await runPq(members.folder, 'verify proof.bin --genesis genesis.json --epochs chain.bin');
     expect(verified).toMatchObject({ code: 0 });
   }
 });

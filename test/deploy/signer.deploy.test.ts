@@ -134,6 +134,7 @@ test('a running network moves a member from its keystore to a token by the comma
     JSON.stringify({ kind: 'loan', input: ['amount'], weights: [1], bias: -100 }),
   );
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  vi.stubEnv('PQ_OPEN_API', 'true');
   vi.stubEnv('PQ_MODELS', 'loan.json');
   vi.stubEnv('PQ_RETAIN', 'all');
   // With two validators, a quorum needs both.

@@ -6,16 +6,17 @@ import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { decideAt, startFour, verifying } from '../cli/disaster.ts';
 import { runPq, SOON } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
 /** The least milliseconds between the answers and the next records. All clients send together, so their records share rounds. */
 const PAUSE_MS = 1000;
 
-test('a network of release 0.2.0 is upgraded, switches to rules 3, loses a member and switches back under load', async ({
+test('a network of the last release is upgraded, switches to rules 3, loses a member and switches back under load', async ({
   skip,
 }) => {
-  const old = releasedProgram('6a719d6f', skip);
-  const members = await startFour({ program: old });
+  const old = releasedProgram(LAST_RELEASE, skip);
+  const members = await startFour({ program: old, genesis: ['--consensus', '2'] });
   const { folder, names, pq } = members;
   const clients = await Promise.all(names.map((name) => verifying(members, name)));
   const [alice] = clients;
@@ -46,16 +47,17 @@ test('a network of release 0.2.0 is upgraded, switches to rules 3, loses a membe
   const propose = (rules) => pq(`committee propose --home alice --consensus ${rules}`);
 
   for (const name of ['alice', 'bob', 'carol']) await replace(name, mainFile());
-  expect((await propose(3)).stderr).toMatch(/UPGRADE_MEMBERS_BEHIND.*first: dave\./s);
-  await replace('dave', mainFile());
+  await members.stop('dave');
+  await expect.poll(async () => (await propose(3)).stderr, SOON).toMatch(/UPGRADE_MEMBERS_BEHIND.*first: dave\./s);
+  members.start('dave', 'dave', mainFile());
+  await members.ready('dave');
   await expect.poll(async () => (await pq('doctor --home alice')).stdout, SOON).toContain('--consensus 3 --dry-run');
   await decideAt(members, 'alice', 'epoch 0');
 
   expect(await propose(3)).toMatchObject({ code: 1, stdout: expect.stringContaining('pq committee approve') });
   const { line } = JSON.parse((await pq('committee approve --home alice --consensus 3 --json')).stdout);
   for (const name of ['bob', 'carol']) await addApproval(join(folder, name), line);
-  const warned = { code: 0, stdout: expect.stringContaining('go back to release 0.2.0') };
-  expect(await pq(['committee', 'approve', '--home', 'dave', line])).toMatchObject(warned);
+  expect(await pq(['committee', 'approve', '--home', 'dave', line])).toMatchObject({ code: 0 });
   expect(await propose(3)).toMatchObject({ code: 0, stderr: '' });
   await expect.poll(async () => (await pq('status --home bob')).stdout, SOON).toContain('consensus rules 3');
   await decideAt(members, 'dave', 'epoch 1');

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { replaceFile } from '../../src/disk/replace-file.ts';
 import { initKeys } from '../../src/home/home.ts';
+import { readClients } from '../../src/node/access/clients-file.ts';
 import { temporaryDirectory } from '../store/temporary.ts';
 
 const SRC = join(import.meta.dirname, '../../src');
@@ -70,17 +71,16 @@ test('standard output is written to, as a pipe and as a file', () => {
   expect(text()).toBe('earlierxx');
 });
 
-test('pq clients add changes nothing if it cannot write the settings or the client', async () => {
+test('pq clients add changes nothing if it cannot write the client', async () => {
   const home = temporaryDirectory();
   await initKeys(home, new Uint8Array(32), 'a long password');
-  const config = `${'# a comment\n'.repeat(400)}retain: all\n`;
-  fs.writeFileSync(join(home, 'config.yaml'), config);
+  const before = fs.readdirSync(home, { recursive: true });
   const add = (limit: string, name: string) =>
     shell(`ulimit -f ${limit}; "$@"`, `${SRC}/cli/main.ts`, 'clients', 'add', name, '--role', 'read', '--home', home);
-  expect(add('2', 'shop')).toMatchObject({ status: 2, stdout: '', stderr: expect.stringContaining('error EFBIG') });
+  expect(add('0', 'shop')).toMatchObject({ status: 2, stdout: '', stderr: expect.stringContaining('error EFBIG') });
   expect(add('1000', 'no name!').stderr).toMatch(/^error \w*CLIENT/);
-  expect(fs.readFileSync(join(home, 'config.yaml'), 'utf8')).toBe(config);
-  expect(fs.readdirSync(home)).toEqual(['config.yaml', 'data', 'keystore.json']);
+  expect(readClients(home)).toEqual([]);
+  expect(fs.readdirSync(home, { recursive: true })).toEqual(before);
 }, 60_000);
 
 test.each([

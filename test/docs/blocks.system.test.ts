@@ -26,7 +26,7 @@ test('pq node takes a limit for good, and pq propose learns it without a genesis
   const node = `pq node --node 1 --validators 1 --port ${port} --api ${api} --model ${MODEL} --open-ms 10s --timeout-phase 5s`;
   await enter(inBackground(`./${node} --max-record-bytes 200000`, 'node'));
   await expect.poll(async () => (await enter('cat node.log')).output, { timeout: 120_000 }).toContain('listens at');
-  expect((await enter(`pq propose blocks.jsonl --api ${api}`)).output).toContain('2 APPROVED, 1 REJECTED');
+  expect((await enter(`pq propose blocks.jsonl --key number --api ${api}`)).output).toContain('2 APPROVED, 1 REJECTED');
   await enter(stopping('node'));
   const raised = await enter(`${node} --max-record-bytes 300000 --home .pq/devnet-of-*-records-200000/node-1`);
   expect(raised.output).toContain('takes records of 200000 bytes');

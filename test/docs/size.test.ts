@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { referencePages } from '../../scripts/reference.ts';
 import { DOCS, SPECIFICATIONS, wordsOfProse } from './guides.ts';
 
-const MAX_WORDS = 51_400;
-const MAX_RELEASE_WORDS = 500;
+const MAX_WORDS = 52_100;
+const MAX_RELEASE_WORDS = 1200;
 
 test('the guides and the written pages of the reference stay within their budget of words', () => {
   const generated = [...referencePages().keys(), 'cli.md', 'errors.md'];

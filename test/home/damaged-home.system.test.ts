@@ -1,9 +1,6 @@
-/** Damages each file of a home that has clients, reviews, labels, forests, and windows with imports. `DAMAGE_SEED` chooses other noise. */
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { brotliDecompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { announce } from '../../src/cli/operator/running.ts';
 import { givenSettings } from '../../src/cli/operator/settings.ts';
@@ -16,6 +13,7 @@ import { parseSettings } from '../../src/validator/settings.ts';
 import { startValidator } from '../../src/validator/start.ts';
 import { Running } from '../cli/running.ts';
 import { filesOf } from '../compatibility/release.ts';
+import { unpackHome } from '../compatibility/unpack-home.ts';
 import { addNoise, NOISES, type Noise } from '../support/noise.ts';
 import { seeded } from '../support/random.ts';
 
@@ -30,7 +28,7 @@ const [home, whole] = [join(folder, 'alice'), join(folder, 'whole')];
 let keys: Awaited<ReturnType<typeof readHomeKeys>>;
 
 /** Nothing reads the content of these files. */
-const UNREAD = /lock|disk-check|reload\.json|spare/;
+const UNREAD = /lock|disk-check|reload\.json|release$|spare/;
 /** Noise that may leave a valid home, or change only bytes that are not in use. */
 const MAY_PASS: readonly [RegExp, readonly Noise[]][] = [
   [/data\.mdb$/, ['zeroed page', 'random page', 'changed byte', 'cut']],
@@ -99,9 +97,7 @@ beforeAll(async () => {
   const origin = performance.timeOrigin;
   Date.now = () => now() + SHIFT_MS;
   Object.defineProperty(performance, 'timeOrigin', { value: origin + SHIFT_MS, configurable: true });
-  execFileSync('tar', ['-x', '-C', folder], {
-    input: brotliDecompressSync(fs.readFileSync(released.path('home.tar.br'))),
-  });
+  unpackHome('6a719d6f', folder);
   const config = fs.readFileSync(join(home, 'config.yaml'), 'utf8').replaceAll('alice/', `${home}/`);
   fs.writeFileSync(join(home, 'config.yaml'), `${config}forests: {card: {}}\nsnapshotEvery: 5\n`);
   fs.writeFileSync(join(home, 'approvals.txt'), 'epoch 0, bob joins\n');

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { PAGE } from '../../scripts/home-table.ts';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { connect } from '../../src/connect.ts';
@@ -19,12 +19,14 @@ function configOf(name, folder) {
   if (name !== 'alice') return 'rules: {loan: [{when: amount == 777, verdict: review}, {otherwise: approve}]}';
   writeFileSync(join(folder, 'alice/loans.csv'), csvOf(loans(97, 600, 0)));
   writeFileSync(join(folder, 'alice/cards.json'), JSON.stringify(WINDOWS));
-  return 'learn: alice/loans.csv\nwindows: [alice/cards.json]\nforests: {loan: {every: 1s}}\nrules: {card: [{when: n > 9, verdict: reject}]}';
+  return 'learn: alice/loans.csv\nwindows: [alice/cards.json]\nforests: {loan: {every: 1s}}\nrules: {card: [{when: n > 9, verdict: reject}, {otherwise: approve}]}';
 }
 
 test("a member's own data reaches another machine by the manual's steps, and then survives a lost home", async () => {
   const members = await startMembers({ alice: {}, bob: {}, carol: {}, dave: {} }, { configOf });
   const { folder, apiOf } = members;
+  // It counts from the first restart on.
+  vi.stubEnv('PQ_OPEN_API', 'false');
   const at = (path) => join(folder, path);
   const pq = async (line, code = 0, cwd = folder) => {
     const ended = await runPq(cwd, line);

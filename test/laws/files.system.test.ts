@@ -123,7 +123,7 @@ test('law 10: each setting in the file of --rules counts in a validator as in a 
     [{ thresholds }, ['approve', 'reject', 'reject', 'reject']],
   ]) {
     const folder = folderWith({
-      'rules.yaml': JSON.stringify({ ...settingsOf({ ...drawn, ...more }), review: { loan: {} } }),
+      'rules.yaml': JSON.stringify(settingsOf({ ...drawn, ...more })),
       'rows.jsonl': all.map((data) => JSON.stringify(data)).join('\n'),
     });
     const words = `rehearse rows.jsonl --kind ${drawn.kind} --rules rules.yaml --out out.csv --member ${files}`;
@@ -132,7 +132,6 @@ test('law 10: each setting in the file of --rules counts in a validator as in a 
     const flags = ['--rules', 'rules.yaml', ...files.flatMap((file) => ['--model', file])];
     const { node, decide } = await startValidator(folder, flags);
     expect(verdictsIn(await decide(drawn.kind, all)), 'validator').toEqual(expected);
-    expect(node.output).toContain('--rules does not take review from rules.yaml');
     await node.stop();
   }
 });

@@ -65,6 +65,16 @@ const WRITERS = {
     const trees = [-2100 + LISTS.indexOf(card.each), ...steps];
     return fileOf({ type: 'forest', kind: 'order', input: card.input, trees }, '.json', { '.json': card });
   },
+  // These trees also read a field that changes nothing, so they still score a record without their own field.
+  gapped: (card) => {
+    const steps = Array.from({ length: 16 }, (_, i) => [0, i - 7.7, 0, 256]);
+    const [trees, input] = [
+      [-2100 + LISTS.indexOf(card.each), ...steps, [1, 0.5, 0, 0]],
+      [...card.input, 'filler'],
+    ];
+    const ofCard = { ...card, input: [...card.input, `default(${card.each ? 'w' : 'channel'}, nan)`] };
+    return fileOf({ type: 'forest', kind: 'order', input, trees }, '.json', { '.json': ofCard });
+  },
   learned: ({ kind, input: [name], thresholds }) => {
     const features = { type: 'bins', fields: [{ name, edges: [-900, 900], decimals: 2 }] };
     const weights = floats(9, 0).toString('hex');
@@ -88,9 +98,10 @@ const WRITERS = {
     fileOf({ type: 'llm', kind, thresholds, url: ADDRESS, model: 'm', question }),
 };
 
-export function modelFileOf({ type, field, each, thresholds, isGeneral, promisesMuch }, kind) {
+export function modelFileOf({ type, field, each, thresholds, isGeneral, isKindless, promisesMuch }, kind) {
   const metrics = promisesMuch ? { brier: 0.01 } : undefined;
-  return WRITERS[type]({ kind: isGeneral ? '*' : kind, input: [field], each, thresholds, metrics });
+  const written = isKindless ? undefined : isGeneral ? '*' : kind;
+  return WRITERS[type]({ kind: written, input: [field], each, thresholds, metrics });
 }
 
 const numbers = (names) => Object.fromEntries(names.map((name) => [name, { type: 'number' }]));

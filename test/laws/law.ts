@@ -38,7 +38,7 @@ export function law(title, exceptions, check) {
     }
     if (process.env.PROPERTY_SEED) return;
     expect(comparisons).toBeGreaterThanOrEqual(LEAST_COMPARISONS);
-    expect([...unused]).toEqual([]);
+    expect([...unused].join()).toBe('');
   });
 }
 

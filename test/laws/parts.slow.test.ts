@@ -55,7 +55,7 @@ test('the drawn forests approve, hold and reject', async () => {
   expect(verdicts).toEqual(['approve', 'abstain', 'reject']);
 });
 
-law('law 1: no record is approved if a part fails', ['a slow model settles for a model'], async (drawn, holds) => {
+law('law 1: no record is approved if a part fails', ['combine: mean'], async (drawn, holds) => {
   const { policy, records, extra, turn } = drawn;
   const fault = FAULT_NAMES[turn % FAULT_NAMES.length];
   const failing = [
@@ -70,7 +70,7 @@ law('law 1: no record is approved if a part fails', ['a slow model settles for a
   const validator = await Validator.of({ ...changed, ...late });
   for (const vote of await validator.vote(records.slice(0, late ? 2 : 12))) {
     holds(vote.verdict !== 'approve', vote.record);
-    const exception = failing.models && !policy.combine && 'a slow model settles for a model';
+    const exception = failing.models && policy.combine === 'mean' && 'combine: mean';
     holds((await validator.review(vote)) !== 'approve', { reviewed: vote.record }, exception);
   }
   await validator.agent.close();
@@ -154,6 +154,30 @@ law('with worst, the vote is never milder than that of one model alone', [], asy
 });
 
 law(
+  'law 5: no record is approved that one model would reject',
+  ['combine: mean'],
+  async ({ policy, records }, holds) => {
+    const models = judgesOf(policy).filter(({ promisesMuch }) => !policy.labels || !promisesMuch);
+    const whole = await verdictsOf(policy, records);
+    for (const model of models) {
+      const alone = await verdictsOf(only(policy, { models: [model], code: policy.code, combine: 'mean' }), records);
+      for (const [i, record] of records.entries())
+        if (alone[i] === 'reject' && record[model.each]?.length !== 0)
+          holds(whole[i] !== 'approve', { model, record }, policy.combine === 'mean' && 'combine: mean');
+    }
+  },
+);
+
+law('law 5: a shared model approves no record that the own models stop', [], async ({ policy, records }, holds) => {
+  const models = judgesOf(policy).filter(({ type }) => type !== 'llm' && type !== 'untrained');
+  const own = await Validator.of({ ...policy, models, labels: 'own' });
+  const joint = await verdictsOf({ ...policy, models, labels: 'shared' }, records);
+  for (const [i, vote] of (await own.vote(records)).entries())
+    if (vote.verdict !== 'approve' && vote.record && (await own.reasonsOf(vote)).p !== null)
+      holds(joint[i] !== 'approve', vote.record);
+});
+
+law(
   'law 6: other records, order and packaging do not count',
   ['an ensemble with worst'],
   async ({ policy, records }, holds) => {
@@ -185,7 +209,7 @@ law(
       await packed(false),
       await packed(true),
       'ensemble',
-      policy.combine && 'an ensemble with worst',
+      policy.combine === 'worst' && 'an ensemble with worst',
     );
   },
 );

@@ -45,6 +45,7 @@ export const MODEL_TYPES = [
   'simple',
   'neural',
   'trees',
+  'gapped',
   'learned',
   'onnx',
   'branching',
@@ -102,7 +103,7 @@ const crowd = fc
     fields.map((field) => ({ type: 'simple', field, thresholds: LOW_FIELDS.includes(field) ? LOW : undefined })),
   );
 
-export const policy = plain({
+const anyPolicy = plain({
   kind: mostly(7, 'order', 'masked.order'),
   models: fc.oneof(modelsUpTo(1), modelsUpTo(2), modelsUpTo(7), modelsUpTo(7), crowd),
   code: sometimes(1, fc.array(code, { maxLength: 3 }), []),
@@ -111,7 +112,7 @@ export const policy = plain({
   forests: mostly(6, undefined, 'review', 'reject', 'unready'),
   // Labels set the weights, and let a model drift that promises much. With `shared`, they also let a shared model vote.
   labels: mostly(6, undefined, 'own', 'shared'),
-  combine: mostly(2, undefined, 'worst'),
+  combine: mostly(1, undefined, 'worst', 'mean'),
   thresholds: mostly(5, undefined, LOW, { approveBelow: 0.1, rejectAbove: 0.5 }),
   confidenceThreshold: mostly(2, 0.7, 0.6, 0.9),
   isPlugged: fc.boolean(),
@@ -121,6 +122,23 @@ export const policy = plain({
   // Each label would be a call to the language model.
   models: drawn.models.filter(({ type }) => !drawn.labels || type !== 'llm'),
 }));
+
+/** The shortest set-ups name one to three files, and nothing else. */
+const shortest = fc
+  .tuple(
+    fc.subarray(['x', 'w', 'a'], { minLength: 1 }),
+    fc.constantFrom('simple', 'trees', 'gapped', 'onnx'),
+    fc.boolean(),
+  )
+  .map(([fields, type, isKindless]) => ({
+    kind: 'order',
+    models: fields.map((field) => ({ type, field, isGeneral: isKindless, isKindless })),
+    code: [],
+    rules: [],
+    confidenceThreshold: 0.7,
+  }));
+
+export const policy = fc.oneof({ arbitrary: anyPolicy, weight: 7 }, { arbitrary: shortest, weight: 1 });
 
 const lowOdds = fc.constantFrom(-8.1, -7.1, -6.2, -5.4, -5.0, -4.5, -4.4, 1.3);
 const usualOdds = fc.constantFrom(-7.3, -6.1, -2.6, -2.0, -0.95, 0.1, 0.95, 4.6);

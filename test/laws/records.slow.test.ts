@@ -59,7 +59,8 @@ law('law 2: another spelling of a value, or an unreadable one, never helps', ['o
   return neverHelps(drawn, holds, (record, i) =>
     fieldsRead(policy, record).map((name) => {
       const variants = variantsOf(record, name);
-      const isExcepted = isReadByCode(policy, name) || (!policy.combine && readersOf(policy, name).some(isOwn));
+      const isExcepted =
+        isReadByCode(policy, name) || (policy.combine === 'mean' && readersOf(policy, name).some(isOwn));
       return { name, data: variants[(turn + i) % variants.length], exception: isExcepted && 'own code' };
     }),
   );
@@ -68,19 +69,20 @@ law('law 2: another spelling of a value, or an unreadable one, never helps', ['o
 function excuseForOmitting(policy, name) {
   if (policy.schema === 'required') return undefined;
   if (name === 'tip') return 'has()';
-  if (name === 'shared') return 'a shared model';
   if (isReadByCode(policy, name)) return 'own code';
-  if (policy.combine || !FIELDS.includes(name)) return undefined;
-  const mayStandIn = judgesOf(policy).length > 1 || policy.labels === 'shared' || judgesOf(policy)[0]?.isGeneral;
-  return mayStandIn && 'others stand in for a model';
+  if (policy.combine === 'worst' || ![...FIELDS, 'shared'].includes(name)) return undefined;
+  if (policy.combine === 'mean') return 'combine: mean';
+  const mayPassOver = ({ isGeneral, isKindless }) => isGeneral && (!isKindless || policy.models.length === 1);
+  return name !== 'shared' && readersOf(policy, name).every(mayPassOver) && 'a model for every kind';
 }
 
-const OMISSIONS = ['has()', 'a shared model', 'own code', 'others stand in for a model'];
+const OMISSIONS = ['has()', 'own code', 'combine: mean', 'a model for every kind'];
 
 law('law 3: leaving out a field never helps', OMISSIONS, (drawn, holds) => {
   // An omission can help only if another part is ready to approve.
   const ready = { role: 'module', limit: 9000, otherwise: 'approve', weight: 0.2, kinds: 'own' };
-  const policy = drawn.turn % 2 ? drawn.policy : { ...drawn.policy, code: [...drawn.policy.code, ready] };
+  const models = drawn.turn % 8 ? drawn.policy.models : [{ type: 'simple', field: 'x', isGeneral: true }];
+  const policy = drawn.turn % 2 ? drawn.policy : { ...drawn.policy, models, code: [...drawn.policy.code, ready] };
   return neverHelps({ ...drawn, policy }, holds, (record, i) =>
     fieldsRead(policy, record).map((name) => ({
       name,
@@ -115,14 +117,16 @@ law('law 8: a further item never helps', ['the first scored item'], (drawn, hold
 /** With `worst`, an ensemble is a mean of its own. */
 function isFirstOfEnsemble({ combine, models }, record) {
   const lists = models.flatMap(({ isGrouped, each }) => (isGrouped && each) || []);
-  return combine && lists.length > 0 && lists.every((list) => record[list].length === 0);
+  return combine === 'worst' && lists.length > 0 && lists.every((list) => record[list].length === 0);
 }
 
-law("with worst, a case without one model's score waits for a person", [], async ({ policy, records, turn }, holds) => {
+law("law 1: a case without one model's score waits for a person", [], async ({ policy, records, turn }, holds) => {
   const models = judgesOf(policy).filter(({ type }) => type !== 'untrained' && type !== 'llm');
   if (models.length === 0) return;
   const { field, each = field } = models[turn % models.length];
   const changed = records.map((record, i) => (i % 2 ? without(record, each) : { ...record, [each]: 'high' }));
-  const validator = await Validator.of({ ...policy, combine: 'worst' });
+  // By default, a model that has drifted is not asked, and a model for every kind passes over records without its fields.
+  const combine = turn % 2 || policy.labels || models[0].isGeneral ? 'worst' : undefined;
+  const validator = await Validator.of({ ...policy, combine });
   for (const [i, verdict] of (await validator.reviewed(changed)).entries()) holds(verdict !== 'approve', changed[i]);
 });

@@ -1,10 +1,10 @@
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Agent, startNode } from '../../src/index.ts';
-import { AUDIT_SUBJECTS, auditOf, type Change, processUser, readAudit } from '../../src/node/audit-log.ts';
+import { AUDIT_SUBJECTS, auditOf, type Change, expireAudit, processUser, readAudit } from '../../src/node/audit-log.ts';
 import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from './temporary.ts';
 
@@ -60,7 +60,7 @@ test('the log names who gave a finding, a label, a client and an approval, and h
 
 test('writers that share a home lose no entry while the files rotate', async () => {
   const home = temporaryDirectory();
-  const writers = [0, 1, 2].map(() => auditOf(home, fail, Date.now, { fileBytes: 1000, files: 100 }));
+  const writers = [0, 1, 2].map(() => auditOf(home, fail, Date.now, 1000));
   const numbers = Array.from({ length: 90 }, (_, i) => i);
   await Promise.all(numbers.map((number) => writers[number % 3]!(changeOf(number))));
   const found = await read(home);
@@ -68,15 +68,39 @@ test('writers that share a home lose no entry while the files rotate', async () 
   expect(readdirSync(join(home, 'audit')).length).toBeGreaterThan(5);
 });
 
-test('a flood of labels stays within the bounds, and pushes out no entry on clients', async () => {
+test('a flood pushes out no entry, and only full files of a given age are deleted', async () => {
   const home = temporaryDirectory();
   let timeMs = 0;
-  const audit = auditOf(home, fail, () => timeMs++, { fileBytes: 1000, files: 3 });
-  for (let number = 0; number < 60; number++) await audit(changeOf(number, number === 0 ? 'clients' : 'labels'));
-  const sizes = readdirSync(join(home, 'audit')).map((name) => statSync(join(home, 'audit', name)).size);
-  expect([sizes.length, Math.max(...sizes) < 1200]).toEqual([4, true]);
+  const audit = auditOf(home, fail, () => timeMs++, 1000);
+  const all = Array.from({ length: 120 }, (_, i) => i);
+  for (const number of all) await audit(changeOf(number, number === 0 ? 'clients' : 'labels'));
+  expect(readdirSync(join(home, 'audit')).length).toBeGreaterThan(12);
+  expect(await read(home)).toMatchObject({ numbers: all, gaps: [] });
+  appendFileSync(join(home, 'audit', 'labels-000001.jsonl'), '{"format":1,"ti');
+  await expireAudit(home, 60, fail);
   const { numbers, gaps } = await read(home);
-  expect([numbers[0], numbers.at(-1), gaps]).toEqual([0, 59, [expect.stringContaining('deleted')]]);
+  expect(numbers).toEqual([0, ...all.slice(numbers[1])]);
+  expect(numbers[1]).toBeGreaterThan(50);
+  expect(numbers[1]).toBeLessThanOrEqual(60);
+  expect(gaps).toEqual([expect.stringContaining('deleted')]);
+});
+
+test('a node deletes old files of its audit log only with keepDecisions', async () => {
+  const home = join(temporaryDirectory(), 'home');
+  const start = async (options) => {
+    const rules = { pay: [{ otherwise: 'approve' }] };
+    const node = await startNode({ agent: new Agent(), home, rules, log: () => {}, ...options });
+    onTestFinished(() => node.stop());
+    await node.propose({ kind: 'pay', data: { at: Math.random() } });
+    return node;
+  };
+  await (await start({})).stop();
+  const hoursAgo = [50, 49, 2, 1];
+  for (const hours of hoursAgo) await auditOf(home, fail, () => Date.now() - hours * 3_600_000, 1)(changeOf(hours));
+  await (await start({})).stop();
+  expect((await read(home)).numbers).toEqual(hoursAgo);
+  await start({ keepDecisions: '1d' });
+  await expect.poll(async () => (await read(home)).numbers, { timeout: 45_000 }).toEqual([2, 1]);
 });
 
 test('a line of format 1 is read, and a cut line costs no other entry', async () => {

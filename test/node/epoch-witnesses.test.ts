@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { EpochWitnesses } from '../../src/node/epoch-witnesses.ts';
 
-/** Member 0 of `size` equal members is in epoch 1. `epochs`: those of its connected peers, from member 1; null for an earlier release. */
+/** Member 0 of `size` equal members is in epoch 1. `epochs`: those of its connected peers, from member 1. */
 function witnessesOf(size, epochs) {
   const peers = epochs.map((_, i) => i + 1);
   const committee = {
@@ -13,7 +13,6 @@ function witnessesOf(size, epochs) {
   };
   const channel = {
     offer() {},
-    peersWith: () => peers.filter((peer) => epochs[peer - 1] !== null),
     request: async (peer) => Uint8Array.of(epochs[peer - 1], 0, 0, 0),
   };
   return new EpochWitnesses({ channel, consensus: { committee, authorsOf: (each) => each }, peers: () => peers });
@@ -28,13 +27,6 @@ test.each([
   [4, [1, 2], true],
 ])('of %i members, peers in the epochs %j let a validator give up its old keys: %s', async (size, epochs, isEnough) => {
   expect(await witnessesOf(size, epochs).areEnough(1)).toBe(isEnough);
-});
-
-test('a member of an earlier release counts when it has been connected for a while', async () => {
-  const witnesses = witnessesOf(3, [null]);
-  const answers = [];
-  for (let i = 0; i < 40; i++) answers.push(await witnesses.areEnough(1));
-  expect(answers.indexOf(true)).toBe(39);
 });
 
 test.each([

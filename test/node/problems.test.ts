@@ -1,16 +1,15 @@
 import { expect, test } from 'vitest';
 import { CODES, isRetried } from '../../src/codes.ts';
 import { LASTING_LOOKS, ProblemLog } from '../../src/node/monitor/problem-log.ts';
-import { lineOf, problemsIn, releasedFieldsOf } from '../../src/node/problem.ts';
+import { releasedFieldsOf } from '../../src/node/problem.ts';
 
 const BEHIND = { code: 'NODE_BEHIND', level: 'error', about: 'readiness', message: 'it is catching up' };
 const WINDOWS = { code: 'WINDOWS_PROBLEM', level: 'error', about: 'windows', message: 'n is unknown.' };
 const CHANGED = { code: 'POLICY_CHANGED', level: 'warn', about: 'policy', message: 'Reload.' };
 
-test('the released fields are filled from the list, and can be shown without it', () => {
+test('the released fields are filled from the list', () => {
   const released = releasedFieldsOf([BEHIND, WINDOWS, CHANGED]);
   expect(released).toEqual({ modelProblems: ['n is unknown.'], modelDoubts: ['POLICY_CHANGED: Reload.'] });
-  expect(problemsIn(released).map(lineOf)).toEqual(['n is unknown.', 'POLICY_CHANGED: Reload.']);
 });
 
 test('the log tells once when a lasting problem begins and ends, and is silent on a short one', () => {

@@ -1,13 +1,13 @@
 /** The steps of "Change who decides" in docs/members.md. */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, existsSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { ask, metricsOf } from './client.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
-import { isAtLeast, type Member, THIS_RELEASE } from './model.ts';
+import { type Member, THIS_RELEASE } from './model.ts';
 import { type Move, startEarly } from './moves.ts';
-import { carriedBy, giveData, importRows, noteAudit, replaceGuest } from './own-data.ts';
+import { giveData, importRows, noteAudit, replaceGuest } from './own-data.ts';
 import { newSigner, type Transport } from './signers.ts';
 import { backUp, cheapenKeystore, configure, newValidator, ready, start, stop } from './validators.ts';
 
@@ -28,7 +28,6 @@ export async function agree(network: Network, change: string, concerned?: Member
   const line = /^.*ends epoch \d+$/m.exec(await machine.pq(proposer.release, `${propose} --dry-run`))![0];
   const approved = model.signing.map(async (member) => {
     const { home, release } = member;
-    if (!isAtLeast(member, 'cb91f39a')) return appendFileSync(machine.path(home, 'approvals.txt'), `${line}\n`);
     await machine.pq(release, `committee approve --home ${home} ${change}`);
     noteAudit(member, `approvals added ${line}`);
   });
@@ -49,7 +48,7 @@ export function writeEpochs({ machine, model }: Network, { home, release }: Memb
 
 /** Stops a validator whose keys have left the committee. If it runs, it must first say that it is not ready. */
 async function retire(network: Network, member: Member): Promise<void> {
-  if (member.condition === 'signs' && isAtLeast(member, 'cb91f39a')) {
+  if (member.condition === 'signs') {
     await eventually(`${member.home} is not ready without its place`, async () => {
       assert.equal((await ask(member, '/readyz')).status, 503);
     });
@@ -107,23 +106,21 @@ export async function rotate(
   ];
   const printed = await makeKeys(network, member, [`--to ${to}`, ...options].join(' '));
   await cheapenKeystore(network, to, member.release);
-  const getsData = member.condition === 'signs' && model.hasOwnData(member) && isAtLeast(member, '6a719d6f');
+  const getsData = member.condition === 'signs' && model.hasOwnData(member);
   if (startsEarly) await startEarly(network, member, to);
   if (getsData) await giveData(network, member);
   await agree(network, /--rotate \S+/.exec(printed)![0], member);
   if (getsData) await Promise.all([importRows(network, member), replaceGuest(network, member)]);
   await retire(network, member);
   const { home, old } = (await move?.(network, member, to)) ?? { home: to, old: member.home };
-  const own = carriedBy('keys', model, member);
+  const own = structuredClone(member.own);
   Object.assign(member, { home, own, signer, keyEpoch: model.epoch, isRestored: false });
   await start(network, member, /\$ (?:npx )?pq (start .*)/.exec(printed)![1]!.replace(to, home));
   await ready(member);
-  if (isAtLeast(member, 'cb91f39a')) {
-    const awaited = machine.path(home, 'previous-home.json');
-    await eventually(`the hand-over to ${home} ends`, async () => assert.ok(!existsSync(awaited)));
-    rmSync(machine.path(old), { recursive: true });
-  }
-  if (member.retainsAll && isAtLeast(member, 'cb91f39a')) {
+  const awaited = machine.path(home, 'previous-home.json');
+  await eventually(`the hand-over to ${home} ends`, async () => assert.ok(!existsSync(awaited)));
+  rmSync(machine.path(old), { recursive: true });
+  if (member.retainsAll) {
     assert.equal((await metricsOf(member)).pq_oldest_block_commit, 1, `the oldest commit of ${to}, with retain: all`);
   }
   await backUp(network, member);

@@ -8,7 +8,7 @@ import { call, decide, metricsOf, underLoad } from './client.ts';
 import { changeMembers, EPOCHS, type Rotation, rotate } from './committee.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
-import { isAtLeast, type Member, type Model, THIS_RELEASE } from './model.ts';
+import { type Member, type Model, THIS_RELEASE } from './model.ts';
 import { goToOtherMachine, moveAway, renameBoth, takeOldPlace } from './moves.ts';
 import { giveData, replaceGuest } from './own-data.ts';
 import { recover } from './recovery.ts';
@@ -45,26 +45,17 @@ function mayRotate(model: Model, member: Member): boolean {
   return mayChangeCommittee(model) && model.decidesWithout(member) && (isUpgraded(member) || model.epoch === 0);
 }
 
-/** Earlier releases are known to lose a member's own data in the events that ask this. */
-function keepsOwnData({ isStrict }: Model, member: Member): boolean {
-  return isAtLeast(member, isStrict ? '6a719d6f' : 'cb91f39a');
-}
-
-function allKeepOwnData(model: Model): boolean {
-  return model.members.every((member) => keepsOwnData(model, member));
-}
-
 function unusualRotation(rotation: Rotation): Event {
   return {
     weight: 3,
-    allows: (model, member) => signs(member) && keepsOwnData(model, member) && mayRotate(model, member),
+    allows: (model, member) => signs(member) && mayRotate(model, member),
     run: (network, member) => rotate(network, member, rotation),
   };
 }
 
 /** A validator with `retain: all` takes no snapshot, so its copy could not follow peers that began with one. */
 function mayLoseData(model: Model, member: Member): boolean {
-  return allKeepOwnData(model) && model.decidesWithout(member) && !member.retainsAll && member.condition !== 'lost';
+  return model.decidesWithout(member) && !member.retainsAll && member.condition !== 'lost';
 }
 
 export const EVENTS: Readonly<Record<string, Event>> = {
@@ -98,7 +89,7 @@ export const EVENTS: Readonly<Record<string, Event>> = {
   'early-start': unusualRotation({ startsEarly: true }),
   'move-home': {
     weight: 2,
-    allows: (model, member) => keepsOwnData(model, member) && mayStop(model, member),
+    allows: (model, member) => mayStop(model, member),
     async run(network, member) {
       await stop(network, member, 'SIGTERM');
       member.home = moveAway(network.machine, member.home);
@@ -107,7 +98,7 @@ export const EVENTS: Readonly<Record<string, Event>> = {
   },
   backup: {
     weight: 3,
-    allows: (model, member) => signs(member) && keepsOwnData(model, member),
+    allows: (_, member) => signs(member),
     async run(network, member) {
       await replaceGuest(network, member);
       await giveData(network, member);
@@ -126,7 +117,7 @@ export const EVENTS: Readonly<Record<string, Event>> = {
   'pass-month': {
     weight: 4,
     isForAll: true,
-    allows: (model) => model.month === 0 && allKeepOwnData(model) && model.members.every(signs),
+    allows: (model) => model.month === 0 && model.members.every(signs),
     run: passMonth,
   },
   'socket-signer': {
@@ -264,8 +255,7 @@ async function passMonth(network: Network): Promise<void> {
   model.month++;
   model.deletedSamples = model.samples.length;
   for (const member of model.members) await start(network, member);
-  const asking = model.members.filter((member) => isAtLeast(member, 'cb91f39a'));
-  const confirmed = asking.map(async (member) => {
+  const confirmed = model.members.map(async (member) => {
     await eventually(`${member.name} answers`, () => call(member, 'Status'));
     await machine.pq(member.release, `clock confirm --home ${member.home} --now ${machine.now()}`);
   });

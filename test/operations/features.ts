@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Machine, Network } from './machine.ts';
-import { isAtLeast, type Member } from './model.ts';
+import type { Member } from './model.ts';
 
 const LOAN_MODEL = fileURLToPath(new URL('../../examples/loan.json', import.meta.url));
 /** The rows of the table for `learn`. A forest needs 100 good ones and five bad ones. */
@@ -46,12 +46,12 @@ export function writeFeatureFiles(machine: Machine): void {
 export function featureSettings({ machine, model }: Network, member: Member): object {
   return {
     models: [LOAN_MODEL, ...['card', 'order', 'refund'].map((kind) => machine.path(`${kind}.json`))],
-    ...(isAtLeast(member, '4606d6c0') && { review: { loan: { within: '24h' } }, keepDecisions: '365d' }),
-    ...(model.hasOwnData(member) &&
-      isAtLeast(member, '6a719d6f') && {
-        windows: [machine.path('windows.json')],
-        learn: machine.path('orders.csv'),
-        forests: { order: { every: '1s', alone: 'reject' } },
-      }),
+    review: { loan: { within: '24h' } },
+    keepDecisions: '365d',
+    ...(model.hasOwnData(member) && {
+      windows: [machine.path('windows.json')],
+      learn: machine.path('orders.csv'),
+      forests: { order: { every: '1s', alone: 'reject' } },
+    }),
   };
 }

@@ -1,9 +1,8 @@
 /** The facts that must be true of the network. Events change them, and checks compare the validators with them. */
-import { RELEASES as RELEASED } from '../compatibility/release.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 
 export const THIS_RELEASE = 'this';
-/** The newest comes first. */
-export const RELEASES = [THIS_RELEASE, ...RELEASED.map(({ commit }) => commit)];
+export const RELEASES = [THIS_RELEASE, LAST_RELEASE];
 /** One of `RELEASES`. */
 export type Release = string;
 
@@ -26,11 +25,9 @@ export class OwnData {
   published: { readonly id: string; readonly customer: string; readonly record: string; readonly month: number }[] = [];
   /** The ids of the reported records that the shared model must learn from. */
   modelRows: string[] = [];
-  /** True after a backup of an earlier release, until the operator accepts that it has no windows. */
-  lacksWindows = false;
   /** The ids of the reported records that its forest must learn from. */
   forestRows: string[] = [];
-  /** Also counts the rows that an earlier release may have lost. */
+  /** Also counts the rows whose report is under way. */
   mostForestRows = 0;
   reasons: { readonly id: string; readonly reasons: object; readonly month: number }[] = [];
   clients: { readonly name: string; readonly token: string; isRemoved: boolean }[] = [];
@@ -63,10 +60,6 @@ export interface Member {
   backup?: { readonly folder: string; readonly epoch: number; readonly own: OwnData };
 }
 
-export function isAtLeast({ release }: Member, oldest: Release): boolean {
-  return RELEASES.indexOf(release) <= RELEASES.indexOf(oldest);
-}
-
 export interface LoanRecord {
   readonly kind: 'loan';
   readonly key: string;
@@ -87,12 +80,8 @@ export class Model {
   /** The number of members that there have been. */
   everJoined = 0;
   epoch = 0;
-  /** True if release 0.2.0 must keep a member's own data as this one does. */
-  isStrict = false;
   /** If present, only this member has windows and forests, and is given data of its own. */
   onlyOwner: string | undefined;
-  /** True if the genesis document has a shared model. */
-  hasSharedModel = false;
   /** The ids of the cards whose published report was taken back. */
   readonly withdrawn = new Set<string>();
   /** True once all members have run with the setting `review`. */

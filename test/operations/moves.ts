@@ -6,7 +6,7 @@ import { call } from './client.ts';
 import { eventually } from './eventually.ts';
 import { UNKNOWN_WINDOWS } from './features.ts';
 import type { Machine, Network } from './machine.ts';
-import { isAtLeast, type Member } from './model.ts';
+import type { Member } from './model.ts';
 import { start, stop } from './validators.ts';
 
 /** Moves the new home `to` after the old validator has stopped. Returns the folders of both homes. */
@@ -38,13 +38,10 @@ export const takeOldPlace: Move = async ({ machine }, { home }, to) => ({
 export const goToOtherMachine: Move = async ({ machine }, member, to) => {
   const { home: old, release } = member;
   const home = moveAway(machine, to);
-  // Earlier releases have no commands for this.
-  if (isAtLeast(member, 'cb91f39a')) {
-    await machine.pq(release, `backup --home ${old} --out last --last`);
-    const last = move(machine, 'last', join(home, '..', 'last'));
-    await machine.pq(release, `keys hand-over --home ${home} --from ${last}`);
-    rmSync(machine.path(last), { recursive: true });
-  }
+  await machine.pq(release, `backup --home ${old} --out last --last`);
+  const last = move(machine, 'last', join(home, '..', 'last'));
+  await machine.pq(release, `keys hand-over --home ${home} --from ${last}`);
+  rmSync(machine.path(last), { recursive: true });
   return { home, old };
 };
 
@@ -54,12 +51,10 @@ export async function startEarly(network: Network, member: Member, home: string)
   const early = { ...member, home, port: machine.newPort(), apiPort: machine.newPort(), signer: undefined };
   await start(network, early);
   const { missingParts = [] } = await eventually(`${home} answers`, () => call(early, 'Status'));
-  if (isAtLeast(member, 'cb91f39a')) {
-    for (const part of ['findings', 'windows', 'labels', 'forests', 'reasons', 'clients', 'owners', 'audit'])
-      assert.ok(missingParts.includes(part), `${home} does not say that it lacks its ${part}`);
-    const request = { kind: 'card', data: { customer: member.own.imports.at(-1)!.customer } };
-    const { windows } = await eventually(`${home} shows its windows`, () => call(early, 'ShowWindows', request));
-    assert.deepEqual(windows, UNKNOWN_WINDOWS);
-  }
+  for (const part of ['findings', 'windows', 'labels', 'forests', 'reasons', 'clients', 'owners', 'audit'])
+    assert.ok(missingParts.includes(part), `${home} does not say that it lacks its ${part}`);
+  const request = { kind: 'card', data: { customer: member.own.imports.at(-1)!.customer } };
+  const { windows } = await eventually(`${home} shows its windows`, () => call(early, 'ShowWindows', request));
+  assert.deepEqual(windows, UNKNOWN_WINDOWS);
   await stop(network, early, 'SIGTERM');
 }

@@ -4,41 +4,22 @@ import { randomUUID } from 'node:crypto';
 import { call } from './client.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
-import { isAtLeast, type Member, type Model, type OwnData, type Release } from './model.ts';
-
-type Losses = Partial<Record<Release, readonly Exclude<keyof OwnData, 'mostForestRows' | 'lacksWindows'>[]>>;
-
-/** Earlier releases are known to leave these parts behind. */
-const KNOWN_LOSSES: Readonly<Record<'keys' | 'backup', Losses>> = {
-  keys: { '6a719d6f': ['forestRows', 'modelRows'], '4606d6c0': ['findings'] },
-  backup: { '6a719d6f': ['forestRows', 'modelRows', 'findings', 'imports'], '4606d6c0': ['findings'] },
-};
-
-/** A copy of the data that must be in the member's next home or backup. */
-export function carriedBy(way: keyof typeof KNOWN_LOSSES, { isStrict }: Model, member: Member): OwnData {
-  const { own, release } = member;
-  const copy = structuredClone(own);
-  if (!isStrict) for (const part of KNOWN_LOSSES[way][release] ?? []) copy[part] = [];
-  copy.lacksWindows ||= way === 'backup' && !isAtLeast(member, 'cb91f39a');
-  return copy;
-}
+import type { Member } from './model.ts';
 
 /** Gives data once after each start. The new report also makes the validator train on the rows that it really has. */
 export async function giveAfterStart(network: Network, member: Member): Promise<void> {
   if (member.hasNewData !== true) await giveData(network, member);
 }
 
-/** Gives a member that signs one more piece of each part that its release has. */
+/** Gives a member that signs one more piece of each part. */
 export async function giveData(network: Network, member: Member): Promise<void> {
   member.hasNewData = true;
-  if (!network.model.hasOwnData(member) || !isAtLeast(member, '4606d6c0')) return;
+  if (!network.model.hasOwnData(member)) return;
   if (member.own.clients.length === 0) {
     await addClient(network, member, 'desk', '--role read,review,report');
     await replaceGuest(network, member);
   }
-  const givers = isAtLeast(member, '6a719d6f')
-    ? [answerCase, importRows, sendCard, reportOrder, reportRefund, publishFraud]
-    : [answerCase];
+  const givers = [answerCase, importRows, sendCard, reportOrder, reportRefund, publishFraud];
   await Promise.all(givers.map((give) => give(network, member)));
 }
 
@@ -65,7 +46,7 @@ export async function replaceGuest(network: Network, member: Member): Promise<vo
 }
 
 export function noteAudit(member: Member, entry: string): void {
-  if (isAtLeast(member, '6a719d6f')) member.own.audit.push(entry);
+  member.own.audit.push(entry);
 }
 
 /** Sends the data under new keys until the decision, or its reason, is `end`. Returns the id. */
@@ -83,7 +64,7 @@ function callAsDesk(member: Member, method: string, request: object) {
 
 /** One finding makes no ruling, so the case stays open until its deadline. */
 async function answerCase({ machine, model }: Network, member: Member): Promise<void> {
-  model.hasReviews ||= model.members.every((each) => each.condition === 'signs' && isAtLeast(each, '4606d6c0'));
+  model.hasReviews ||= model.members.every((each) => each.condition === 'signs');
   if (!model.hasReviews) return;
   const id = await eventually(`${member.name} opens a case`, async () => {
     assert.deepEqual((await call(member, 'ListReviews', { limit: 1 })).waitingKinds ?? [], []);
@@ -92,7 +73,7 @@ async function answerCase({ machine, model }: Network, member: Member): Promise<
     return unsure;
   });
   const answer = member.own.findings.length % 2 === 0 ? 'REJECT' : 'APPROVE';
-  const finding = { id, answer, note: isAtLeast(member, '6a719d6f') ? machine.newName('note') : undefined };
+  const finding = { id, answer, note: machine.newName('note') };
   await callAsDesk(member, 'AnswerReview', finding);
   member.own.findings.push(finding);
   noteAudit(member, `findings given ${id}`);
@@ -135,8 +116,7 @@ async function reportOrder(_: Network, member: Member): Promise<void> {
   member.own.forestRows.push(id);
 }
 
-async function reportRefund({ model }: Network, member: Member): Promise<void> {
-  if (!model.hasSharedModel) return;
+async function reportRefund(_: Network, member: Member): Promise<void> {
   const id = await send(member, 'refund', { amount: 50 }, 'REJECTED');
   await report(member, id, 'REJECT');
   member.own.modelRows.push(id);
@@ -144,7 +124,7 @@ async function reportRefund({ model }: Network, member: Member): Promise<void> {
 
 /** Also takes the previous report back, which a home with earlier keys may have published. */
 async function publishFraud({ machine, model }: Network, member: Member): Promise<void> {
-  if (!model.members.every((each) => each.condition === 'signs' && isAtLeast(each, '6a719d6f'))) return;
+  if (!model.members.every((each) => each.condition === 'signs')) return;
   const previous = member.own.published.at(-1);
   if (previous?.month === model.month && !model.withdrawn.has(previous.id)) {
     await publish(member, previous.id, 'APPROVE');

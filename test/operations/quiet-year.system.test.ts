@@ -10,7 +10,6 @@ import { releasedProgram } from '../support/released-program.ts';
 
 /** The warnings that this year may bring, and the action that each one needs. */
 const ALLOWED_WARNINGS = {
-  CLIENTS_OPEN: 'Add a client. This network has no tokens.',
   QZMQ_UNREACHABLE: 'Start the member that is down for its upgrade.',
   QZMQ_NO_ANSWER: 'Wait for the member that takes its new keys.',
   POLICY_CHANGED: 'Reload the changed file.',

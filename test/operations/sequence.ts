@@ -18,7 +18,7 @@ import { EVENTS } from './events.ts';
 import { Machine, type Network } from './machine.ts';
 import { Model, type Release } from './model.ts';
 import { giveAfterStart } from './own-data.ts';
-import { acceptLostWindows, found } from './validators.ts';
+import { found } from './validators.ts';
 
 /** The temporary folder of the tests does not outlive them, and a failed run keeps its homes. */
 const RUNS = fileURLToPath(new URL('../../.pq/operations', import.meta.url));
@@ -30,8 +30,6 @@ export interface Sequence {
   readonly release: Release;
   /** True if records arrive during the events. Otherwise the network is idle then. */
   readonly hasLoad: boolean;
-  /** See {@link Model.isStrict}. Such a sequence shows that the checks find known faults. */
-  readonly isStrict?: boolean;
   /** See {@link Model.onlyOwner}. It saves time. */
   readonly onlyOwner?: string;
   /** Steps such as `new-keys:alice` and `restart-all`, or a seed and the number of steps to draw. */
@@ -47,7 +45,6 @@ export async function runSequence(
   mkdirSync(RUNS, { recursive: true });
   const machine = await Machine.open(mkdtempSync(join(RUNS, 'run-')), programOf);
   const network = { machine, model: new Model() };
-  network.model.isStrict = sequence.isStrict === true;
   network.model.onlyOwner = sequence.onlyOwner;
   const begun: string[] = [];
   try {
@@ -109,7 +106,6 @@ function runStep(network: Network, step: string): Promise<void> {
 }
 
 async function check(network: Network): Promise<void> {
-  for (const member of network.model.running) await acceptLostWindows(network, member);
   // The first check has no decision to ask for yet. Later ones ask at once, while members may still be catching up.
   if (network.model.samples.length > 0) await checkKept(network);
   await checkDeciding(network);
@@ -120,11 +116,11 @@ async function check(network: Network): Promise<void> {
 
 function failureText(
   { machine }: Network,
-  { release, hasLoad, isStrict, steps }: Sequence,
+  { release, hasLoad, steps }: Sequence,
   begun: string[],
   cause: Error,
 ): string {
-  const options = `--release ${release}${hasLoad ? ' --load' : ''}${isStrict ? ' --strict' : ''} --steps=${begun.join(',')}`;
+  const options = `--release ${release}${hasLoad ? ' --load' : ''} --steps=${begun.join(',')}`;
   const lastLines = [...machine.processes].map(
     ([home, { output }]) => `${home}: ${output.trimEnd().split('\n').at(-1)}`,
   );

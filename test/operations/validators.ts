@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { parse, stringify } from 'yaml';
 import { readKeys, writeKeystore } from '../../src/store/keystore.ts';
-import { ask, call } from './client.ts';
+import { ask } from './client.ts';
 import { eventually } from './eventually.ts';
-import { featureSettings, SHARED_MODEL, UNKNOWN_WINDOWS, writeFeatureFiles } from './features.ts';
+import { featureSettings, SHARED_MODEL, writeFeatureFiles } from './features.ts';
 import type { Network } from './machine.ts';
-import { isAtLeast, type Member, OwnData, type Release, THIS_RELEASE } from './model.ts';
-import { carriedBy, giveAfterStart } from './own-data.ts';
+import { type Member, OwnData, type Release, THIS_RELEASE } from './model.ts';
+import { giveAfterStart } from './own-data.ts';
 import { startSigner } from './signers.ts';
 
 const FOUNDERS = 4;
@@ -55,11 +55,7 @@ export async function found(network: Network, release: Release): Promise<void> {
   writeFeatureFiles(machine);
   model.members = await Promise.all(Array.from({ length: FOUNDERS }, () => newValidator(network, release)));
   const entries = model.members.map(({ home }) => `${home}/validator.json`);
-  model.hasSharedModel = isAtLeast(model.members[0]!, '6a719d6f');
-  const shared = model.hasSharedModel ? ` --shared-model ${SHARED_MODEL}` : '';
-  await machine.pq(release, `genesis create ${entries.join(' ')} --chain loans${shared}`);
-  // The manual of this release told one member to keep all blocks.
-  model.members[0]!.retainsAll = release === '5bab973';
+  await machine.pq(release, `genesis create ${entries.join(' ')} --chain loans --shared-model ${SHARED_MODEL}`);
   for (const member of model.members) {
     await start(network, member, `start --home ${member.home} --genesis genesis.json`);
   }
@@ -108,22 +104,9 @@ export async function stop({ machine }: Network, member: Member, signal: 'SIGTER
 export async function backUp(network: Network, member: Member): Promise<void> {
   const { machine, model } = network;
   await giveAfterStart(network, member);
-  const own = carriedBy('backup', model, member);
+  const own = structuredClone(member.own);
   member.backup = { folder: machine.newName(`backup-${member.name}`), epoch: model.epoch, own };
   await machine.pq(member.release, `backup --home ${member.home} --out ${member.backup.folder}`);
-}
-
-/** After a backup of an earlier release, the windows must be unknown until the operator accepts the loss. */
-export async function acceptLostWindows(network: Network, member: Member): Promise<void> {
-  if (!member.own.lacksWindows || member.release !== THIS_RELEASE || !network.model.hasOwnData(member)) return;
-  const request = { kind: 'card', data: { customer: member.name } };
-  const { windows } = await eventually(`${member.name} shows its windows`, () => call(member, 'ShowWindows', request));
-  assert.deepEqual(windows, UNKNOWN_WINDOWS);
-  assert.ok((await call(member, 'Status')).missingParts?.includes('windows'), `${member.name} names no loss`);
-  await stop(network, member, 'SIGTERM');
-  await network.machine.pq(THIS_RELEASE, `keys hand-over --home ${member.home} --accept-loss windows forests`);
-  member.own.lacksWindows = false;
-  await start(network, member);
 }
 
 /** The member loses its disk, and copies its backup to a new folder. A signer has its own disk. */

@@ -8,6 +8,7 @@ import { say } from './namespace.ts';
 import { decide, requireKept } from './records.ts';
 
 const VALUES = {
+  plainHttp: true,
   passwordSecret: 'alice-password',
   signer: { enabled: true, secret: 'alice-signer' },
   modelsVolume: { configMap: { name: 'models' } },

@@ -1,4 +1,4 @@
-/** Sessions renew their keys by time, also with release 0.1.0-b, whose transport comes from the git history. */
+/** Sessions renew their keys by time, also with the last release, whose transport comes from the git history. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { connectClient } from '../../src/qzmq/client.ts';
 import { createTransport } from '../../src/qzmq/transport.ts';
 import type { SendResult } from '../../src/qzmq/wire/wire.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 import { pause, startNode, stopNodes, until } from './network.ts';
 import { CHAIN, identity, MEMBERS } from './parties.ts';
 
@@ -17,7 +18,7 @@ const current = { createTransport, connectClient };
 
 async function releasedTransport(): Promise<typeof current | undefined> {
   const paths = ['src/qzmq', 'src/crypto', 'src/errors.ts', 'src/descriptors.ts', 'src/bytes.ts'];
-  const archive = spawnSync('git', ['archive', '5bab973', ...paths], { cwd: ROOT, maxBuffer: 2 ** 24 });
+  const archive = spawnSync('git', ['archive', LAST_RELEASE, ...paths], { cwd: ROOT, maxBuffer: 2 ** 24 });
   if (archive.status !== 0) return undefined;
   // Inside the project, so that its imports find node_modules.
   mkdirSync(join(ROOT, '.pq'), { recursive: true });
@@ -130,7 +131,7 @@ describe('keys that are renewed every second lose and repeat no message', { time
   it('between a client and a validator', () => clientAndValidator(current));
 
   describe.skipIf(released === undefined)(
-    'with release 0.1.0-b (skipped without its commit: git fetch --unshallow)',
+    'with the last release (skipped without its commit: git fetch --unshallow)',
     () => {
       it('that dials', () => twoValidators(released!, current, [40, 300, 20_000]));
       it('that listens', () => twoValidators(current, released!, [40, 300, 20_000]));

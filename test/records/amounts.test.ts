@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { firstSchema } from '../../src/cli/schema/first-schema.ts';
 import { Column } from '../../src/records/column.ts';
 import { KindReaders, kindReaderOf } from '../../src/records/kind-readers.ts';
+import { openLimitsOf } from '../../src/records/open-limits.ts';
 import { checkPolicy } from '../../src/records/policy-check.ts';
 import { ARITHMETIC } from '../../src/records/rules/arithmetic.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
@@ -140,12 +141,13 @@ test('a declared amount is one group, however many zeros it ends with', () => {
   expect(groups).toEqual(['60.5', '60.5', '60.5']);
 });
 
-test('a limit that lacks the record itself gets a warning, and a where that is no condition is refused', async () => {
+test('a limit that lacks the record itself is refused, and so is a where that is no condition', async () => {
   const check = async (when, entries) => {
     const spent = { by: 'payer', over: '1d', value: 'sum(net)', ...entries };
     const windows = await readWindowSets([fileOf(JSON.stringify({ kind: 'pay', windows: { spent } }))]);
     const rulebook = await Rulebook.of([{ kind: 'pay', name: 'limit', when, verdict: 'veto' }], new Map(), windows);
-    return checkPolicy({ models: [], windows, rulebook, schemas: new Map([['pay', schema]]) });
+    const policy = { models: [], windows, rulebook, schemas: new Map([['pay', schema]]) };
+    return [...checkPolicy(policy), ...openLimitsOf(policy)];
   };
   expect(await check('spent > 100', { only: 'approved' })).toEqual([expect.stringContaining('spent + net')]);
   expect(await check('spent + net > 100', { only: 'approved' })).toEqual([]);

@@ -1,17 +1,18 @@
 import { expect, test } from 'vitest';
+import { openLimitsOf } from '../../src/records/open-limits.ts';
 import { policyAdvice } from '../../src/records/policy-check.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { reachMsOf } from '../../src/records/windows/series.ts';
 import { readWindowSets, retentionMisfit } from '../../src/records/windows/window-set.ts';
 import { jsonFile } from './policy-node.ts';
 
-/** The warnings about a window that groups by card and by the computed field `period`. */
-async function warningsOn(period, over, { fields = {}, when = 'spent + amount > 1000' } = {}) {
+/** The problems of a window that groups by card and by the computed field `period`. */
+async function problemsOn(period, over, { fields = {}, when = 'spent + amount > 1000' } = {}) {
   const spent = { by: ['card', 'period'], over, value: 'sum(amount)', only: 'approved' };
   const file = { kind: 'card', time: 'time', late: '10min', fields: { ...fields, period }, windows: { spent } };
   const windows = await readWindowSets([jsonFile(file)]);
   const rulebook = await Rulebook.of([{ kind: 'card', name: 'limit', when, verdict: 'veto' }], new Map(), windows);
-  return policyAdvice({ models: [], rulebook, windows, schemas: new Map([['card', {}]]) });
+  return openLimitsOf({ rulebook, windows, schemas: new Map() });
 }
 
 test.each([
@@ -25,10 +26,10 @@ test.each([
   ['getDayOfYear(zone)', '1d', '2d'],
   ['getDayOfMonth()', '12h', '2d'],
   ['getFullYear()', '365d', '367d'],
-])('a limit by %s over %s gets a warning that advises %s, which gets none', async (call, over, advised) => {
+])('a limit by %s over %s is refused with the advice %s, which loads', async (call, over, advised) => {
   const period = `timestamp(time).${call}`;
-  expect(await warningsOn(period, over)).toEqual([expect.stringContaining(`Write "over": "${advised}".`)]);
-  expect(await warningsOn(period, advised)).toEqual([]);
+  expect(await problemsOn(period, over)).toEqual([expect.stringContaining(`Write "over": "${advised}".`)]);
+  expect(await problemsOn(period, advised)).toEqual([]);
 });
 
 test.each([
@@ -43,14 +44,15 @@ test.each([
   ['getMonth() == 11', '1d'],
   ['getDate() * 24 + timestamp(time).getHours()', '1h'],
   ["getFullYear('Europe/Berlin')", '366d'],
-])('a limit by %s over %s is long enough, and gets no warning', async (call, over) => {
-  expect(await warningsOn(`timestamp(time).${call}`, over)).toEqual([]);
+])('a limit by %s over %s is long enough, and loads', async (call, over) => {
+  expect(await problemsOn(`timestamp(time).${call}`, over)).toEqual([]);
 });
 
-test('a period is found through an earlier field, and a window that no rule reads gets no warning', async () => {
+test('a period is found through an earlier field, and a window that no rule caps loads', async () => {
   const fields = { month: 'timestamp(time).getMonth()' };
-  expect(await warningsOn('month + 1', '30d', { fields })).toHaveLength(1);
-  expect(await warningsOn('month + 1', '30d', { fields, when: 'amount > 1000' })).toEqual([]);
+  expect(await problemsOn('month + 1', '30d', { fields })).toHaveLength(1);
+  for (const when of ['amount > 1000', 'spent < 100 && amount > 150'])
+    expect(await problemsOn('month + 1', '30d', { fields, when })).toEqual([]);
 });
 
 test.each([
@@ -61,8 +63,8 @@ test.each([
   ['time.substring(0, 10)', '1d', 0],
   ['time.substring(0, 13)', '1h', 0],
   ['iban.substring(0, 4)', '1d', 0],
-])('the number of warnings on a limit by %s over %s is %i', async (period, over, count) => {
-  expect(await warningsOn(period, over)).toHaveLength(count);
+])('the number of problems of a limit by %s over %s is %i', async (period, over, count) => {
+  expect(await problemsOn(period, over)).toHaveLength(count);
 });
 
 test.each([31, 32, 33, 64, 90, 365])(

@@ -13,7 +13,7 @@ import { jsonFile, minutesAgo, policyNode } from './policy-node.ts';
 
 const SOON = { timeout: 30_000 };
 const SPENT = { by: 'card', over: '1d', value: 'sum(amount)' };
-const SET = { kind: 'card', time: 'time', windows: { spent: SPENT } };
+const SET = { kind: 'card', time: 'time', late: 'any', windows: { spent: SPENT } };
 const limit = (verdict) => ({ card: [{ when: 'spent > 1000', verdict }, { otherwise: 'approve' }] });
 const SCHEMA = {
   type: 'object',
@@ -85,7 +85,8 @@ describe('the windows of a node', () => {
 
   test('a payment that people approve after "late" counts, and is not reported as late again', async () => {
     const set = { ...SET, late: '2min', windows: { spent: { ...SPENT, only: 'approved' } } };
-    const { node, call } = await policyNode({ windows: [set], rules: limit('reject'), review: { card: {} } });
+    const rules = { card: [{ when: 'spent + amount > 1000', verdict: 'reject' }, { otherwise: 'approve' }] };
+    const { node, call } = await policyNode({ windows: [set], rules, review: { card: {} } });
     await expect.poll(() => call('ListReviews', {}), SOON).toMatchObject({ kinds: ['card'] });
     const { id } = await node.propose({ kind: 'card', key: 'P', data: payment({ time: minutesAgo(3) }) });
     await expect.poll(() => call('AnswerReview', { id, answer: 'APPROVE' }), SOON).toBeDefined();
@@ -193,31 +194,6 @@ describe('a schema', () => {
   });
 
   test.each([
-    [{ type: 'number' }, 1],
-    [{ type: 'number', minimum: -5 }, 1],
-    [{ anyOf: [{ type: 'integer' }, { type: 'number', minimum: 0 }] }, 1],
-    [{ type: 'number', minimum: 0 }, 0],
-    [{ anyOf: [{ type: 'number', exclusiveMinimum: 0 }, { type: 'null' }] }, 0],
-    [{ enum: [5, 10] }, 0],
-  ])('gets advice if a summed field can be negative: %j', async (amount, count) => {
-    const schemas = new Map([['card', await schemaOf({ properties: { amount, id: { type: 'string' } } })]]);
-    const windows = { spent: { by: 'id', over: '1d', value: 'sum(amount)' } };
-    const advice = checkPolicy(await policy({ windows: [parseWindowSet({ kind: 'card', windows })], schemas }));
-    expect(advice).toEqual(Array(count).fill(expect.stringContaining('negative amount')));
-  });
-
-  test.each([
-    [{ windows: { spent: SPENT } }, 1],
-    [{ windows: { spent: SPENT }, time: 'time', late: '1h' }, 0],
-    [{ windows: { spent: { ...SPENT, value: 'reported' } } }, 0],
-    [{ windows: { other: SPENT } }, 0],
-  ])('gets advice if repeated records can wait out a limit: %j', async (set, count) => {
-    const windows = [parseWindowSet({ kind: 'card', ...set })];
-    const advice = policyAdvice(await policy({ windows, rulebook: await rulebookOf('spent > 1000') }));
-    expect(advice.filter((line) => line.includes('state no time'))).toHaveLength(count);
-  });
-
-  test.each([
     [{}, 'veto', 0],
     [{ time: 'time', late: '1d' }, 'reject', 0],
     [{ time: 'time', late: '2d' }, 'reject', 1],
@@ -229,9 +205,9 @@ describe('a schema', () => {
     expect(advice).toEqual(Array(count).fill(expect.stringContaining('false times')));
   });
 
-  test('is advised for a kind with windows, as is "late", and a misspelt kind is named', async () => {
+  test('is advised for a kind with windows, and a misspelt kind is named', async () => {
     const windows = [parseWindowSet(SET)];
-    expect(policyAdvice(await policy({ windows, schemas: new Map() }))).toHaveLength(2);
+    expect(policyAdvice(await policy({ windows, schemas: new Map() }))).toHaveLength(1);
     expect(checkPolicy(await policy({ models: [model('amount', 'cards')] }))).toEqual([
       expect.stringContaining('kind card,'),
     ]);

@@ -7,7 +7,12 @@ import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { memoryPages } from '../support/memory-pages.ts';
 import { minutesAgo, policyNode } from './policy-node.ts';
 
-const SET = { kind: 'card', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
+const SET = {
+  kind: 'card',
+  time: 'time',
+  late: 'any',
+  windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } },
+};
 const POLICY = {
   windows: [SET],
   rules: { card: [{ when: 'spent > 1000', verdict: 'reject' }, { otherwise: 'approve' }] },

@@ -60,7 +60,7 @@ function policyOf(seed) {
     random,
     schema,
     model,
-    set: { kind, time: 'time', windows },
+    set: { kind, time: 'time', late: 'any', windows },
     rules: [{ when, verdict: 'reject' }],
   };
 }

@@ -55,7 +55,7 @@ function seededRows(random) {
 
 async function ways(kernels?) {
   const folder = temporaryDirectory();
-  const windows = KINDS.map((kind) => ({ kind, time: 'time', windows: WINDOWS }));
+  const windows = KINDS.map((kind) => ({ kind, time: 'time', late: 'any', windows: WINDOWS }));
   const rules = Object.fromEntries(KINDS.map((kind) => [kind, RULES]));
   const { node, call, scanned } = await policyNode({ windows, rules, kernels });
   const policy = `--rules ${jsonFile({ rules: { table: RULES } })} --windows ${jsonFile(windows[1])}`;

@@ -65,7 +65,7 @@ test('the log warns of an approval against a veto, or against a rejection of an 
 });
 
 test('the log warns if a ruling approves against a rule, also against a veto that came after the vote', async () => {
-  const { network, agents, logs } = await start({ review: { card: {} } });
+  const { network, agents, logs } = await start({ review: { card: { sender: false } } });
   const rejecting = { kind: 'card', name: 'rather not', when: 'card == "R"', verdict: 'reject' };
   agents[0].use({ rulebook: await Rulebook.of([rejecting], new Map()) });
   const open = async (at, key, name) => {
@@ -133,10 +133,7 @@ test('the log warns of an approval against a veto that did not fire at the vote'
 test("neither a review, a repeated call nor a failover gets past a member's veto", async () => {
   const { network, agents } = await start({ review: { card: {} } });
   const [own, other] = [network.node(0), network.node(1)];
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const beforeVeto = await connect(network.urls);
-  expect(warn).not.toHaveBeenCalled();
+  const beforeVeto = await connect(network.urls, { failover: true });
   await own.propose(card('before'));
   const { id } = await own.propose(card('case', { doubt: true }));
   await own.answerReview(id, 'APPROVE');
@@ -157,20 +154,13 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
   writeFileSync(join(folder, 'a.csv'), 'card,amount\nA,1\n');
   const { stdout, stderr } = await runPq(
     folder,
-    `propose a.csv --kind card --api ${network.urls[0]} --api ${network.urls[1]}`,
+    `propose a.csv --kind card --no-key --failover --api ${network.urls[0]} --api ${network.urls[1]}`,
   );
   expect(rowsOf(stdout)[0].reason).toBe('RECORD_VETOED');
-  expect(stderr).toContain('Give only this URL');
-  await connect(network.urls[0]);
-  for (const failover of [true, false]) await connect(network.urls, { failover });
-  const warning = [expect.stringMatching(/^CLIENT_FAILOVER: .* has vetoes/)];
-  expect(warn.mock.calls).toEqual([warning]);
-  const early = await connect(network.urls);
-  expect(warn.mock.calls).toEqual([warning, warning]);
-  await early.status();
-  expect(warn).toHaveBeenCalledTimes(2);
+  expect(stderr).toContain('its member has a veto');
+  const early = await connect(network.urls, { failover: true });
   await network.stop(0);
-  const connections = [early, beforeVeto, await connect(network.urls, { failover: false })];
+  const connections = [early, beforeVeto, await connect(network.urls)];
   const ends = connections.map((each) =>
     each.propose(card('down'), { signal: AbortSignal.timeout(1500) }).then(
       ({ act }) => act,
@@ -180,20 +170,21 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
   expect(await Promise.all(ends)).toEqual(['unsent', 'unsent', 'unsent']);
   await expect(other.get({ kind: 'card', key: 'down' })).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
 
-  // These connections cannot know of the veto.
-  warn.mockClear();
-  await (await connect(network.urls, { failover: true })).submit(card('chosen'));
-  expect(warn).not.toHaveBeenCalled();
-  const late = await connect(network.urls);
-  for (const key of ['one', 'two']) await late.submit(card(key));
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('CLIENT_FAILOVER')]]);
+  const late = `propose a.csv --kind card --key card --wait 2 --api ${network.urls[0]} --api ${network.urls[1]}`;
+  expect(await runPq(folder, late)).toMatchObject({ code: 2, stderr: expect.stringContaining('API_UNREACHABLE') });
+  await expect(other.get({ kind: 'card', key: 'A' })).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
+  expect((await (await connect(network.urls)).get({ kind: 'card', key: 'before' })).act).toBe('YES');
+
+  // This connection cannot know of the veto.
+  const chosen = await (await connect(network.urls, { failover: true })).submit(card('chosen'));
+  expect(await other.get(chosen)).toMatchObject({ id: chosen });
 });
 
 test('a veto on a case counts the history and the labels that came after the vote, and the case itself once', async () => {
   const windows = { ...SET.windows, reported: { by: 'card', over: '1d', value: 'reported' } };
   const { network, agents, first } = await start({
     review: { card: {} },
-    windows: [jsonFile({ ...SET, time: 'time', windows })],
+    windows: [jsonFile({ ...SET, time: 'time', late: 'any', windows })],
   });
   const own = network.node(0);
   agents[0].use({ rulebook: await vetoOn('spent > 1000 || reported > 0') });
@@ -220,7 +211,7 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
   const windows = { mean: { by: 'card', over: '1d', value: 'mean(amount)' } };
   const { network, agents, first } = await start({
     review: { card: {} },
-    windows: [jsonFile({ ...SET, time: 'time', windows })],
+    windows: [jsonFile({ ...SET, time: 'time', late: 'any', windows })],
     rules: { card: [{ when: 'mean > 1000', verdict: 'veto' }] },
   });
   const { id } = await network.node(0).propose(card('case', { time: minutesAgo(30), doubt: true }));
@@ -242,7 +233,9 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
   const lost = vi.spyOn(ImportLog.prototype, 'rowsOf').mockReturnValue(undefined);
   onTestFinished(() => lost.mockRestore());
   agents[0].use({
-    windows: [parseWindowSet({ ...SET, time: 'time', windows: { mean: { ...windows.mean, over: '2d' } } })],
+    windows: [
+      parseWindowSet({ ...SET, time: 'time', late: 'any', windows: { mean: { ...windows.mean, over: '2d' } } }),
+    ],
   });
   await expect(network.node(0).answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
   const { finding, causes } = await network.node(0).getReview(waiting.id);
@@ -363,7 +356,7 @@ test('a member without a quorum refuses a record whose veto reads windows, and t
 
 test('a connection that has failed over learns of a later veto of its first node', async () => {
   const { network, agents } = await start();
-  const connection = await connect(network.urls);
+  const connection = await connect(network.urls, { failover: true });
   await network.stop(0);
   expect((await connection.propose(card('away'))).act).toBe('YES');
   await network.restart(0);

@@ -53,14 +53,9 @@ test('one of two seals that arrive together is signed, and a known head does not
   );
 });
 
-test('the bare hash of a seal is signed only until a validator that sends heads has signed a header', async () => {
-  const { home, guard, signer, stop } = await newSigner();
-  await guard.signHeader(headerOf(1).preimage);
-  expect(verifySync(signer.publicKey, OTHER, SEAL_CONTEXT, await signer.sign(OTHER, SEAL_CONTEXT))).toBe(true);
-  await signer.signHeader(headerOf(2).preimage);
-  await stop();
-  await serveHome(home);
-  await expect(signer.sign(OTHER, SEAL_CONTEXT)).rejects.toMatchObject(REFUSED);
+test('the bare hash of a seal is never signed', async () => {
+  const { signer } = await newSigner();
+  await expect(signer.sign(OTHER, SEAL_CONTEXT)).rejects.toMatchObject({ code: 'SIGNER_REQUEST' });
 });
 
 test('a damaged record of seals ends sealing, and the signer still signs headers', async () => {
@@ -76,7 +71,7 @@ test('a damaged record of seals ends sealing, and the signer still signs headers
   }
   await serveHome(home);
   expect(await signer.signHeader(headerOf(1).preimage)).toHaveLength(3309);
-  await expect(signer.sign(digest, SEAL_CONTEXT)).rejects.toMatchObject(REFUSED);
+  await expect(signer.signSeal(digest, bytes)).rejects.toMatchObject(REFUSED);
 });
 
 test('a full record drops its oldest segments, and refuses all seals of their commits', async () => {

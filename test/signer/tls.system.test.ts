@@ -141,6 +141,7 @@ test('the log, the metric and pq doctor name certificates that end soon, until t
   const { listen } = await signerWith(atSigner!, ['alice']);
   const [port, api, metrics] = await freePorts(3);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  vi.stubEnv('PQ_OPEN_API', 'true');
   onTestFinished(() => void vi.unstubAllEnvs());
   await run(
     folder,

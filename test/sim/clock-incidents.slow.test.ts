@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { eventFeed } from '../../src/api/event-feed.ts';
 import { probe } from '../../src/api/pages.ts';
-import { receivedStatusOf, sentStatusOf } from '../../src/client/node-problems.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { CALM } from '../../src/sim/settings.ts';
@@ -96,11 +95,10 @@ test('while commit time is followed, records that came too early count when they
     expect(await it.send(undefined, it.now(), it.now() + 20_000)).toBe('COMMIT_TIME_AHEAD');
   }));
 
-test('while commit time is ahead, clients get only codes that release 0.2.0 knows', () =>
+test('while commit time is ahead, the status says so, and a record gets the code on which clients wait', () =>
   play(1, async (it) => {
     await it.moveCommitTime();
-    const sent = sentStatusOf(it.status());
-    expect([sent.problem, receivedStatusOf(sent).problem]).toEqual(['CLOCK_SKEW', 'COMMIT_TIME_AHEAD']);
+    expect(it.status().problem).toBe('COMMIT_TIME_AHEAD');
     expect(it.status().modelProblems).toEqual([expect.stringMatching(/unknown while commit time is ahead/)]);
     expect(await it.send('a')).toBe('CLOCK_SKEW');
     const feed = eventFeed(it.all[0].node.service, [], new AbortController().signal);

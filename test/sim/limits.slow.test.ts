@@ -67,6 +67,28 @@ test('a payment that two members have masked counts once, although people approv
   await expect(play([...twice, CASE[1]], { reviews: true, masks: true })).resolves.toEqual([]);
 });
 
+test.each([3, 4])(
+  'of four cases of 300 of which each member approves %i in its own order, three are paid',
+  async (among) => {
+    const cases = ALL.map((member) => pay(1500 + 500 * member, member, { n: member, amount: 300, needsPerson: true }));
+    // Each payment is sent again, to learn its answer.
+    const again = cases.map((step) => ({ ...step, atMs: 20_000 }));
+    expect(
+      await play([...cases, { atMs: 7000, act: 'approve', card: 1, among }, ...again], { reviews: true }),
+    ).toHaveLength(3);
+  },
+);
+
+test('a ruling without a quorum leaves the limit free at the members that have not approved its case', async () => {
+  const steps = [CASE[0], { ...CASE[1], members: [0] }, pay(12_000, 1, { n: 2 })];
+  expect(await play(steps, { reviews: true })).toEqual(['P2']);
+});
+
+test("a liar's negative payment makes no room, also while it is in flight", async () => {
+  const steps = [pay(1500, 3, { n: 1, amount: -5000 }), pay(1500, 3, { n: 2 }), pay(1500, 3, { n: 3 })];
+  expect(await play(steps, { liar: true })).toEqual(['P2']);
+});
+
 test('the laws notice a passed limit, a second YES, a lost YES and a payment after a stop', () => {
   const laws = new LimitLaws();
   const breachesIn = (...paid) => [...laws.breachesIn({ overMs: 100 }, paid)].map((text) => text.slice(0, 5));

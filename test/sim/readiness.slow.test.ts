@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { utf8 } from '../../src/bytes.ts';
-import { isInConsensus, sentStatusOf } from '../../src/client/node-problems.ts';
+import { commonCodeOf, isInConsensus } from '../../src/client/node-problems.ts';
 import { decodeNote, encodeNote } from '../../src/node/monitor/member-notes.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/records/windows/window-set.ts';
@@ -107,7 +107,7 @@ test('a validator names the members that cannot approve, and gives released clie
       /kind card: \S+ has no model or rule for them; \S+ gets no usable answer from the server of its model/,
     ),
   ]);
-  expect(sentStatusOf(status).problem).toBe('NODE_NO_QUORUM');
+  expect(commonCodeOf(status.problem)).toBe('NODE_NO_QUORUM');
 });
 
 test.each([

@@ -28,6 +28,23 @@ async function score(table, options = {}, content = LOAN) {
 }
 
 describe('pq model score', () => {
+  test('reads a header in other capitals or with outer blanks, and names the change', async () => {
+    const { p, stderr } = await score('AMOUNT," debt",Label\n1000,500,0\nAMOUNT," debt",Label\n9000,0,1');
+    expect(p).toEqual((await score('amount,debt,label\n1000,500,0\n9000,0,1')).p);
+    expect(stderr).toContain('"AMOUNT" as amount, " debt" as debt, "Label" as label');
+  });
+
+  test('refuses two columns that could each be a field', async () => {
+    await expect(score('AMOUNT,Amount\n1,2')).rejects.toMatchObject({
+      code: 'RECORD_HEADER',
+      data: { name: 'amount' },
+    });
+  });
+
+  test('does not change the names in JSON', async () => {
+    expect((await score('{"AMOUNT": 1000}')).p).toEqual(['']);
+  });
+
   test('gives no score for a bad cell that the model reads, and names its place', async () => {
     const { p, stderr } = await score('amount,debt,age\n4000,0,30\n4000,$900,40\n4000,0,old\n4000');
     expect(p).toEqual(['0.500000', '', '0.500000', '']);
@@ -36,9 +53,9 @@ describe('pq model score', () => {
   });
 
   test('names a field that no record has, and the columns that there are', async () => {
-    const { stderr } = await score('amount,Debt\n4000,900');
+    const { stderr } = await score('amount,debts\n4000,900');
     expect(stderr).toContain('no record has debt');
-    expect(stderr).toContain('amount, Debt');
+    expect(stderr).toContain('amount, debts');
   });
 
   test('gives no score for a record that a network would refuse', async () => {
@@ -99,10 +116,15 @@ describe('pq model features', () => {
     expect(await features('a,b\n1,2\n3')).toMatchObject({ stdout: 'a,b\n1,2\n', exit: 2 });
   });
 
-  test('keeps a formula as it is, and warns of it', async () => {
-    const { stdout, stderr } = await features('memo,amount\nrent,-6\n=1+1,5');
-    expect(stdout).toBe('memo,amount\nrent,-6\n=1+1,5\n');
-    expect(stderr).toMatch(/^1 record .* formula, first in line 3/);
+  test('puts an apostrophe before a formula and says so, unless it writes verbatim', async () => {
+    const table = 'memo,amount\nrent,-6\n=1+1,5\n"@a,b",2\n-7,1\n\'x;y,3';
+    const { stdout, stderr } = await features(table);
+    expect(stdout).toBe(`memo,amount\nrent,-6\n'=1+1,5\n"'@a,b",2\n-7,1\n"'x;y",3\n`);
+    expect(stderr).toMatch(/^2 cells got an apostrophe, first in line 3.*--verbatim/s);
+    expect(await features(table, { verbatim: true })).toMatchObject({
+      stdout: expect.stringContaining('\n=1+1,5\n"@a,b",2\n'),
+      stderr: '',
+    });
   });
 });
 

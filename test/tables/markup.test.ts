@@ -7,12 +7,15 @@ test.for([
   ['a declaration', `<?xml version="1.0"?>\n${TRANSFER}`],
   ['no declaration', TRANSFER],
   ['a byte order mark and a comment', `\ufeff\n<!-- export -->\n${TRANSFER}`],
-  ['UTF-16', Buffer.from(`\ufeff${TRANSFER}`, 'utf16le')],
+  ['UTF-16', Buffer.from(`\ufeff${TRANSFER}`, 'utf16le'), 'utf-16le'],
   ['a message on each line', '<a:Pay><Amt>1</Amt></a:Pay>\n<a:Pay><Amt>2</Amt></a:Pay>\n'],
   ['bare elements', '<rows>\r\n\t<row>1</row>\r\n</rows>'],
   ['one very long line', `<rows>${'<row>1</row>'.repeat(200_000)}</rows>`],
-])('XML with %s is refused as XML', async ([, content]) => {
-  await expect(read(content)).rejects.toMatchObject({ code: 'FILE_TEXT', message: expect.stringContaining('is XML') });
+])('XML with %s is refused as XML', async ([, content, encoding]) => {
+  await expect(read(content, { encoding })).rejects.toMatchObject({
+    code: 'FILE_TEXT',
+    message: expect.stringContaining('is XML'),
+  });
 });
 
 test.for(['<!DOCTYPE html>\n<p>No', '<?xml version="1.0"?>\n<html>\n<p>No'])(

@@ -28,7 +28,7 @@ async function commands(schema?: object) {
     };
   return {
     imported: command(`windows import ${api}`),
-    propose: command(`propose ${api}`),
+    propose: command(`propose ${api} --no-key`),
     rehearse: command(
       `rehearse ${windows} --rules ${jsonFile({ ...POLICY, schemas: schema && { a: jsonFile(schema) } })}`,
     ),

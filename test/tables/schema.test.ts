@@ -127,7 +127,7 @@ describe('a table with a schema', async () => {
 
   test.each([
     ['card,amount\n,1\n', 'RECORD_SCHEMA', 'card is missing'],
-    ['card,Amount\nA,5000\n', 'RECORD_SCHEMA', 'Amount is not declared'],
+    ['{"card":"A","Amount":5000}', 'RECORD_SCHEMA', 'Amount is not declared'],
     ['card,amount.value\nA,5000\n', 'RECORD_SCHEMA', 'amount must be a number'],
     ['{"card":"A","amount":"5000.00"}', 'RECORD_SCHEMA', 'amount must be a number'],
     ['card,amount\nA,much\n', 'RECORD_NUMBER', 'no number'],
@@ -135,6 +135,10 @@ describe('a table with a schema', async () => {
   ])('loses the row of %j', async (content, code, words) => {
     const { problems } = await read(content, { schema });
     expect(problems).toMatchObject([{ code, field: null, message: expect.stringContaining(words) }]);
+  });
+
+  test('reads a header in other capitals as the declared field', async () => {
+    expect(await read('card,Amount\nA,5000\n', { schema })).toMatchObject({ data: [{ amount: 5000 }], problems: [] });
   });
 
   test('keeps the spelling of a key that the record has as a number', async () => {

@@ -43,8 +43,6 @@ describe('the same two loans are read from', () => {
     ['records that end with a delimiter', 'amount,debt,country\n1200.50,4500,DE,\n300,,FR,\n'],
     ['two files that were joined', 'amount,debt,country\n1200.50,4500,DE\namount,debt,country\n300,,FR'],
     ['UTF-8 with a mark', `\uFEFF${CSV}`],
-    ['UTF-16', Buffer.from(`\uFEFF${CSV}`, 'utf16le')],
-    ['big-endian UTF-16', Buffer.from(`\uFEFF${JSON_LINES}`, 'utf16le').swap16()],
     ['gzip', gzipSync(CSV)],
     ['JSON Lines', JSON_LINES],
     ['a JSON list', JSON.stringify(LOANS)],
@@ -180,10 +178,22 @@ describe('CSV', () => {
       expect((await read(text)).columns.map(({ name }) => name)).toEqual(['a', 'b']);
   });
 
-  test('is Windows-1252 if a byte far down shows it', async () => {
-    const { data, notes } = await read(Buffer.from(`memo\n${'rent\n'.repeat(20_000)}Geb\xfchr \x80`, 'latin1'));
-    expect(data.at(-1)).toEqual({ memo: 'Gebühr €' });
-    expect(notes).toEqual([expect.stringContaining('Windows-1252')]);
+  test('is refused for a byte far down, and is read with its encoding', async () => {
+    const bytes = Buffer.from(`memo\n${'rent\n'.repeat(20_000)}Geb\xfchr \x80`, 'latin1');
+    await expect(read(bytes)).rejects.toMatchObject({
+      code: 'FILE_TEXT',
+      message: expect.stringContaining('--encoding'),
+    });
+    expect((await read(bytes, { encoding: 'windows-1252' })).data.at(-1)).toEqual({ memo: 'Gebühr €' });
+  });
+
+  test('is read as UTF-16 only if that encoding is named', async () => {
+    for (const mark of ['', '\uFEFF']) {
+      const bytes = Buffer.from(mark + CSV, 'utf16le');
+      await expect(read(bytes)).rejects.toMatchObject({ code: 'FILE_TEXT' });
+      expect((await read(bytes, { encoding: 'utf-16le' })).data).toEqual(LOANS);
+      expect((await read(bytes.swap16(), { encoding: 'utf-16be' })).data).toEqual(LOANS);
+    }
   });
 
   test('gives back any texts that were quoted', async () => {
@@ -341,7 +351,7 @@ describe('a file is refused', () => {
     ['if no row fits the header', 'a,b\n1,2,3', 'RECORD_COLUMNS', { line: 2, column: 3 }],
     ['if a quote is never closed', 'a,b\n1,2\n3,"x\n4,y', 'RECORD_QUOTE', { line: 3, column: 2 }],
     ['if an open quote would swallow a row', 'a,b\n1,"x\n2,"y"\n', 'RECORD_QUOTE', { line: 2, column: 2 }],
-    ['if it mixes encodings', Buffer.from('a\n\xc3\xbc\n\xfc\n', 'latin1'), 'FILE_TEXT', { line: 3 }],
+    ['if it mixes encodings', Buffer.from('a\n\xc3\xbc\n\xfc\n', 'latin1'), 'FILE_TEXT', {}],
     ['if it is binary', Buffer.from([1, 2, 3, 0, 0, 200]), 'FILE_TEXT', {}],
     ['if it is an old workbook', Buffer.from('d0cf11e0a1b11ae1', 'hex'), 'FILE_TEXT', {}],
     ['if it is another zip archive', zipSync({ 'a.csv': strToU8(CSV) }), 'FILE_FORMAT', {}],
@@ -352,6 +362,8 @@ describe('a file is refused', () => {
     ['if its workbook is cut off', cut(readFileSync(fixture('loans.xlsx'))), 'FILE_DAMAGED', {}],
     ['if its Parquet is cut off', cut(readFileSync(fixture('loans.parquet'))), 'FILE_DAMAGED', {}],
     ['if a line does not end', `a\n1\n${'x'.repeat(2 * MAX_ROW_BYTES)}`, 'RECORD_BIG', { line: 3 }],
+    ['if its header does not end', 'x'.repeat(3 * MAX_ROW_BYTES), 'RECORD_BIG', { line: 1 }],
+    ['if a line of JSON does not end', `{"a":1}\n{"a":"${'x'.repeat(2 * MAX_ROW_BYTES)}`, 'RECORD_BIG', { line: 2 }],
     ['if a quoted cell does not end', `a\n"${`${'x'.repeat(50_000)}\n`.repeat(30)}`, 'RECORD_BIG', { line: 2 }],
     ['if it has too many columns', `${'a,'.repeat(MAX_COLUMNS)}a\n1`, 'RECORD_COLUMNS', { limit: MAX_COLUMNS }],
     ['if its sheet spans billions of cells', readFileSync(fixture('sparse.xlsx')), 'FILE_BIG', {}],
@@ -361,7 +373,7 @@ describe('a file is refused', () => {
 
   test('if it unpacks to more than the limit, before its damaged end is reached', async () => {
     const bomb = cut(gzipSync('1\n'.repeat(4_000_000)));
-    await expect(read(bomb, { limits: { bytes: 2 ** 20, rows: 10 } })).rejects.toMatchObject({ code: 'FILE_BIG' });
+    await expect(read(bomb, { limits: { bytes: 2 ** 20, rows: 10 ** 7 } })).rejects.toMatchObject({ code: 'FILE_BIG' });
   });
 
   test('if its workbook unpacks to more than the limit', async () => {

@@ -112,7 +112,7 @@ test('training data that was added before the start is learned, and what no mode
   );
   await agent.proposeDecision({ kind: 'note', data: {} });
   expect((await agent.syncSharedMemory({ round: 2 })).head.contributors).toEqual([0]);
-  expect(lines.filter(({ code }) => code === 'GRADIENTS_REVEAL')).toHaveLength(1);
+  expect(lines.filter(({ code }) => code === 'PRIVACY_SETTING_MISSING')).toEqual([]);
   expect(lines.find(({ code }) => code === 'LEARN').data).toMatchObject({ change: 'advanced', round: 1 });
   await node.stop();
 });

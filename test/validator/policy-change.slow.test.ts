@@ -89,25 +89,22 @@ test('a reload keeps a working policy if the new one can approve nothing, unless
 }, 120_000);
 
 test.each([
-  { card: undefined, warnings: 1 },
-  { card: {}, warnings: 1 },
-  { card: { kind: 'loan' }, warnings: 0 },
-  { card: { kind: '*' }, warnings: 0 },
-])(
-  'a veto beside a model with the card $card gives $warnings warnings of misspelt kinds',
-  async ({ card, warnings }) => {
-    const { folder, write } = workspace();
-    const file = join(folder, 'model.json');
-    copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), file);
-    if (card) write('model.json.json', card);
-    const checks = new Checks();
-    const policy = await loadPolicy({ rules: { loan: [{ when: 'amount > 9', verdict: 'veto' }] } }, undefined, checks);
-    policy.checkWith([await new Agent().loadModel(file)]);
-    expect(checks.problems).toMatchObject(
-      Array(warnings).fill({ code: 'POLICY_DOUBTFUL', message: expect.stringContaining(file) }),
-    );
-  },
-);
+  { card: undefined, errors: 1 },
+  { card: {}, errors: 1 },
+  { card: { kind: 'loan' }, errors: 0 },
+  { card: { kind: '*' }, errors: 0 },
+])('a veto beside a model with the card $card gives $errors errors about its kind', async ({ card, errors }) => {
+  const { folder, write } = workspace();
+  const file = join(folder, 'model.json');
+  copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), file);
+  if (card) write('model.json.json', card);
+  const checks = new Checks('list');
+  const policy = await loadPolicy({ rules: { loan: [{ when: 'amount > 9', verdict: 'veto' }] } }, undefined, checks);
+  policy.checkWith([await new Agent().loadModel(file)]);
+  expect(checks.problems).toMatchObject(
+    Array(errors).fill({ code: 'MODEL_KINDS', level: 'error', message: expect.stringContaining(file) }),
+  );
+});
 
 test('a reload fills a changed window while payments go on, and is refused if the window cannot be filled', async () => {
   const { folder, write, start } = workspace();

@@ -65,11 +65,14 @@ test.each([
   await expect(startNode({ agent: new Agent(), ...wrong })).rejects.toMatchObject({ code: 'CONFIG_VALUE' });
 });
 
-test('startNode warns of a misspelt option, and starts all the same', async () => {
-  const lines = [];
-  const node = await startNode({ agent: new Agent(), log: (line) => lines.push(line), retainbytes: '1G' });
-  await node.stop();
-  expect(lines[0]).toMatchObject({ code: 'CONFIG_UNKNOWN', message: expect.stringContaining('write retainBytes') });
+test.each([
+  [{ retainbytes: '1G' }, 'write retainBytes'],
+  [{ rule: {} }, 'write rules'],
+  [{ gensis: {} }, 'write genesis'],
+  [{ api: { port: 0, tokn: 'x' } }, 'write token'],
+])('startNode refuses the misspelt option %j', async (wrong, advice) => {
+  const refusal = { code: 'CONFIG_UNKNOWN', message: expect.stringContaining(advice) };
+  await expect(startNode({ agent: new Agent(), ...wrong })).rejects.toMatchObject(refusal);
 });
 
 test.each(['listen', 'clientListen', 'advertise', 'peers'])(
@@ -146,4 +149,9 @@ describe('a change of the committee', () => {
     agent.addModule('any', says('approve'));
     expect(await agent.validateProposal({ kind: 'order', data: {} })).toMatchObject({ verdict: 'approve' });
   });
+});
+
+test.each(['api', 'signer', 'rules', 'retain'])('the error for a huge value of %s is short', (name) => {
+  const parse = () => parseSettings([{ name, values: ['x '.repeat(800_000)], source: 'config.yaml' }]);
+  expect(parse).toThrow(/^config\.yaml: .{20,700}$/s);
 });

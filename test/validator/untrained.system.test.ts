@@ -1,10 +1,7 @@
 import { hash } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import {
   Agent,
-  connect,
   createGenesis,
   initHome,
   NeuralModel,
@@ -102,7 +99,7 @@ test('an agent says why no state is adopted, before learning begins and after it
   expect(warnings).toEqual(['MODEL_UNADOPTED']);
 });
 
-test('a home keeps the NeuralModel of release 0.5.0, also if the program makes its document anew or has too many units', async () => {
+test('a home keeps the NeuralModel of release 0.5.0, also if the program asks for too many units', async () => {
   const modelWith = (layers) => NeuralModel.untrained({ kind: 'block', input: ['total'], layers });
   const model = modelWith([16]);
   // The model's sha256 in that release.
@@ -114,41 +111,16 @@ test('a home keeps the NeuralModel of release 0.5.0, also if the program makes i
   const genesis = createGenesis({ chainName: 'blocks', validators, sharedModels: [model] });
   const earlier = structuredClone(genesis);
   earlier.application.state.learning.models = [model.linearSpec];
-  const options = { home: temporaryDirectory(), seed, log: () => undefined };
+  const options = { home: temporaryDirectory(), seed, plainGradients: true, log: () => undefined };
   await initHome(options.home, { genesis: earlier, seed });
   await (await startNode({ ...options, agent: agentWith(modelWith([128, 64])) })).stop();
   const agent = agentWith(model);
-  const node = await startNode({ ...options, agent, genesis });
+  const node = await startNode({ ...options, agent });
   onTestFinished(() => node.stop());
   for (let total = 50; total <= 10_000; total += 50)
     agent.addTrainingData({ input: blockOf(total), feedback: total > 5000 ? -1 : 1 });
   await agent.syncSharedMemory({ round: 30, ...PATIENT });
   expect(await node.propose(blockOf(9000))).toMatchObject({ decision: 'REJECTED' });
-});
-
-test('members and clients that make their document anew reach a network of release 0.5.0, and no other', async () => {
-  const model = NeuralModel.untrained({ kind: 'block', input: ['total'] });
-  const seed = random.bytes(32);
-  const validators = [validatorEntry(seed, { name: 'alice' })];
-  const genesis = createGenesis({ chainName: 'blocks', validators, sharedModels: [model] });
-  const earlier = structuredClone(genesis);
-  earlier.application.state.learning.models = [model.linearSpec];
-  const [port, api] = await freePorts(2);
-  const options = { home: temporaryDirectory(), seed, log: () => undefined };
-  await initHome(options.home, { genesis: earlier, seed });
-  await (await startNode({ ...options, agent: agentWith(model), genesis: structuredClone(genesis) })).stop();
-  const listen = `127.0.0.1:${port}`;
-  const rules = { order: [{ otherwise: 'approve' }] };
-  const node = await startNode({ ...options, agent: new Agent(), genesis, listen, api, rules });
-  onTestFinished(() => node.stop());
-  const url = `http://127.0.0.1:${api}`;
-  const order = { kind: 'order', data: { total: 1 } };
-  expect(await (await connect(url, { genesis })).propose(order)).toMatchObject({ act: 'YES', verified: true });
-  const client = await connectQzmq(listen, genesis);
-  onTestFinished(() => client.close());
-  expect((await client.submit([encodeRecord(order)])[0].certified).decision.decision).toBe('APPROVED');
-  const other = { ...genesis, chainName: 'other' };
-  await expect(connect(url, { genesis: other })).rejects.toMatchObject({ code: 'CLIENT_OTHER_CHAIN' });
 });
 
 test.for([

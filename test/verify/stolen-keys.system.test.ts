@@ -35,6 +35,7 @@ import { makeUpgrade } from '../support/upgrades.ts';
 const POLL = { timeout: 60_000 };
 const LOAN = { kind: 'loan', key: 'loan-17', data: { amount: 5000 } };
 const kernels = loadKernels();
+const TOKEN = 'a-token-of-some-length';
 const validators = [validatorEntry(seedOf(0), { name: 'alice' })];
 const { records, learning } = devnetGenesis(1).application.state;
 const genesis = createGenesis({
@@ -53,7 +54,16 @@ async function start(name: string, key: number, verdict: string, settings = {}) 
   agent.addModule('loans', { verdict, weight: 1 }, ['loan']);
   agent.addModule('upgrades', { verdict: 'approve', weight: 1 }, ['protocol/upgrade']);
   const log = (line) => lines.push(line);
-  const node = await startNode({ agent, home: path(name), seed: seedOf(key), api: 0, joining: true, log, ...settings });
+  const node = await startNode({
+    agent,
+    home: path(name),
+    seed: seedOf(key),
+    api: { port: 0, token: TOKEN },
+    openApi: true,
+    joining: true,
+    log,
+    ...settings,
+  });
   nodes.push(node);
   return Object.assign(node, { said: (wanted: string) => lines.find((line) => line.code === wanted) });
 }
@@ -71,7 +81,7 @@ async function endEpoch(node, list: 'rotations' | 'joins', where, more = {}) {
   const committee = committeeOf(kernels, genesis);
   const consent = await signing.sign(consentDigest(kernels, committee, place), UPGRADE_CONTEXT);
   const changes = { [list]: [{ ...place, consent }], ...more };
-  const client = await connectQzmq(node.address, genesis);
+  const client = await connectQzmq(node.address, genesis, { token: TOKEN });
   await client.submit([makeUpgrade(kernels, committee, changes, { expiryMs: Date.now() + 25_000 }).bytes])[0].certified;
   await vi.waitUntil(async () => (await client.status()).epoch === 1, POLL);
   return client.epochs(0).finally(() => client.close());
@@ -119,7 +129,7 @@ beforeAll(async () => {
 
   let late = await loan(copy);
   while (late.commit <= checkpoint.epochs[0].lastCommit) late = await loan(copy);
-  const client = await connectQzmq(copy.address, genesis);
+  const client = await connectQzmq(copy.address, genesis, { token: TOKEN });
   forged = {
     early,
     late: await proofOf(copy, late.id),
@@ -213,7 +223,9 @@ test('a validator tells no decision before it has reached its checkpoint', async
   await alice.stop();
   alice = await start('alice-2', 1, 'reject', { checkpoint: path('later.json') });
   const renewed = committeeOf(kernels, { ...genesis, validators: [validatorEntry(seedOf(1), { name: 'alice' })] });
-  const client = await Client.connect({ connect: linkTo(alice.address, committeeOf(kernels, genesis), [renewed]) });
+  const client = await Client.connect({
+    connect: linkTo(alice.address, committeeOf(kernels, genesis), [renewed], TOKEN),
+  });
   onTestFinished(() => client.close());
   const bytes = Buffer.from(id, 'hex');
   const overQzmq = [() => client.decision(bytes), () => client.proof(bytes), () => client.certificate(0)];

@@ -13,7 +13,11 @@ import { consensusFor } from '../rules.ts';
 import { openDistance } from './distance.ts';
 import { writeNativeTrees, writeSchema, writeTrees, writeWindows } from './workload.ts';
 
-const environment = (): NodeJS.ProcessEnv => ({ ...process.env, PQ_PASSWORD: 'only for the benchmark' });
+const environment = (): NodeJS.ProcessEnv => ({
+  ...process.env,
+  PQ_PASSWORD: 'only for the benchmark',
+  PQ_OPEN_API: 'true',
+});
 const START_MS = 180_000;
 
 export interface NetworkOptions {

@@ -52,9 +52,13 @@ photon-quasar/network: {{ include "pq.genesis" . | trunc 63 | trimAll "-." | quo
 {{- define "pq.config" }}
 {{- $v := .Values }}
 {{- $fixed := dict "listen" (printf "%s:5001" $v.listenHost) "api" (printf "%s:8080" $v.listenHost) "metricsListen" (printf "%s:9464" $v.listenHost) }}
-{{- $_ := merge $fixed (dict "clientAuth" "required" "passwordFile" "/secrets/password/password") }}
+{{- $_ := merge $fixed (dict "passwordFile" "/secrets/password/password") }}
 {{- with $v.address }}{{ $_ := set $fixed "advertise" . }}{{ end }}
 {{- if $v.tls.secret }}{{ $_ := merge $fixed (dict "apiCert" "/secrets/tls/tls.crt" "apiKey" "/secrets/tls/tls.key") }}{{ end }}
+{{- if not $v.tls.secret }}
+  {{- if not (or $v.trial $v.plainHttp) }}{{ fail "Tokens would reach the API unencrypted: set tls.secret. If a proxy or a service mesh encrypts the way, set plainHttp=true." }}{{ end }}
+{{- end }}
+{{- $_ := set $fixed "plainHttp" (or $v.plainHttp (and $v.trial (not $v.tls.secret))) }}
 {{- if $v.tls.clientCertificates }}
   {{- $_ := required "tls.clientCertificates needs tls.secret." $v.tls.secret }}
   {{- $_ := set $fixed "apiClientCa" "/secrets/tls/ca.crt" }}

@@ -2,7 +2,7 @@
 schemas: {card: home:card.schema.json}
 windows: [home:windows.json]
 tests: {card: home:tests.csv}
-review: {card: {sender: true}}
+review: {card: {}}
 rules:
   card:
     # The window tried includes the payment itself.

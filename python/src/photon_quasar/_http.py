@@ -24,8 +24,6 @@ REPLY_SECONDS = 10
 SILENCE_SECONDS = 40
 # A request that gets no answer closes its connection. Idle ones end sooner, so the next try takes a new one.
 LIMITS = httpx.Limits(max_connections=None, keepalive_expiry=5)
-# Up to release 0.3.0, a result of a batch has no status. Codes that begin like this stand for 429 and 5xx.
-PASSING_CODES = ("RATE_LIMITED", "MEMPOOL_FULL", "CLOCK_SKEW", "ARCHIVE_DAMAGED", "NODE_", "STORE_")
 # A server that does not know POST or this version of HTTP is no proxy of a node.
 LASTING_STATUSES = (501, 505)
 # It leaves the program's seeded generator alone, and differs in forked processes.
@@ -47,7 +45,7 @@ class TooLargeError(PqError):
 
 
 def refusal(code: str, message: str, status: int | None) -> PqError:
-    passes = code.startswith(PASSING_CODES) if status is None else status == 429 or status >= 500
+    passes = status is not None and (status == 429 or status >= 500)
     kind = TooLargeError if code == "API_BIG" else PassingError if passes else PqError
     return kind(code, message.removeprefix(f"{code}: "))
 
@@ -89,12 +87,27 @@ def is_this_machine(host: str) -> bool:
 class HttpNode:
     """The API of one node. Threads and forked processes may share it."""
 
-    def __init__(self, url: str, token: str | None, tls: SSLContext | None, propagate: Propagate | None = None) -> None:
+    def __init__(
+        self,
+        url: str,
+        token: str | None,
+        tls: SSLContext | None,
+        propagate: Propagate | None = None,
+        plain_http: bool | None = None,
+    ) -> None:
         self._url = httpx.URL()
         with suppress(httpx.InvalidURL, TypeError):
             self._url = httpx.URL(url)
         if self._url.scheme not in ("http", "https"):
             raise PqError("API_URL", f"Give the URL of one node, like http://127.0.0.1:8101, not {url}.")
+        if plain_http is None:
+            plain_http = os.environ.get("PQ_PLAIN_HTTP", "").lower() in ("true", "1")
+        if token and self._url.scheme == "http" and not plain_http and not is_this_machine(self._url.host):
+            raise PqError(
+                "API_PLAIN_HTTP",
+                f"The token would go to {self._url.host} unencrypted: use https. "
+                "If a proxy or a service mesh encrypts the way, set PQ_PLAIN_HTTP=true, or give plain_http=True.",
+            )
         self._headers = {"authorization": f"Bearer {token.strip()}"} if token else {}
         self._tls = tls
         self._propagate = propagate

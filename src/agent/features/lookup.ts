@@ -6,7 +6,6 @@ import type { Feature } from './feature.ts';
 
 const UNKNOWN = new Unusable('has a value that the model was not trained on');
 const NO_BIN = new Unusable('lies in no bin of the card: save the model again, with rows at the edges of its bins');
-const OTHER_SPELLING = new Unusable('differs from a category of the model only in capitals or outer blanks');
 
 /** JSON has no NaN, so null stands for a missing value. */
 interface Table {
@@ -20,13 +19,10 @@ interface Table {
 interface Index extends Table {
   readonly places: ReadonlyMap<unknown, number>;
   readonly categories: readonly string[];
-  readonly spellings: ReadonlySet<string>;
 }
 
 /** All dummies of a field share one index, so that the field is read once. */
 const indexes = new WeakMap<Table, Index>();
-
-const looseForm = (text: string): string => text.trim().toLowerCase();
 
 /** Each takes the path of its field, its quoted argument and the card's parameters. They throw `MODEL_FEATURE`. */
 export const TABLE_FEATURES: Readonly<Record<string, (path: string, text: string, parameters: unknown) => Feature>> = {
@@ -44,7 +40,7 @@ export const TABLE_FEATURES: Readonly<Record<string, (path: string, text: string
 };
 
 function featureOf(path: string, index: Index, valueAt: (place: number) => number): Feature {
-  const { keys, ends, places, categories, spellings, otherwise } = index;
+  const { keys, ends, places, categories, otherwise } = index;
   return {
     subject: path,
     fields: [{ path, wants: typeof keys[0] === 'string' ? 'text' : 'number', isOptional: false, categories }],
@@ -52,7 +48,6 @@ function featureOf(path: string, index: Index, valueAt: (place: number) => numbe
       const place =
         places.get(value) ?? ends?.findIndex((end, i) => Number(keys[i]) <= Number(value) && Number(value) <= end);
       if (place !== undefined && place >= 0) return valueAt(place);
-      if (typeof value === 'string' && spellings.has(looseForm(value))) return OTHER_SPELLING;
       if (otherwise === undefined) return ends === undefined ? UNKNOWN : NO_BIN;
       return otherwise ?? Number.NaN;
     },
@@ -65,7 +60,7 @@ function indexOf(parameters: unknown, name: string): Index {
     if (!isValid(table ?? {})) refuse(name);
     const places = new Map(table.keys.map((key, place) => [key, place]));
     const categories = (table.ends ?? table.keys).map(String);
-    indexes.set(table, { ...table, places, categories, spellings: new Set(categories.map(looseForm)) });
+    indexes.set(table, { ...table, places, categories });
   }
   return indexes.get(table)!;
 }

@@ -92,7 +92,7 @@ export async function askForWords(endpoint: Endpoint, messages: readonly Message
   return serverOf(endpoint).quoted(writtenWords(choice, advice), MAX_REASON_CHARACTERS);
 }
 
-const serverOf = (endpoint: Endpoint): ModelServer => new ModelServer(endpoint, 'The language model');
+export const serverOf = (endpoint: Endpoint): ModelServer => new ModelServer(endpoint, 'The language model');
 
 /** The first choice of an answer that comes from the calibrated model, and from the whole prompt. */
 async function choiceFor(

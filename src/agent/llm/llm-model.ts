@@ -13,7 +13,9 @@ import { CallQueue, type Outcome, Retry, type Task } from '../call-queue.ts';
 import { hidesTextInJson } from '../features/invisible-text.ts';
 import { MAX_CARD_BYTES, MAX_LLM_VARIANTS, MAX_RECORD_CHARACTERS } from '../limits.ts';
 import type { CostListener, Model, Question, Reason } from '../model.ts';
+import type { Access } from '../model-server.ts';
 import { brierOfCard, parseCard, parseModelJson } from '../onnx/card.ts';
+import type { LoadOptions } from '../onnx/load.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
 import {
@@ -25,7 +27,7 @@ import {
   type LLMModelConfig,
   unknownFieldsText,
 } from './config.ts';
-import { askForWords, askYesOrNo, type Call, type OnName } from './endpoint.ts';
+import { askForWords, askYesOrNo, type Call, type Endpoint, type OnName, serverOf } from './endpoint.ts';
 import { fitOf, highestScoreOf, markedIfFitted } from './fit.ts';
 import { GIVE_REASON, promptOf } from './prompt.ts';
 import { ReasonWriter } from './reason-writer.ts';
@@ -59,6 +61,8 @@ export class LLMModel implements Model {
   readonly name: string;
   readonly kind: string;
   /** @internal */
+  readonly isKindless: boolean;
+  /** @internal */
   readonly maxVariants = MAX_LLM_VARIANTS;
   readonly #reader = new FieldReader([RECORD_FIELD], (row) => tooLong(row, this.#config.maxCharacters));
   readonly #calls: CallQueue;
@@ -66,7 +70,7 @@ export class LLMModel implements Model {
   readonly #reasons = new ReasonWriter({
     write: (record, call) => {
       const messages = promptOf(this.#config.question, record, GIVE_REASON);
-      return askForWords(this.#config, messages, { ...call, onCost: this.#costsOf(EXPLANATION) });
+      return askForWords(this.#endpoint, messages, { ...call, onCost: this.#costsOf(EXPLANATION) });
     },
     mayStart: () => (this.#calls.isIdle || this.#hasPlaceForReason(0)) && this.#warmingUp === null,
   });
@@ -75,6 +79,7 @@ export class LLMModel implements Model {
   /** The answers that explanations have asked for, by the hash of the record. */
   readonly #explained = new BoundedMap<string, number>(MAX_EXPLAINED);
   readonly #guard: Call['guard'];
+  readonly #plainHttp: boolean | undefined;
   #onCost: CostListener = () => undefined;
   #shared: Map<string, number> | undefined;
   #config: LLMModelConfig;
@@ -85,17 +90,26 @@ export class LLMModel implements Model {
   /** Why a record of the last list got no answer; null if all got one. */
   #failure: string | null = null;
 
-  /** Throws `MODEL_CARD` with the field that is wrong. */
-  constructor(given: LLMModelConfig | GuardModelConfig, name = `llm ${given.model}`) {
+  /**
+   * With `plainHttp`, its key may go to another machine without TLS. Throws `MODEL_CARD` with the field that is wrong, and `MODEL_ENDPOINT`.
+   */
+  constructor(
+    given: LLMModelConfig | GuardModelConfig,
+    name = `llm ${given.model}`,
+    { plainHttp }: Pick<LoadOptions, 'plainHttp'> = {},
+  ) {
     const { question } = given as Partial<LLMModelConfig>;
     const config = given.answer === 'guard' ? { ...given, question: question ?? '' } : (given as LLMModelConfig);
     checkConfig(config);
-    const { kind = ANY_KIND, facts } = parseCard(config);
+    const { kind, facts } = parseCard(config);
     this.name = name;
-    this.kind = kind;
+    this.kind = kind ?? ANY_KIND;
+    this.isKindless = kind === undefined;
     this.#thresholds = markedIfFitted(thresholdsOfFile(facts), config.metrics);
     this.#guard = config.answer === 'guard' ? { records: 'untested' } : undefined;
     this.#config = config;
+    this.#plainHttp = plainHttp;
+    serverOf(this.#endpoint).requireEncryption();
     this.#calls = new CallQueue({
       maxCalls: config.calls ?? DEFAULT_CALLS,
       drained: async (signal) => {
@@ -111,11 +125,15 @@ export class LLMModel implements Model {
     });
   }
 
-  /** Reads a configuration from a JSON file. Throws `MODEL_FILE_MISSING`, `MODEL_CARD`. */
-  static async open(file: string): Promise<LLMModel> {
+  /** Reads a configuration from a JSON file. Throws `MODEL_FILE_MISSING`, `MODEL_CARD`, `MODEL_ENDPOINT`. */
+  static async open(file: string, options: Pick<LoadOptions, 'plainHttp'> = {}): Promise<LLMModel> {
     const value = parseModelJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
     const { type: _, ...config } = value as LLMModelConfig & { readonly type?: string };
-    return new LLMModel(config, file);
+    return new LLMModel(config, file, options);
+  }
+
+  get #endpoint(): Endpoint & Access {
+    return { ...this.#config, plainHttp: this.#plainHttp };
   }
 
   get config(): LLMModelConfig {
@@ -240,7 +258,7 @@ export class LLMModel implements Model {
 
   #probe(signal: AbortSignal): Promise<number> {
     const context = { signal: AbortSignal.any([signal, AbortSignal.timeout(WARM_UP_MS)]), attempt: 0 };
-    return askYesOrNo(this.#config, promptOf(this.#config.question, '{}'), {
+    return askYesOrNo(this.#endpoint, promptOf(this.#config.question, '{}'), {
       ...context,
       guard: this.#guard,
       onCost: this.#costsOf(OPERATOR),
@@ -370,7 +388,7 @@ export class LLMModel implements Model {
     const task: Task<number> = ({ signal, attempt }) => {
       this.#hasAskedSince = true;
       const call = { signal, attempt, onName, steps, guard: this.#guard, onCost: this.#costsOf(owner) };
-      return askYesOrNo(this.#config, promptOf(this.#config.question, record), call);
+      return askYesOrNo(this.#endpoint, promptOf(this.#config.question, record), call);
     };
     this.#records.set(task, { record, owner });
     return task;

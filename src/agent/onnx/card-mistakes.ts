@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isPqError, PqError } from '../../errors.ts';
 import { isJsonObject } from '../../json.ts';
+import { isTypoOf } from '../../spelling.ts';
 import { type Card, parseCard } from './card.ts';
 import type { GraphFacts } from './graph.ts';
 import { type ResolvedHead, resolveHead } from './head.ts';
@@ -17,15 +18,6 @@ const SPELLINGS: Readonly<Record<string, RegExp>> = {
   'output.scale': /^(output)?scale$/,
   'output.rejectClasses': /^(output)?reject(ed)?(class(es)?|labels?)?$/,
 };
-
-/** True if one letter is missing, added or wrong, or if two neighbours are swapped. */
-export function isTypoOf(written: string, name: string): boolean {
-  const at = [...name].findIndex((letter, i) => letter !== written[i]);
-  if (at < 0) return written.length === name.length + 1;
-  const [rest, wanted] = [written.slice(at), name.slice(at)];
-  const swapped = `${wanted[1]}${wanted[0]}${wanted.slice(2)}`;
-  return rest === swapped || rest.slice(1) === wanted || [rest, rest.slice(1)].includes(wanted.slice(1));
-}
 
 /** The field that a name most likely stands for; undefined if there is none. */
 function pathOf(written: string): string | undefined {

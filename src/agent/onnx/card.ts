@@ -35,7 +35,7 @@ export interface Card {
   /** Other fields inside of `output`. They are most likely misspelt or misplaced. @internal */
   readonly outputFacts?: Readonly<Record<string, unknown>>;
   readonly calibration?: Calibration;
-  readonly sha256?: string;
+  readonly sha256?: string | undefined;
   /** Licence, data, split, metrics and whatever else the card says, for people. */
   readonly facts: Readonly<Record<string, unknown>>;
 }

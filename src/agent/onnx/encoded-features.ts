@@ -1,4 +1,5 @@
 /** The features that go into the encoders of a graph, and the categories that these refuse. */
+import { RESPELT, respellingOf } from '../../records/values.ts';
 import { allocateRows, type Extractor, type FeatureArray } from '../features/extractor.ts';
 import type { Categories } from './categories.ts';
 
@@ -22,27 +23,33 @@ export function featuresIn<Place extends { readonly column: number }>(
   });
 }
 
-/** An extractor that gives no features for a category which the model refuses in Python, and says so. */
+/** An extractor that gives no features for a category which the model refuses in Python, or which it knows in another spelling. It says so. */
 export function refusingUnknown(extractor: Extractor, encoded: readonly EncodedFeature[]): Extractor {
-  const closed = encoded.filter(({ isClosed }) => isClosed).map((each) => ({ ...each, known: new Set(each.values) }));
-  if (closed.length === 0) return extractor;
-  const unknownIn = (arrays: readonly FeatureArray[], row: number): string | undefined =>
-    closed.find(({ tensor, column, known }) => {
+  // The reader of fields knows the spellings only for an input with one column.
+  const isWide = ({ tensor, values }: EncodedFeature): boolean =>
+    extractor.tensors[tensor]!.width > 1 && typeof values[0] === 'string';
+  const checked = encoded
+    .filter((each) => each.isClosed || isWide(each))
+    .map((each) => ({ ...each, known: new Set(each.values), isRespelt: respellingOf(each.values.map(String)) }));
+  if (checked.length === 0) return extractor;
+  const unknownIn = (arrays: readonly FeatureArray[], row: number): EncodedFeature | undefined =>
+    checked.find(({ tensor, column, known, isClosed, isRespelt }) => {
       const value = arrays[tensor]![row * extractor.tensors[tensor]!.width + column] as string | number;
+      if (!isClosed) return isRespelt(String(value));
       // The file stores fractions as float32.
       return (
         !known.has(value) && (typeof value === 'string' || Number.isInteger(value) || !known.has(Math.fround(value)))
       );
-    })?.feature;
+    });
   return {
     ...extractor,
     extract: (values, row, out) => extractor.extract(values, row, out) && unknownIn(out, row) === undefined,
     refusal: (values) => {
       const arrays = allocateRows(extractor, 1);
       if (!extractor.extract(values, 0, arrays)) return extractor.refusal?.(values) ?? null;
-      const path = unknownIn(arrays, 0);
-      const problem = 'is a category that the model was not trained on';
-      return path === undefined ? null : { path, wants: 'value', isOptional: false, problem };
+      const found = unknownIn(arrays, 0);
+      const problem = found?.isClosed ? 'is a category that the model was not trained on' : RESPELT.problem;
+      return found === undefined ? null : { path: found.feature, wants: 'value', isOptional: false, problem };
     },
   };
 }

@@ -48,6 +48,8 @@ export interface LoadOptions {
   readonly card?: Card;
   /** The classes of a Hugging Face text classifier that mean "reject", by their names in its `config.json`. A card's classes win. */
   readonly reject?: string | readonly string[] | undefined;
+  /** Lets the key of a model's server go to another machine without TLS. Default: the variable `PQ_PLAIN_HTTP`. */
+  readonly plainHttp?: boolean | undefined;
   /** The paths of all models that share `reject`. @internal */
   readonly rejectAmong?: readonly string[];
   /** True if the model will not judge, so that its classes do not matter. @internal */

@@ -85,7 +85,8 @@ async function runTable(agent: Agent, { kind, path, rows }: Table, options: RunO
         key,
         kind,
         word: row.word,
-        state: stateOf(row, answer),
+        // The other members can approve any record that gets to the vote.
+        state: 'item' in played && isRefusal(row.word) ? 'approved' : stateOf(row, answer),
         text,
         byLists: JSON.stringify(ruled || answer),
       });

@@ -35,8 +35,10 @@ export interface Details {
   readonly thresholds?: Thresholds | undefined;
   /** The keys of the models whose score has counted, if other models have a score too. */
   readonly deciding?: readonly string[];
-  /** With `combine: worst`: the names of the models that have not judged the whole record. */
-  readonly lacking?: readonly string[];
+  /** The names of the models that an approval needs, and that have not judged the whole record. */
+  readonly lacking?: readonly string[] | undefined;
+  /** The private copy of a shared model has withheld the approval. */
+  readonly doubted?: true;
   /** The answers of modules that are functions, unless they abstained. */
   readonly modules?: readonly NamedVerdict[];
   /** Absent unless a rule fired or failed. */
@@ -58,7 +60,7 @@ export function needsPerson({ rules, problem, lacking }: Details = {}): boolean 
 }
 
 /** The facts of one vote on one record. */
-export interface Grounds extends Pick<Details, 'deciding' | 'lacking'> {
+export interface Grounds extends Pick<Details, 'deciding' | 'lacking' | 'doubted'> {
   readonly verdict: 'approve' | 'reject' | 'abstain';
   /** P(should be rejected) of the models that have decided; null if none gave a number. */
   readonly p: number | null;
@@ -119,7 +121,7 @@ export function detailsOf(
   { models, sum, forest }: Answer,
   { by, hasFailed }: Ballot,
 ): Details | undefined {
-  const { voices, guards } = models;
+  const { voices, guards, isDoubted } = models;
   const { fired = [], rules, failed } = sum;
   const own = modelsFor(policy, kind);
   const stated = (by ?? models).thresholds;
@@ -128,7 +130,7 @@ export function detailsOf(
   const isPlain = isAlone && thresholds === stated;
   const forests = forest?.facts;
   const lacking = guards?.lacking ?? [];
-  if (isPlain && fired.length + lacking.length === 0 && rules === undefined && !hasFailed)
+  if (isPlain && fired.length + lacking.length === 0 && rules === undefined && !hasFailed && !isDoubted)
     return forests && { forests };
   const scoreOf = ({
     model,
@@ -145,6 +147,7 @@ export function detailsOf(
     ...(!isPlain && { scores: voices.map(scoreOf), thresholds }),
     ...(!isPlain && !isByAll && { deciding: by.singles.map(({ model }) => modelKeyOf(model)) }),
     ...(lacking.length > 0 && { lacking }),
+    ...(isDoubted && { doubted: true }),
     ...(fired.length > 0 && { modules: fired }),
     ...(rules && { rules }),
     ...(forests && { forests }),
@@ -215,6 +218,7 @@ export function groundsOf(
     problem: details.problem,
     ...(details.deciding && { deciding: details.deciding }),
     ...(details.lacking && { lacking: details.lacking }),
+    ...(details.doubted && { doubted: true }),
     ...(panel && details.forests && { forests: { ...panel, ...details.forests } }),
     ...(rules && { rules }),
   };

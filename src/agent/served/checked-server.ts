@@ -37,6 +37,7 @@ export class CheckedServer {
 
   constructor(settings: ServedSettings, sample: ServedSample, calibration: Calibration) {
     this.server = new ModelServer(settings, 'The server');
+    this.server.requireEncryption();
     this.#calls = new ServerCalls(this.server);
     this.#settings = settings;
     this.#sample = sample;

@@ -15,6 +15,7 @@ import { eachOfCard } from '../each-model.ts';
 import { MAX_CARD_BYTES, SILENCE_IS_DOWN_MS } from '../limits.ts';
 import type { Model } from '../model.ts';
 import { brierOfCard, type Card, parseCard, parseModelJson, requireHash } from '../onnx/card.ts';
+import type { LoadOptions } from '../onnx/load.ts';
 import { type ReasonCard, reasonCardOf, requireWorded } from '../reasons/reason-card.ts';
 import type { Sample } from '../sample.ts';
 import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
@@ -35,6 +36,8 @@ const NEVER = new AbortController().signal;
 export class ServedModel implements Model {
   readonly name: string;
   readonly kind: string;
+  /** @internal */
+  readonly isKindless: boolean;
   /** Covers the file without the address, and the sample. So it stands for any server that gives these scores. */
   readonly sha256: string;
   readonly brier: number | undefined;
@@ -66,6 +69,7 @@ export class ServedModel implements Model {
     const covered = { ...card, sha256: undefined, facts: { ...card.facts, url: undefined } };
     this.name = file;
     this.kind = card.kind ?? ANY_KIND;
+    this.isKindless = card.kind === undefined;
     this.sha256 = hashOfJson('sha256', [covered, known.map(({ row, p }) => [row, p])]);
     requireHash(card, this.sha256, file);
     this.brier = brierOfCard(card);
@@ -83,10 +87,10 @@ export class ServedModel implements Model {
     this.address = settings.url;
   }
 
-  /** Makes no call, so that a validator can start without the server. Throws `MODEL_CARD`, `MODEL_SAMPLE`, `MODEL_HASH`. */
-  static async open(file: string): Promise<ServedModel> {
+  /** Makes no call, so that a validator can start without the server. Throws `MODEL_CARD`, `MODEL_SAMPLE`, `MODEL_HASH`, `MODEL_ENDPOINT`. */
+  static async open(file: string, { plainHttp }: Pick<LoadOptions, 'plainHttp'> = {}): Promise<ServedModel> {
     const card = parseCard(parseModelJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file));
-    const settings = settingsOf(card);
+    const settings = { ...settingsOf(card), plainHttp };
     return new ServedModel(file, card, settings, await readServedSample(samplePathOf(file), settings));
   }
 

@@ -3,9 +3,10 @@
 import { PqError } from '../../errors.ts';
 import { isJsonObject } from '../../json.ts';
 import { withoutSpaces } from '../../records/spellings.ts';
+import { isTypoOf } from '../../spelling.ts';
 import { isTransformation } from '../features/feature.ts';
 import type { Card } from '../onnx/card.ts';
-import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
+import { findMistakes } from '../onnx/card-mistakes.ts';
 import { type Category, categoriesIn, type TrainedColumn, type TrainedTrees, type UseTrees } from './trained.ts';
 import { isFilled, type TreeColumn, type TreePlan } from './tree-scorer.ts';
 

@@ -3,8 +3,6 @@
  *
  *   /v1/view               server-sent events: a `hello`, then four messages of view.ts a second. `Last-Event-ID` continues within the last
  *                          240. After a new `hello`, drop all earlier data. Rulings and failed claims of keys are left out.
- *   /v1/proof?id=ID        the proof of a decision; empty until it is final
- *   /v1/record?id=ID       the record; null for a payment, and after its deletion
  *   /v1/summaries?ids=A,B  one line about each decided proposal, by id
  *   /v1/learned            the states of the shared models
  *   /v1/kinds              the fields that models read; with ?judged=KIND, true if a model, a rule or a module names that kind
@@ -15,7 +13,6 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { RECONNECT_MS } from '../../client/limits.ts';
-import type { Details, Outcome } from '../../client/outcome.ts';
 import { hasKind } from '../../node/access/scope.ts';
 import type { PageContext } from '../pages.ts';
 import { View, viewOf } from './view.ts';
@@ -42,14 +39,6 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
     );
   },
   '/v1/learned': ({ serviceNow, response }) => sendJson(response, serviceNow().learning.hallucinations()),
-  '/v1/proof': async (context) => {
-    const { proof } = await outcomeOf(context, { proof: true });
-    sendBytes(context.response, proof ?? new Uint8Array(0));
-  },
-  '/v1/record': async (context) => {
-    const { record } = await outcomeOf(context, { votes: true });
-    sendJson(context.response, record ?? null);
-  },
   '/v1/summaries': ({ serviceNow, request, response }) => {
     const ids = parameterOf(request, 'ids').split(',', MAX_SUMMARIES);
     sendJson(response, Object.fromEntries(ids.map((id) => [id, serviceNow().summaryOf(id)])));
@@ -58,11 +47,6 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
     sendBytes(response, serviceNow().epochs.chainFrom(Number(parameterOf(request, 'from')) >>> 0));
   },
 };
-
-function outcomeOf({ serviceNow, caller, request }: PageContext, details: Details): Promise<Outcome> {
-  const service = serviceNow();
-  return service.records.get(parameterOf(request, 'id'), { ...details, visibility: service.visibilityOf(caller) });
-}
 
 async function serveView({ serviceNow, caller, request, response, stopping }: PageContext): Promise<void> {
   const service = serviceNow();

@@ -13,7 +13,7 @@ import { type Outcome, replay } from '../devnet/replay.ts';
 import { teachSamples } from '../devnet/sample-labels.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
-import { requireFolderOf } from '../files.ts';
+import { filesOfNode, requireOutput } from '../files.ts';
 import { rate } from '../options.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
 import { addFormatOptions, addLabelOptions, type TableFlags } from '../table-options.ts';
@@ -57,7 +57,7 @@ async function runClient(options: ClientCommandOptions): Promise<ExitCode> {
   const records = await readRecords(terminal, options);
   requireSingle(records, options.proof);
   requireAccounts(records);
-  if (options.proof !== undefined) requireFolderOf(options.proof);
+  requireOutput(options.proof, [options.file, options.epochs, ...filesOfNode(options)]);
   const onProblem = problemPrinter(terminal);
   const { client, network } = await reach(options, { reconnect: true, reconnectForMs: RECONNECT_MS, onProblem });
   const status = await client.status();

@@ -99,7 +99,7 @@ export function describeAmendment(terms: TermsStatus, amendment: Amendment): str
   for (const spec of addModels)
     lines.push(`The members train the model ${spec.name} for records of kind ${spec.kind}. It reads ${readBy(spec)}.`);
   if (addModels.length > 0) lines.push('A new model lacks the earlier labels, until each member reports them again.');
-  return [...lines, 'All members and newcomers need release 0.10.0 or later from then on.'];
+  return lines;
 }
 
 function retentionText(beforeMs: number | null, nextMs: number | null): string {

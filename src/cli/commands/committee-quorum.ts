@@ -3,7 +3,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { equalBytes } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import type { NodeStatus } from '../../client/messages.ts';
-import { signersOf } from '../../client/signers.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { namesOf, stakeOf } from '../../node/disaster/plan.ts';
@@ -50,7 +49,7 @@ export function lackOfHistory(status: NodeStatus, committee: Committee, next: Me
 }
 
 function signingNames(status: NodeStatus): Set<string> {
-  return new Set(signersOf(status).map((index) => status.members[index]!.name));
+  return new Set(status.signers.map((index) => status.members[index]!.name));
 }
 
 export function absentNames(status: NodeStatus): string[] {

@@ -14,6 +14,7 @@ import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts
 import { openIdentity } from '../../validator/signer.ts';
 import { committeesAlong } from '../epochs.ts';
 import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
+import { filesOfNode, requireOutput } from '../files.ts';
 import { entryOfHome } from '../operator/entry.ts';
 import { addressesFor, requireHistory } from '../operator/new-member.ts';
 import { keysOfHome, settingsOfHome } from '../operator/password.ts';
@@ -82,6 +83,8 @@ function show(options: ReachOptions): Promise<ExitCode> {
 }
 
 function chain(options: ReachOptions & { readonly out: string }): Promise<ExitCode> {
+  // The file of --epochs may be replaced by the longer chain.
+  requireOutput(options.out, filesOfNode(options));
   return withNode(options, async ({ committee, chain: encoded }) => {
     replaceFile(options.out, encoded);
     if (options.json === true) print({ epoch: committee.epoch, bytes: encoded.length, file: options.out });
@@ -142,6 +145,7 @@ interface ConsentOptions extends ReachOptions {
 }
 
 async function consent(options: ConsentOptions): Promise<ExitCode> {
+  requireOutput(options.out, [options.epochs, ...filesOfNode(options)]);
   const newest = await newestCommittee(options);
   const { committee, chain } = newest;
   const { identity, name, stake } = await newcomer(options);

@@ -10,6 +10,7 @@ import { PqError } from '../../errors.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
 import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
+import { filesOfNode, requireOutput } from '../files.ts';
 import { integer } from '../options.ts';
 import { addClientCertificate } from '../propose/target.ts';
 import { addNodeChoice } from '../reach.ts';
@@ -48,6 +49,7 @@ export function addDecisionCommand(program: Command): void {
 }
 
 async function runDecision(id: Uint8Array, options: DecisionOptions): Promise<ExitCode> {
+  requireOutput(options.proof, [options.epochs, ...filesOfNode(options)]);
   const told = await askDecision(id, options);
   const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
   if (options.json === true) process.stdout.write(`${JSON.stringify(answerJson(id, told), null, 2)}\n`);
@@ -76,7 +78,7 @@ export function writeProof(terminal: Terminal, id: Uint8Array, proof: Uint8Array
       'The proposal expired before it was in any commit, so there is no proof: submit it again.',
     );
   }
-  replaceFile(file, proof);
+  replaceFile(file, proof, { isPrivate: file.endsWith('.json') });
   terminal.line(`proof of ${toHex(id)}: ${file}, ${bytes(proof.length)}`);
 }
 

@@ -163,7 +163,7 @@ function requireCursor(text: string): void {
 /** A parser of a moment, or of a time before now. It gives milliseconds since 1970, and throws `USAGE_TIME`. */
 function timeOf(name: string): (text: string) => number {
   return (text) => {
-    if (/^[\d.]+(?:s|min|h|d)$/.test(text)) return Date.now() - duration(1, MAX_AGO_MS)(text, `--${name}`);
+    if (/^[\d.]+(?:s|m|min|h|d)$/.test(text)) return Date.now() - duration(1, MAX_AGO_MS)(text, `--${name}`);
     const [, day] = MOMENT.exec(text) ?? [];
     const ms = Date.parse(text.replace(' ', 'T'));
     // Date.parse reads 30 February as a day in March.

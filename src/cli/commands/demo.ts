@@ -19,7 +19,7 @@ import type { Outcome } from '../devnet/replay.ts';
 import { genesisIn, Testbed } from '../devnet/testbed.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import { type ExitCode, withExitCode } from '../exit.ts';
-import { requireFolderOf } from '../files.ts';
+import { requireOutput } from '../files.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { type LearningReport, LearningRun } from '../learning/learning-run.ts';
 import { originsTask } from '../learning/origins.ts';
@@ -116,7 +116,7 @@ export function addDemoCommand(program: Command): void {
 
 async function runDemo(options: DemoOptions): Promise<ExitCode> {
   requireModelRuntime();
-  if (typeof options.json === 'string') requireFolderOf(options.json);
+  requireOutput(options.json, [options.file]);
   const notes: string[] = [];
   const records = await readRecords(options, notes);
   requireAccounts(records);

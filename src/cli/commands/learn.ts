@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
@@ -8,7 +9,6 @@ import { isMaskedKind } from '../../app/masked-format.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { withConsensus } from '../../home/new-genesis.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { guardFor } from '../../member/learning/guard.ts';
 import { modelFile } from '../../member/learning/learned-model.ts';
 import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../member/learning/privacy/accountant.ts';
 import { fieldsOf } from '../../member/learning/source-reader.ts';
@@ -19,7 +19,7 @@ import { firstPortOption, portsFrom } from '../devnet/first-port.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { Testbed } from '../devnet/testbed.ts';
 import { UsageError, withExitCode } from '../exit.ts';
-import { requireFolderOf } from '../files.ts';
+import { requireOutput } from '../files.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { kindNamed } from '../kind-options.ts';
 import { tryBudget } from '../learning/budgets.ts';
@@ -29,10 +29,12 @@ import { type FileOptions, type FileTask, readTask } from '../learning/labelled-
 import { LearningRun } from '../learning/learning-run.ts';
 import { DEFAULT_ROUNDS, type LearningTask, memberOptions } from '../learning/task.ts';
 import { addBudgetOptions } from '../model/budget-options.ts';
+import { fromFile } from '../operator/settings.ts';
 import { collect, integer } from '../options.ts';
+import { filesOfPolicy } from '../policy-folder.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { showBudgets } from '../ui/budgets.ts';
-import { percent, plural, shellWord } from '../ui/format.ts';
+import { percent, plural } from '../ui/format.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import { addWindowOptions } from '../windows/options.ts';
 
@@ -138,7 +140,10 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   if (options.forests === true && !(options.falseAlarms > 0 && options.falseAlarms < 50 && options.reviews <= 49))
     throw new UsageError('USAGE_NUMBER', 'Forests need --false-alarms above 0 and below 50, and --reviews up to 49.');
   const outputs = [out, svg, json].filter((file) => typeof file === 'string');
-  for (const file of outputs) requireFolderOf(file);
+  const { rules } = options;
+  const named = filesOfPolicy(undefined, rules !== undefined && existsSync(rules) ? fromFile(rules) : {});
+  const inputs = [path, options.schema, options.windows, options.history, rules, named];
+  for (const file of outputs) requireOutput(file, inputs);
   const ports = options.firstPort === undefined ? undefined : await portsFrom(options.firstPort, members);
   const read = await readTask(path, { ...options, rounds, privacy: epsilon === undefined ? undefined : { epsilon } });
   const { task } = read;
@@ -182,7 +187,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       if (out !== undefined)
         replaceFile(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
-      if (out !== undefined) showSettings(terminal, out, read);
+      if (out !== undefined) showSettings(terminal, out, read.task);
       if (out !== undefined) terminal.line(terminal.paint('yellow', spentText(epsilon, rounds)));
       if (out !== undefined && options.rules === undefined && isMaskedKind(task.spec.kind))
         terminal.line(terminal.paint('yellow', UNMASKED));
@@ -194,18 +199,12 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   });
 }
 
-/** A member's lines of `config.yaml`. They have a guard, because one liar can plant a back door in a shared model. */
-function showSettings(terminal: Terminal, out: string, { task, unused }: FileTask): void {
-  const { spec, privacy } = task;
-  const { needsOwnModel, lines } = guardFor(spec, privacy === undefined, unused);
-  const model = needsOwnModel ? 'own.json' : JSON.stringify(out);
+/** A member's lines of `config.yaml`. */
+function showSettings(terminal: Terminal, out: string, { privacy }: LearningTask): void {
   const noise = privacy === undefined ? [] : [`privacy: {epsilon: ${privacy.epsilon}}`];
-  terminal.line('If this becomes a shared model, give each member these settings with a guard (docs/learning.md):');
-  for (const line of [`models: [${model}]`, 'learn: labels.csv', ...noise, ...lines])
+  terminal.line('If this becomes a shared model, give each member these settings (docs/learning.md):');
+  for (const line of [`models: [${JSON.stringify(out)}]`, 'learn: labels.csv', ...noise])
     terminal.line(harmless(`  ${line}`));
-  const without = unused.map((name) => ` --without ${shellWord(name)}`).join('');
-  const command = `pq learn labels.csv --kind ${spec.kind}${without} --members 1 --out own.json`;
-  if (needsOwnModel) terminal.line(harmless(`Each member makes own.json from its own table: ${command}`));
 }
 
 /** The weights of the written model have a price in privacy, which no validator's budget knows of. */

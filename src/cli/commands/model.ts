@@ -83,6 +83,7 @@ export function addModelCommand(program: Command): void {
       [],
     )
     .option('--model <file>', 'take the features of this model')
+    .option('--verbatim', 'put no apostrophe before a text that a spreadsheet would run as a formula')
     .action(withExitCode(printFeatures));
 }
 

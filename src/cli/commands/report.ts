@@ -9,7 +9,7 @@ import { integer } from '../options.ts';
 import { addTargetOptions, findTarget } from '../propose/target.ts';
 import { type FileOptions, reportFile } from '../report/run.ts';
 import { withSurroundings } from '../surroundings.ts';
-import { addLabelOptions, TABLE_HELP } from '../table-options.ts';
+import { addFileOptions, addLabelOptions, TABLE_HELP } from '../table-options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
@@ -17,7 +17,7 @@ const MAX_RECORD_FILE_BYTES = 4 * 1024 * 1024;
 const LABELS = ['approve', 'reject'] as const;
 type Label = (typeof LABELS)[number];
 
-const FILE_OPTIONS = ['key', 'id', 'label', 'all', 'kind', 'sample', 'sheet', 'reject', 'approve', 'wait'];
+const FILE_OPTIONS = ['key', 'id', 'label', 'all', 'kind', 'sample', 'sheet', 'encoding', 'reject', 'approve', 'wait'];
 
 interface ReportOptions extends FileOptions {
   readonly record?: string;
@@ -44,10 +44,9 @@ export function addReportCommand(program: Command): void {
         .choices(LABELS)
         .conflicts(['label', 'reject', 'approve']),
     );
-  addTargetOptions(addLabelOptions(command), 'report')
+  addFileOptions(addTargetOptions(addLabelOptions(command), 'report'))
     .option('--sample', "the rows are a fair sample in the order of time: they set the models' weights, and show drift")
     .option('--any-member', "if your member has no record under a key, label another member's record")
-    .option('--sheet <name>', 'sheet to read, if a workbook has several tables')
     .option('--wait <s>', 'stop when the node has not answered for so many seconds', integer('wait', 1, 86_400), 60)
     .option('--publish', 'also sign the label for all members; a later published label replaces it')
     .option('--record <file>', 'if the node has deleted the record: JSON with record, salt and expireTime')
@@ -96,7 +95,7 @@ async function report(id: Uint8Array, label: Label, options: ReportOptions): Pro
     );
   terminal.line(`Labelled: ${label}. Your node trains with it: ${models.join(', ')}.`);
   if (!publish) {
-    terminal.line("The label is not published, but your node's gradients can reveal it to the other members.");
+    terminal.line('The label is not published. If your node sends gradients, they can reveal it to the other members.');
     return terminal.line('Add --publish to sign it as evidence for all members.');
   }
   for (const proposal of published) {

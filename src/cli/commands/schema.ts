@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { UsageError } from '../exit.ts';
-import { readTextSync, requireFolderOf } from '../files.ts';
+import { readTextSync, requireOutput } from '../files.ts';
 import { printRemarks } from '../model/output.ts';
 import { collect } from '../options.ts';
 import { firstSchema, type SchemaOptions } from '../schema/first-schema.ts';
@@ -25,7 +25,7 @@ export function addSchemaCommand(program: Command): void {
 
 async function writeSchema(file: string, options: SchemaOptions & { readonly out?: string }): Promise<void> {
   const { out = '-' } = options;
-  if (out !== '-') requireFolderOf(out);
+  if (out !== '-') requireOutput(out);
   const text = `${JSON.stringify(await firstSchema(file, options, (note) => printRemarks([note])), null, 2)}\n`;
   if (out === '-') return void process.stdout.write(text);
   // An existing schema may have been edited by hand.

@@ -84,7 +84,7 @@ function rangeOf({ firstCommitIndex, lastCommitIndex }: Store, options: Pick<Exp
 /** Writes NDJSON to a file, or to standard output. */
 export async function writeLines(out: string | undefined, lines: Iterable<object>): Promise<void> {
   const texts = Iterator.from(lines).map((line) => `${JSON.stringify(line)}\n`);
-  if (out !== undefined) return replaceFile(out, texts);
+  if (out !== undefined) return replaceFile(out, texts, { isPrivate: true });
   // Writes only as fast as the reader reads.
   for (const text of texts) if (!process.stdout.write(text)) await once(process.stdout, 'drain');
 }

@@ -33,7 +33,11 @@ export function addWindowsCommand(program: Command): void {
     .argument('<file>', TABLE_HELP)
     .option(...KIND)
     .option('--key <column>', 'column with the keys, so that a record that the network decides too counts once')
-    .option('--label <column>', 'column with the labels: 1 to reject, 0 to approve')
+    .option(
+      '--label <column>',
+      'column with the labels: 1 to reject, 0 to approve; default: label, if a window counts labels',
+    )
+    .option('--no-label', 'import no labels')
     .option('--time <column>', TIME_HELP)
     .action(async (file: string, options: ImportOptions) => {
       process.exitCode = await withSurroundings((around) => importTable(file, options, around));

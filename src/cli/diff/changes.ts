@@ -65,7 +65,11 @@ export class Changes {
   write(): void {
     if (this.#out === undefined) return;
     const pieces = [...this.#pieces, deflateRawSync(this.#piece)];
-    replaceFile(this.#out, { [Symbol.iterator]: () => pieces.values().map((piece) => inflateRawSync(piece)) });
+    replaceFile(
+      this.#out,
+      { [Symbol.iterator]: () => pieces.values().map((piece) => inflateRawSync(piece)) },
+      { isPrivate: true },
+    );
   }
 
   /** `pq policy diff --json` writes these. */

@@ -1,25 +1,22 @@
 /** Compares two policies on a table. */
 import { readFileSync, statSync } from 'node:fs';
-import { likelyCompanionsOf, modelFileOf } from '../../agent/card-paths.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import type { Model } from '../../agent/model.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { lastPolicyIn } from '../../member/policies/periods.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
-import { pluginFiles } from '../../records/plugin-places.ts';
 import { addedNamesOf } from '../../records/windows/window-set.ts';
 import { keyOf, type TableRow, without } from '../../tables/row.ts';
 import { openSource, type Source } from '../../tables/source.ts';
 import type { OpenPolicy } from '../../validator/policy/equip.ts';
 import { changeAtStart } from '../../validator/policy/tests.ts';
-import { filesNamedIn } from '../../validator/setting-files.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import { requireFolderOf } from '../files.ts';
+import { requireOutput } from '../files.ts';
 import { type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { clearStatus, printRemarks } from '../model/output.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
-import { genesisFileFor, unreadCopies, withPolicyFolder } from '../policy-folder.ts';
+import { filesOfPolicy, genesisFileFor, unreadCopies, withPolicyFolder } from '../policy-folder.ts';
 import { LIMITS } from '../rehearsal/answers.ts';
 import { forTable, kindFor } from '../rehearsal/policy.ts';
 import { plural } from '../ui/format.ts';
@@ -46,32 +43,36 @@ export async function diff(
   const genesis = genesisFileFor(newFolder, genesisFileFor(oldFolder, options.genesis));
   const progress = new DiffProgress();
   const source = await openSource(path, LIMITS, (name, share) => progress.read(name, share));
-  return withPolicyFolder(oldFolder, genesis, (old) =>
-    withPolicyFolder(newFolder, genesis, (next) => {
-      const inputs = [
-        path,
-        genesis,
-        options.schema,
-        options.history,
-        filesOf(oldFolder, old),
-        filesOf(newFolder, next),
-      ];
-      for (const file of [options.json, options.out]) if (typeof file === 'string') requireOutput(file, inputs.flat());
-      const known = new Set(old.warnings.map(({ message }) => message));
-      const warnings = next.warnings.filter(({ message }) => !known.has(message));
-      printRemarks(warnings.map(({ code, message }) => `warn ${code}: ${message}`));
-      printRemarks(staleHomeNotes(oldFolder, old));
-      const changes = new Changes(options.out);
-      for (const { path, copy } of [
-        ...unreadCopies(oldFolder, old.settings),
-        ...unreadCopies(newFolder, next.settings),
-      ])
-        if (differ(path, copy))
-          changes.problems.push(
-            `It is not known what ${copy} approves: it differs from ${path}, which was read in its place.`,
-          );
-      return compare(old, next, source, progress, changes, options);
-    }),
+  return withPolicyFolder(
+    oldFolder,
+    genesis,
+    (old) =>
+      withPolicyFolder(newFolder, genesis, (next) => {
+        const inputs = [
+          path,
+          genesis,
+          options.schema,
+          options.history,
+          filesOfPolicy(oldFolder, old.settings),
+          filesOfPolicy(newFolder, next.settings),
+        ];
+        for (const file of [options.json, options.out]) requireOutput(file, inputs);
+        const known = new Set(old.warnings.map(({ message }) => message));
+        const warnings = next.warnings.filter(({ message }) => !known.has(message));
+        printRemarks(warnings.map(({ code, message }) => `warn ${code}: ${message}`));
+        printRemarks(staleHomeNotes(oldFolder, old));
+        const changes = new Changes(options.out);
+        for (const { path, copy } of [
+          ...unreadCopies(oldFolder, old.settings),
+          ...unreadCopies(newFolder, next.settings),
+        ])
+          if (differ(path, copy))
+            changes.problems.push(
+              `It is not known what ${copy} approves: it differs from ${path}, which was read in its place.`,
+            );
+        return compare(old, next, source, progress, changes, options);
+      }),
+    { willVote: false },
   );
 }
 
@@ -189,20 +190,4 @@ function shareAnswers(models: readonly Model[]): number {
 
 function differ(a: string, b: string): boolean {
   return [a, b].every((path) => statSync(path).isFile()) && !readFileSync(a).equals(readFileSync(b));
-}
-
-function filesOf(folder: string, { settings }: OpenPolicy): string[] {
-  const named = filesNamedIn(settings).flatMap(({ keys, path }) =>
-    /models/i.test(keys.join()) ? [modelFileOf(path), ...likelyCompanionsOf(modelFileOf(path))] : path,
-  );
-  return [homePaths(folder).config, ...named, ...pluginFiles];
-}
-
-/** Throws `FILE_OUT` for one of the inputs, and the system's errors. */
-function requireOutput(file: string, inputs: readonly (string | undefined)[]): void {
-  requireFolderOf(file);
-  const output = statSync(file, { throwIfNoEntry: false });
-  const read = inputs.map((path = '') => statSync(path, { throwIfNoEntry: false }));
-  if (output?.isFile() && read.some((input) => output.dev === input?.dev && output.ino === input.ino))
-    throw new UsageError('FILE_OUT', `The comparison reads ${file}: name another file.`, { path: file });
 }

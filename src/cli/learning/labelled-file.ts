@@ -17,7 +17,7 @@ import { openSchemas } from '../../validator/policy/masks.ts';
 import { UsageError } from '../exit.ts';
 import { type ModelRecord, soundRecords } from '../model/records.ts';
 import { fromFile } from '../operator/settings.ts';
-import { readRulesFile } from '../rules-file.ts';
+import { policySettings, withMaskSchema } from '../policy-flags.ts';
 import type { TableFlags } from '../table-options.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
@@ -56,8 +56,6 @@ export interface FileTask {
   readonly task: LearningTask;
   readonly label: string;
   readonly columns: readonly Column[];
-  /** The columns of `--without` and `--by`. */
-  readonly unused: readonly string[];
   /** Records without a label. */
   readonly unlabelled: number;
   /** Lines for the user about how the file was read. */
@@ -118,7 +116,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   };
   if (task.privacy !== undefined) requirePrivateRows(task);
   const unlabelled = records.length - withLabel.length;
-  return { task, label, columns, unused, unlabelled, notes: tableNotes, leftOut, deepNotes };
+  return { task, label, columns, unlabelled, notes: tableNotes, leftOut, deepNotes };
 }
 
 /** Undefined if the file serves only for its lists. Throws `USAGE_KIND`, `MASK_READ`, and the errors of the settings. */
@@ -128,7 +126,7 @@ async function maskIn(
 ): Promise<(MaskedPolicy & { readonly kind: string }) | undefined> {
   const windows = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
   if (windows[0]?.lists !== undefined && fromFile(file).masks === undefined) return undefined;
-  const settings = readRulesFile(file, options);
+  const settings = withMaskSchema(policySettings({ rules: file }, 0, []), options);
   const kinds = Object.keys(settings.masks ?? {});
   const [kind, other] = kinds.filter((each) => each === (options.kind ?? each));
   if (kind === undefined || other !== undefined)

@@ -25,10 +25,10 @@ import { integer } from '../options.ts';
 import { plural } from '../ui/format.ts';
 import { harmless } from '../ui/terminal.ts';
 
-/** How the table of `--learn` is read: as with `--label`, `--reject`, `--approve`, `--decimal` and `--sheet` of `pq learn`. */
+/** How the table of `--learn` is read: as with `--label`, `--reject`, `--approve`, `--decimal`, `--encoding` and `--sheet` of `pq learn`. */
 export type ReadingOptions = Pick<
   Settings,
-  'learnLabel' | 'learnReject' | 'learnApprove' | 'learnDecimal' | 'learnSheet'
+  'learnLabel' | 'learnReject' | 'learnApprove' | 'learnDecimal' | 'learnEncoding' | 'learnSheet'
 >;
 
 export interface MemberOptions extends ReadingOptions {
@@ -47,6 +47,7 @@ export interface StateReport {
   readonly role: 'head' | 'inForce';
 }
 
+export const LEARN_ENCODING = 'the setting learnEncoding';
 const MAX_ROUNDS = 1_000_000;
 /** Records that forests get in one turn of the event loop, because the validator votes meanwhile. */
 const RECORDS_PER_TURN = 200;
@@ -117,10 +118,18 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
     throw new UsageError('RECORD_LEARN', message, { file });
   }
   const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));
-  const { expects: ofModels, needs } = readingFor(fields);
+  const { expects: ofModels, wanted, needs } = readingFor(fields);
   // A shared model must not learn a label for the wrong category because of a stray blank.
   const expects = (name: string): 'number' | 'text' | undefined => typeOfExpected(ofModels(name));
-  const table = await openTable(file, { expects, limits: KEPT, ...(decimal && { decimal }), ...(sheet && { sheet }) });
+  const table = await openTable(file, {
+    expects,
+    wanted,
+    limits: KEPT,
+    encoding: options.learnEncoding,
+    encodingSetting: LEARN_ENCODING,
+    ...(decimal && { decimal }),
+    ...(sheet && { sheet }),
+  });
   const reading = {
     label: labelColumnOf(table, options.learnLabel) ?? DEFAULT_LABEL,
     reject,

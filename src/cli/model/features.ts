@@ -13,13 +13,14 @@ import { labelReader } from '../../tables/labels.ts';
 import { errorOf, ProblemSummary } from '../../tables/problem.ts';
 import { type TableRow, valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
+import { csvCell } from '../csv.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import type { TableFlags } from '../table-options.ts';
+import { plural } from '../ui/format.ts';
 import { harmless } from '../ui/terminal.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { CountedRow, forLargeTable, openWindowed } from '../windows/windowed-table.ts';
 import { columnNotes } from './columns.ts';
-import { Occurrences } from './expected.ts';
 import { BATCH, batchesOf } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
 import { DEFAULT_LABEL, type RecordOptions, recordsOf } from './records.ts';
@@ -29,6 +30,7 @@ export interface FeaturesOptions extends TableFlags, WindowFlags {
   readonly input: readonly string[];
   readonly model?: string;
   readonly label: string;
+  readonly verbatim?: boolean;
 }
 
 interface Features {
@@ -37,8 +39,30 @@ interface Features {
   readonly table: Table;
 }
 
-/** How a formula begins. A negative number is none. */
-const FORMULA = /^(?:[=@\t\r]|[-+](?![\d.]*$))/;
+/** Writes cells, and counts those that get an apostrophe. */
+class Cells {
+  readonly #isVerbatim: boolean;
+  #escaped = 0;
+  #firstLine = 0;
+
+  constructor({ verbatim = false }: FeaturesOptions) {
+    this.#isVerbatim = verbatim;
+  }
+
+  write(value: FeatureArray[number], line: number): string {
+    if (typeof value !== 'string') return Number.isNaN(value) ? '' : String(value);
+    const text = process.stdout.isTTY ? harmless(value) : value;
+    const cell = csvCell(text, this.#isVerbatim);
+    if (cell !== text && /^"?'/.test(cell) && !text.startsWith("'") && this.#escaped++ === 0) this.#firstLine = line;
+    return cell;
+  }
+
+  remarks(): string[] {
+    const count = `${plural(this.#escaped, 'cell')} got an apostrophe, first in line ${this.#firstLine}`;
+    const advice = 'because a spreadsheet would run such a text as a formula. To train on it, add --verbatim.';
+    return this.#escaped === 0 ? [] : [`${count}, ${advice}`];
+  }
+}
 
 /**
  * Prints one line of features for each record that has all of them, and its label if there are labels. The exit code is 2 if a whole row
@@ -57,11 +81,9 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
   printRemarks(table.notes);
   const fields = new FieldTally(reader);
   const summary = new ProblemSummary();
-  const formulas = new Occurrences();
-  const csvLine = (cells: readonly FeatureArray[number][], line: number): string => {
-    if (cells.some((cell) => typeof cell === 'string' && FORMULA.test(cell))) formulas.add(line);
-    return cells.map(cellOf).join(',');
-  };
+  const writer = new Cells(options);
+  const csvLine = (cells: readonly FeatureArray[number][], line: number): string =>
+    cells.map((cell) => writer.write(cell, line)).join();
   await printLines([csvLine([...names, ...(hasLabels ? [options.label] : [])], 1)]);
   let printed = 0;
   for await (const batch of batchesOf(recordsOf(table, reading))) {
@@ -84,7 +106,7 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
     ...summary.lines(),
     ...fields.lines(),
     ...columnNotes(table, [extractor.fields], options),
-    ...formulas.lines('with a text that a spreadsheet would run as a formula'),
+    ...writer.remarks(),
   ]);
   return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
 }
@@ -97,8 +119,9 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
   const labelOf = table.has(label) ? labelReader(options) : undefined;
   const column = table.columns.find(({ name }) => name === label)?.column ?? 1;
   printRemarks(table.notes);
-  const [summary, formulas] = [new ProblemSummary(), new Occurrences()];
-  await printLines([[...names, ...(labelOf ? [label] : [])].map(cellOf).join()]);
+  const summary = new ProblemSummary();
+  const writer = new Cells(options);
+  await printLines([[...names, ...(labelOf ? [label] : [])].map((name) => writer.write(name, 1)).join()]);
   let printed = 0;
   const labelCellOf = (row: TableRow): string => {
     const reject = labelOf?.(valueIn(row, label), { line: row.line, column });
@@ -107,7 +130,7 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
   };
   let read = 0;
   let lines: string[] = [];
-  const lineOf = lineWriter(table, names, formulas);
+  const lineOf = lineWriter(table, names, writer);
   for await (const batch of table.batches()) {
     for (const row of batch) {
       for (const problem of row.problems) summary.add(problem);
@@ -124,13 +147,13 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
   printRemarks([
     ...(printed < table.count ? [`${table.count - printed} of ${table.count} left out`] : []),
     ...summary.lines(),
-    ...formulas.lines('with a text that a spreadsheet would run as a formula'),
+    ...writer.remarks(),
   ]);
   return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
 }
 
-/** Writes these columns of a row. `formulas` gets the rows with a text that looks like one. */
-function lineWriter(table: Table, names: readonly string[], formulas: Occurrences): (row: TableRow) => string {
+/** Writes these columns of a row. */
+function lineWriter(table: Table, names: readonly string[], writer: Cells): (row: TableRow) => string {
   const { windowNames = [], envelopeNames, asideNames } = table;
   // Windows are read from their list, which is quicker. Only `valueIn` knows a name that also stands beside the data.
   const isListed = [...envelopeNames, ...asideNames].every((name) => !windowNames.includes(name));
@@ -138,15 +161,11 @@ function lineWriter(table: Table, names: readonly string[], formulas: Occurrence
   const cells: (string | number)[] = [];
   return (row) => {
     const counted = isListed && row instanceof CountedRow ? row : undefined;
-    let hasFormula = false;
     for (let i = 0; i < names.length; i++) {
       const cell = counted && places[i]! >= 0 ? counted.values[places[i]!] : valueIn(counted?.own ?? row, names[i]!);
-      if (typeof cell === 'string') {
-        hasFormula ||= FORMULA.test(cell);
-        cells[i] = cellOf(cell);
-      } else cells[i] = cell === null || cell === undefined ? '' : Number(cell);
+      if (typeof cell === 'string') cells[i] = writer.write(cell, row.line);
+      else cells[i] = cell === null || cell === undefined ? '' : Number(cell);
     }
-    if (hasFormula) formulas.add(row.line);
     return cells.join();
   };
 }
@@ -183,7 +202,8 @@ async function featuresOfModel(file: string, path: string, options: FeaturesOpti
     throw new UsageError('MODEL_LEARNED', message, { file });
   }
   const { input, extractor } = model;
-  const table = await openWindowed(path, { ...options, expects: readingFor(extractor.fields).expects });
+  const { expects, wanted } = readingFor(extractor.fields);
+  const table = await openWindowed(path, { ...options, expects, wanted });
   const width = extractor.tensors.reduce((sum, tensor) => sum + tensor.width, 0);
   const names = typeof input === 'string' ? Array.from({ length: width }, (_, i) => `${input} ${i}`) : input;
   return { names, extractor, table };
@@ -194,18 +214,12 @@ async function listedFeatures(path: string, options: FeaturesOptions): Promise<F
   const slotsOf = (names: readonly string[], texts: ReadonlySet<string> = new Set()): InputSlot[] =>
     names.map((name) => ({ isText: TRANSFORMATION_CALL.test(name) ? isTextDefault(name) : texts.has(name), width: 1 }));
   const calls = options.input.filter((name) => TRANSFORMATION_CALL.test(name));
-  const { expects } = readingFor(calls.length === 0 ? [] : listExtractor(calls, slotsOf(calls)).fields);
-  const table = await openWindowed(path, { ...options, expects });
+  const { expects, wanted } = readingFor(calls.length === 0 ? [] : listExtractor(calls, slotsOf(calls)).fields);
+  const table = await openWindowed(path, { ...options, expects, wanted: [...wanted, ...options.input] });
   const columns = table.columns.filter(({ name, type }) => type !== 'other' && name !== options.label);
   const names = options.input.length > 0 ? options.input : columns.map(({ name }) => name);
   if (names.length === 0)
     throw new UsageError('RECORD_NONE', `The records of ${table.name} have no fields with numbers or texts.`);
   const texts = new Set(columns.flatMap(({ name, type }) => (type === 'text' ? [name] : [])));
   return { names, extractor: listExtractor(names, slotsOf(names, texts)), table };
-}
-
-function cellOf(value: FeatureArray[number]): string {
-  const exact = Number.isNaN(value) ? '' : String(value);
-  const text = process.stdout.isTTY ? harmless(exact) : exact;
-  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -33,7 +33,7 @@ async function confirm({ home, now }: { readonly home: string; readonly now: str
   if (Number.isNaN(nowMs))
     throw new UsageError('USAGE_TIME', '--now needs a date and a time, such as 2030-01-31T14:05Z.');
   runningAddress(home);
-  const result = await sendRequest(filesOf(home), String(nowMs));
+  const result = await sendRequest(home, filesOf(home), String(nowMs));
   if (result === undefined) {
     const message = `The validator of ${home} did not answer: check that it runs this version of pq, and read its log.`;
     throw new PqError('CLOCK_UNANSWERED', message, { home });

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { homePaths } from '../../disk/home-layout.ts';
-import { parseSettings } from '../../validator/settings.ts';
-import { printRemarks } from '../model/output.ts';
+import { notedRetention } from '../../home/noted-retention.ts';
+import { parseSettings, type SettingName } from '../../validator/settings.ts';
 import { table } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { addSettings, givenSettings } from './settings.ts';
@@ -15,13 +15,13 @@ export function addConfigCommand(program: Command): void {
     .option('--json', 'print JSON')
     .action((options: { readonly home: string; readonly json?: boolean } & Readonly<Record<string, unknown>>) => {
       const given = givenSettings(options.home, options, process.env);
-      parseSettings(given);
+      for (const [name, value] of Object.entries(notedRetention(options.home, parseSettings(given))))
+        given.push({ name: name as SettingName, values: [value], source: homePaths(options.home).retention });
       const terminal = new Terminal(process.stdout, process.env);
       if (options.json === true) return terminal.line(JSON.stringify(given, null, 2));
       if (given.length === 0)
         return terminal.line(`Nothing is set in ${homePaths(options.home).config}: all settings have their defaults.`);
       const rows = given.map(({ name, values, source }) => [name, harmless(values.map(shown).join(', ')), source]);
       for (const line of table(['setting', 'value', 'from'], rows)) terminal.line(line);
-      printRemarks(given.flatMap(({ warning }) => warning ?? []));
     });
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { parseDocument, stringify } from 'yaml';
+import { isMap, parseDocument, stringify } from 'yaml';
 import type { Identity } from '../../crypto/identity.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
@@ -11,7 +11,7 @@ import { unusedKeyOf } from '../../signer/remote-signer.ts';
 import { picked, type Settings } from '../../validator/settings.ts';
 import { isSignerAddress, openIdentity, signerSetting } from '../../validator/signer.ts';
 import { UsageError } from '../exit.ts';
-import { requireNewFolder } from '../files.ts';
+import { readTextSync, requireNewFolder } from '../files.ts';
 import { endpoint, integer } from '../options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { passwordFrom } from './password.ts';
@@ -31,7 +31,7 @@ export function addInitCommand(program: Command): void {
   const init = program
     .command('init')
     .description('make the home of a new validator: keys, settings, and the file that the others need')
-    .requiredOption('--home <folder>', 'a folder that does not exist yet')
+    .requiredOption('--home <folder>', 'a new folder, or one with a config.yaml to keep')
     .requiredOption('--name <name>', 'name of the validator, for people')
     .requiredOption('--address <host:port>', 'where the other validators reach it', endpoint)
     .option('--stake <n>', 'its weight in decisions', integer('stake', 1, Number.MAX_SAFE_INTEGER), 1)
@@ -56,7 +56,7 @@ export function addSignerOptions(command: Command): Command {
 
 interface NewHome extends SignerOptions {
   readonly passwordFile: string | undefined;
-  /** The text of config.yaml. The signer's options are set in it. */
+  /** The text of config.yaml, unless the folder has that file. The signer's options are set in it. */
   readonly config: string;
   /** Public keys that the signer's must differ from. */
   readonly usedKeys?: readonly Uint8Array[];
@@ -77,12 +77,14 @@ export async function makeHome(home: string, details: ValidatorDetails, options:
   const { passwordFile, config, signer, signerTls, usedKeys } = options;
   const paths = homePaths(home);
   requireNoHome(home);
+  const own = existsSync(paths.config) ? readTextSync(paths.config) : undefined;
+  const text = withSettings(own ?? config, picked(options, 'signer', 'signerTls'));
   const seed = new Uint8Array(randomBytes(32));
   const signerKey = isSignerAddress(signer) ? await unusedKeyOf(signer, signerTls, usedKeys) : undefined;
   const identity = openIdentity({ seed, signerKey }, signer, () => undefined, signerTls);
   const password = await passwordFrom(passwordFile, { isNew: true });
   await initKeys(home, seed, password, signerKey);
-  replaceFile(paths.config, withSettings(config, picked(options, 'signer', 'signerTls')), { mode: 0o600 });
+  if (text !== own) replaceFile(paths.config, text, own === undefined ? { mode: 0o600 } : {});
   replaceJsonFile(paths.entry, entryOf(identity, details));
   return identity;
 }
@@ -91,6 +93,8 @@ export async function makeHome(home: string, details: ValidatorDetails, options:
 function withSettings(config: string, settings: Settings): string {
   if (Object.keys(settings).length === 0) return config;
   const document = parseDocument(config);
+  if (document.errors.length > 0 || !(document.contents === null || isMap(document.contents)))
+    throw new UsageError('CONFIG_FILE', 'The config.yaml of this folder is no YAML with settings: correct it first.');
   // Without a single setting so far, a block is appended, and the comments stay in place.
   if (document.contents === null) return `${config}\n${stringify(settings)}`;
   for (const [name, value] of Object.entries(settings)) document.set(name, value);

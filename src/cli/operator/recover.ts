@@ -51,7 +51,7 @@ import { openStore } from '../../store/store.ts';
 import { openIdentity } from '../../validator/signer.ts';
 import { authorNamed, lacksPresentKey, type Renewal, renewal, rotationOf } from '../commands/committee-changes.ts';
 import { UsageError } from '../exit.ts';
-import { readText, requireFolderOf } from '../files.ts';
+import { filesOfNode, readText, requireOutput } from '../files.ts';
 import { collect } from '../options.ts';
 import { shellWord } from '../ui/format.ts';
 import { describePlan } from '../ui/recovery-plan.ts';
@@ -117,7 +117,7 @@ export function addRecoverCommand(program: Command): void {
 }
 
 async function report({ home, out, epochsOut }: ReportOptions): Promise<void> {
-  for (const file of [out, epochsOut ?? out]) requireFolderOf(file);
+  for (const file of [out, epochsOut]) requireOutput(file, filesOfNode({ home }));
   requireUnsigned(home);
   const { made, links } = await withData(home, undefined, async (survivor) => {
     if (survivor === undefined) throw noData('it has no last-signed record');
@@ -140,7 +140,7 @@ async function markHome(home: string, isInRecovery: boolean): Promise<void> {
 }
 
 async function plan(files: readonly string[], { home, out, rotate, leave }: PlanOptions): Promise<void> {
-  requireFolderOf(out);
+  requireOutput(out);
   if (existsSync(out)) throw new UsageError('FILE_EXISTS', `${out} exists: choose another name.`, { file: out });
   requireUnsigned(home);
   const reports = await Promise.all(
@@ -193,7 +193,7 @@ async function sign(file: string, { home, id, passwordFile, unchecked }: SignOpt
     const message = `${file} is not the plan ${id}. Look at it with pq recover show FILE --home HOME, and ask the other operators.`;
     throw new UsageError('RECOVERY_OTHER_PLAN', message, { file });
   }
-  requireFolderOf(file);
+  requireOutput(file);
   const publicKey = await keyOf(home, checked.committee);
   await withData(home, checked, async (survivor) => {
     const member = await checkSigning(checked, { publicKey, survivor, isUnchecked: unchecked });

@@ -5,6 +5,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { parseJson } from '../../json.ts';
 import { type Actor, processUser } from '../../node/audit-log.ts';
+import { UsageError } from '../exit.ts';
+import { mayRun } from './running.ts';
 
 /** Time between two looks at the files, milliseconds. */
 const POLL_MS = 250;
@@ -51,8 +53,12 @@ export function serveRequests(
   return () => unwatchFile(files.request, listener);
 }
 
-/** Resolves with undefined if the validator does not notice the request, or needs more than `workMs` milliseconds. */
+/**
+ * Resolves with undefined if the validator does not notice the request, or needs more than `workMs` milliseconds. Throws `NODE_NOT_RUNNING`
+ * if it stops before it answers.
+ */
 export async function sendRequest(
+  home: string,
   files: RequestFiles,
   word: string,
   workMs = NOTICE_MS,
@@ -63,10 +69,14 @@ export async function sendRequest(
   replaceFile(files.request, request, { isDurable: false });
   try {
     for (let limitMs = NOTICE_MS; performance.now() - startedMs < limitMs; await delay(POLL_MS)) {
+      const hasStopped = !mayRun(home);
       const answer = parseJson(readIfThere(files.answer) ?? '{}') as Partial<Answer>;
-      if (answer.request !== request) continue;
-      limitMs = workMs;
-      if (answer.result !== undefined) return answer.result;
+      if (answer.request === request) {
+        limitMs = workMs;
+        if (answer.result !== undefined) return answer.result;
+      }
+      if (hasStopped)
+        throw new UsageError('NODE_NOT_RUNNING', `The validator of ${home} has stopped: read its log.`, { home });
     }
     return undefined;
   } finally {

@@ -2,7 +2,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { MemberVotes } from '../../client/learning.ts';
 import type { ForestStatus, KeptHistory, NodeStatus, NotSigningReason, ShadowStatus } from '../../client/messages.ts';
-import { signersOf } from '../../client/signers.ts';
 import { CODES } from '../../codes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
@@ -12,7 +11,7 @@ import { EXIT } from '../exit.ts';
 import { withClient } from '../reach.ts';
 import { age, bytes, percent, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { refuseWhileStarting, runningAddress } from './running.ts';
+import { awaitsUpgrade, refuseWhileStarting, runningAddress } from './running.ts';
 import { statusInFile } from './status-file.ts';
 import { termsText } from './terms-text.ts';
 
@@ -68,7 +67,9 @@ export async function troubleOf(home: string): Promise<string | null> {
   if (status.clock && (status.clock.leapMs !== 0 || status.clock.hasOutlastedWindow || status.problem !== null))
     lines.push(...status.clock.notes);
   // The doctor reads the models and the home itself.
-  const unseen = problemsIn(status).filter(({ code, about }) => code !== 'MODEL_DOUBT' && about !== 'home');
+  // Files that were edited for an upgrade are meant for the restart, and the earlier release may be unable to reload them.
+  const skipped = awaitsUpgrade(home) ? ['home', 'policy'] : ['home'];
+  const unseen = problemsIn(status).filter(({ code, about }) => code !== 'MODEL_DOUBT' && !skipped.includes(about));
   lines.push(...unseen.map(lineOf));
   return lines.length === 0 ? null : harmless(lines.join('; '));
 }
@@ -124,7 +125,7 @@ function describe(status: NodeStatus): string[] {
   const own = validator === null ? 'a validator that is not a member' : members[validator]!.name;
   const up = new Set([...peers, ...(validator === null ? [] : [validator])]);
   const { notSigning = [] } = status;
-  const signing = notSigning.length === 0 ? '' : `, ${signersOf(status).length} signing`;
+  const signing = notSigning.length === 0 ? '' : `, ${status.signers.length} signing`;
   const away = members.filter((_, index) => !up.has(index)).map(({ name }) => name);
   return [
     `${own}: ${problem === null ? 'ready' : CODES[problem].meaning}`,

@@ -20,7 +20,7 @@ import { ifSupported, syncFolder } from '../../disk/replace-file.ts';
 import { isRunning } from '../../validator/temporary-home.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
-import { requireFolderOf } from '../files.ts';
+import { type Paths, requireOutput } from '../files.ts';
 import { harmless } from '../ui/terminal.ts';
 import { REASON_COLUMNS } from './reasons.ts';
 import type { TableRecords } from './records.ts';
@@ -106,20 +106,17 @@ export class OutputFile {
   readonly #path: string;
 
   /** Throws `FILE_OUT` for a path that must not be replaced, and the system's errors. */
-  constructor(path: string, input: string) {
+  constructor(path: string, inputs: Paths) {
     const stat = statSync(path, { throwIfNoEntry: false });
-    const source = input === '-' ? undefined : statSync(input, { throwIfNoEntry: false });
-    if (stat !== undefined && (!stat.isFile() || (stat.dev === source?.dev && stat.ino === source.ino))) {
-      const what = stat.isFile() ? 'is the input' : 'is no ordinary file';
-      throw new UsageError('FILE_OUT', `${path} ${what}: name another file with --out.`, { path });
-    }
+    if (stat?.isFile() === false)
+      throw new UsageError('FILE_OUT', `${path} is no ordinary file: name another file with --out.`, { path });
     if (OTHER_FORMAT.test(path)) {
       throw new UsageError('FILE_OUT', `The decisions are written as CSV: name a .csv file in place of ${path}.`, {
         path,
       });
     }
     this.#path = stat === undefined ? path : realpathSync(path);
-    requireFolderOf(this.#path);
+    requireOutput(this.#path, inputs);
   }
 
   get #hasRows(): boolean {

@@ -22,7 +22,7 @@ import { BATCH_RECORDS, Window } from './window.ts';
 const WAIT_MS = 10_000;
 /** When the first row of a batch is decided, one call waits so long for the others. Milliseconds. */
 const LINGER_MS = 1000;
-/** After a failure of that call, each row gets its own for this time. Earlier releases and some gateways lack it. Milliseconds. */
+/** After a failure of that call, each row gets its own for this time. Some gateways lack it. Milliseconds. */
 const FALLBACK_MS = 60_000;
 /** Pause before the next try after a problem. Milliseconds. */
 const PAUSE_MS = 500;
@@ -369,10 +369,7 @@ function isAwaited({ step }: Row): boolean {
   return step === 'find' || step === 'wait';
 }
 
-/**
- * True if a record that was judged may have its yes under another id. A node may be unable to tell whether a winner is a copy, and nodes
- * of release 0.1.0-c name no winner after a review.
- */
+/** True if a record that was judged may have its yes under another id. A node may be unable to tell whether a winner is a copy. */
 function mayBeApprovedElsewhere(outcome: Outcome): boolean {
   const { act, winner, review } = outcome;
   if (act === 'YES' || hasLostKey(outcome) || hasTimedOut(outcome)) return false;

@@ -79,7 +79,6 @@ export class RowReasons {
         failures.push(error);
       });
       if (reasons === undefined) continue;
-      // A validator of release 0.1.0-c names no policy, and computes with its present models.
       if (reasons.changed || reasons.unrecorded || (!reasons.policy && !reasons.vote))
         note ||= 'The validator that was asked has no reasons of a vote on this row.';
       else if (reasons.verdict === 'APPROVE') note = 'The validator that was asked did not vote against this row.';

@@ -26,6 +26,8 @@ export interface RecordOptions {
   readonly kind: string | undefined;
   /** The column with the keys. */
   readonly key: string | undefined;
+  /** True if a row without a key of its own is an error. */
+  readonly needsKeys?: boolean | undefined;
   /** The column that is left out. */
   readonly label: string | undefined;
   readonly sheet: string | undefined;
@@ -70,7 +72,7 @@ export class TableRecords {
     return this.#order?.[turn] ?? turn;
   }
 
-  /** Checks every row, and returns notes for the user. Throws `RECORD_ORDER`, and `RECORD_ROWS` after it has told `report` about the bad ones. */
+  /** Checks every row, and returns notes for the user. Throws `USAGE_KEY`, `RECORD_ORDER`, and `RECORD_ROWS` after it has told `report` about the bad ones. */
   async check(report: (problem: string) => void): Promise<string[]> {
     const problems = new ProblemSummary();
     /** The first line of each key, or of each record that has no key of its own. */
@@ -88,6 +90,7 @@ export class TableRecords {
         absences.add(row, vetoed, 'veto');
       }
       const isKeyless = this.#options.key === undefined && row.envelope?.key == null;
+      if (isKeyless && this.#options.needsKeys) throw lackOfKey(line);
       const name = hashOf(JSON.stringify([record.kind, isKeyless ? record.data : record.key]), 'binary');
       const first = lines.get(name);
       if (first === undefined) lines.set(name, line);
@@ -149,6 +152,11 @@ export class TableRecords {
       return error;
     }
   }
+}
+
+function lackOfKey(line: number): UsageError {
+  const message = `Line ${line} has no key, so nothing was sent. Name the column that identifies each row with --key COLUMN. With --no-key, the keys come from the file's hash, and an edited file is approved again. A run that began without --key needs --no-key to go on.`;
+  return new UsageError('USAGE_KEY', message, { line });
 }
 
 export function lineProblem({ code, message }: Refusal, line: number): RowProblem {

@@ -1,23 +1,21 @@
 /** The members of a rehearsal, with the policy of its flags or of a folder. */
 import { basename } from 'node:path';
+import type { Agent } from '../../agent/agent.ts';
 import type { VoteSettings } from '../../agent/config.ts';
 import { runTests } from '../../agent/policy-tests/run.ts';
-import { openModelFile } from '../../member/learning/learned-model.ts';
+import { knownTerms } from '../../home/known-terms.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
-import { Agent } from '../../validator/agent.ts';
-import { Checks } from '../../validator/checks.ts';
-import { Plugins } from '../../validator/plugins/plugins.ts';
-import { loadPolicy } from '../../validator/policy/policy.ts';
+import { type OpenPolicy, withPolicy } from '../../validator/policy/equip.ts';
 import { faultsText } from '../../validator/policy/tests.ts';
-import { picked } from '../../validator/settings.ts';
+import { picked, type SettingName, type Settings } from '../../validator/settings.ts';
 import { UsageError } from '../exit.ts';
 import { loadingFor } from '../model/classes.ts';
 import { printRemarks } from '../model/output.ts';
 import { filesIn } from '../options.ts';
-import { withPolicyFolder } from '../policy-folder.ts';
-import { leftOutOfRules, readRulesFile, readThresholds, unloadedPlugins } from '../rules-file.ts';
-import { forTable, kindFor, type RehearsedPolicy, rehearsedPolicy } from './policy.ts';
+import { policySettings, withMaskSchema } from '../policy-flags.ts';
+import { filesOfPolicy, refuseTestNode, unreadCopies } from '../policy-folder.ts';
+import { forTable, kindFor, plainTwin, type RehearsedPolicy, rehearsedPolicy } from './policy.ts';
 import type { Member } from './rehearsal.ts';
 
 export interface LineupFlags extends LabelFlags {
@@ -41,99 +39,105 @@ export interface Lineup {
   readonly voting: VoteSettings;
   /** The agents that own the plugins' checks. They must be told which kinds are pooled. */
   readonly owners: readonly Agent[];
+  /** The files that the members' policies read. */
+  readonly files: readonly string[];
 }
 
 const NO_JUDGE =
   'Nothing judges the records: give --member, --rules with a rule, or a plugin that adds a check, a module or a model.';
 
-/** The members' agents and plugins are closed when `work` has ended. */
-export function withLineup(
+/** The other settings that `--rules` does not take change no figure. */
+const NEEDED: readonly SettingName[] = ['models', 'plugins', 'windows'];
+
+/** Members with equal settings share an agent, so that each model judges the table once. All are closed when `work` has ended. */
+export async function withLineup(
   flags: LineupFlags,
   genesis: Genesis,
   work: (lineup: Lineup) => Promise<void>,
 ): Promise<void> {
-  const nameOf = (i: number, parts: string): string =>
-    `${flags.genesis === undefined ? `member ${i + 1}` : genesis.validators[i]!.name}: ${parts}`;
   const { policy: folder } = flags;
-  if (folder === undefined) return withFlags(flags, genesis, nameOf, work);
-  return withPolicyFolder(folder, flags.genesis, async (open) => {
-    const { settings, reviewers } = open;
-    const faults = faultsText(await runTests(open.agent.twin(), settings.tests ?? {}));
-    const { agent, policy, windows, needsSchema } = await forTable(open, kindFor([open], flags.kind), flags.schema);
-    const unasked = [
-      ...(Object.hasOwn(settings.forests ?? {}, policy.kind ?? '') ? ['forests'] : []),
-      ...(reviewers.has(policy.kind ?? '') ? ['slow models of reviews'] : []),
-    ];
-    printRemarks([
-      ...new Set([...open.warnings.map(({ message }) => message), ...policy.notes]),
-      ...unasked.map((part) => `A rehearsal does not ask the ${part}, so a network may decide otherwise.`),
-      ...(needsSchema ? ['With masks, each kind needs a schema, so a validator would refuse these records.'] : []),
-      ...(faults === '' ? [] : [`warn TESTS_FAILED: ${faults}`]),
-    ]);
-    const others = hasOwnWindows(policy.readers.policy) ? agent.twin() : agent;
-    const members = genesis.validators.map((_, i) => ({
-      name: nameOf(i, `policy ${open.id?.slice(0, 8) ?? ''}`.trimEnd()),
-      agent: i === 0 ? agent : others,
-    }));
-    await work({ members, policy, windows, voting: {}, owners: [open.agent] });
+  if (folder !== undefined) refuseTestNode(folder);
+  const texts = genesis.validators.map((_, i) => flags.member[i] ?? '');
+  const distinct = [...new Set(texts)];
+  const all = await Promise.all(distinct.map((text) => settingsOf(flags, filesIn(text))));
+  if (folder !== undefined) printRemarks(unreadCopies(folder, all[0]!).map(({ note }) => note));
+  const isPart = folder === undefined;
+  const network = flags.genesis === undefined ? undefined : genesis;
+  const common = { genesis: network, terms: network && knownTerms(network, folder), isPart, opensReviews: !isPart };
+  const sources = all.map((settings) => {
+    const { thresholds, confidenceThreshold, ...others } = settings;
+    return { ...common, settings: isPart ? others : settings };
   });
-}
-
-/** The first member sees other values of such windows than the rest, so it needs an agent of its own. */
-function hasOwnWindows({ windows }: Pick<Agent['parts'], 'windows'>): boolean {
-  return windows.some((set) => set.windows.some(({ isOwn }) => isOwn));
-}
-
-async function withFlags(
-  flags: LineupFlags,
-  genesis: Genesis,
-  nameOf: (member: number, parts: string) => string,
-  work: (lineup: Lineup) => Promise<void>,
-): Promise<void> {
-  const settings = flags.rules === undefined ? {} : readRulesFile(flags.rules, flags);
-  const ofFlags = {
-    windows: flags.windows,
-    models: flags.member,
-    reject: flags.reject,
-    allowOperator: flags.allowOperator,
-  };
-  printRemarks([...unloadedPlugins(flags.rules, flags.plugin), ...leftOutOfRules(flags.rules, ofFlags)]);
-  const checks = new Checks();
-  const given = { ...settings, windows: flags.windows === undefined ? [] : [flags.windows] };
-  const loaded = await loadPolicy(given, genesis, checks, 'throwaway');
-  const rulebook = loaded.rulebook.forPlainRecords();
-  const voting = flags.rules === undefined ? {} : readThresholds(flags.rules);
-  const memberFiles = genesis.validators.map((_, i) => flags.member[i] ?? '');
-  // Members with the same files share an agent, so that each model judges the table once.
-  const shared = new Map<string, Agent>();
-  const memberAgents = memberFiles.map((files, i) => {
-    const agent = shared.get(files) ?? new Agent();
-    if (i > 0 || !hasOwnWindows(loaded)) shared.set(files, agent);
-    return agent;
-  });
-  const agents = [...new Set(memberAgents)];
-  const loading = await loadingFor(memberFiles.flatMap(filesIn), flags);
-  const plugins = agents.map(() => new Plugins());
-  try {
-    for (const [i, agent] of agents.entries()) {
-      await plugins[i]!.load(flags.plugin, agent);
-      const files = memberFiles[memberAgents.indexOf(agent)]!;
-      agent.use({ rulebook });
-      agent.configure(picked(voting, 'combine'));
-      for (const file of filesIn(files)) agent.addModel(await openModelFile(file, loading));
-      if (agent.isIdle) throw new UsageError('MODEL_SILENT', NO_JUDGE);
-    }
-    const members = memberFiles.map((files, i): Member => {
-      const names = filesIn(files).map((file) => basename(file));
+  await withPolicies(sources, async (opened) => {
+    const { agents, policy, windows } = await (isPart ? ofFlags(opened, flags) : ofFolder(opened, flags));
+    // The first member sees other values of windows with "from": "own" than the rest.
+    const isApart = policy.readers.policy.windows.some((set) => set.windows.some(({ isOwn }) => isOwn));
+    const others = isApart ? agents.with(0, agents[0]!.twin()) : agents;
+    const unnamed = isPart
+      ? flags.plugin.length > 0
+        ? 'plugins'
+        : 'rules'
+      : `policy ${opened[0]!.id?.slice(0, 8) ?? ''}`;
+    const members = texts.map((text, i): Member => {
+      const parts = filesIn(text).map((file) => basename(file));
       return {
-        name: nameOf(i, names.join() || (flags.plugin.length > 0 ? 'plugins' : 'rules')),
-        agent: memberAgents[i]!,
+        name: `${network?.validators[i]?.name ?? `member ${i + 1}`}: ${parts.join() || unnamed.trimEnd()}`,
+        agent: (i === 0 ? agents : others)[distinct.indexOf(text)]!,
       };
     });
-    const policy = await rehearsedPolicy(agents, { ...loaded, rulebook }, flags);
-    printRemarks([...checks.problems.map(({ message }) => message), ...policy.notes]);
-    await work({ members, policy, windows: flags.windows, voting, owners: agents });
-  } finally {
-    await Promise.all([...agents, ...plugins].map((each) => each.close()));
-  }
+    const voting = isPart ? picked(all[0]!, 'thresholds', 'confidenceThreshold') : {};
+    const files = all.flatMap((settings) => filesOfPolicy(folder, settings));
+    await work({ members, policy, windows, voting, files, owners: opened.map(({ agent }) => agent) });
+  });
+}
+
+async function settingsOf(flags: LineupFlags, models: readonly string[]): Promise<Settings> {
+  const { policy, rules, windows, plugin: plugins, allowOperator } = flags;
+  const { reject } = await loadingFor(models, flags);
+  const settings = policySettings({ policy, rules, windows, plugins, allowOperator, reject, models }, 0, NEEDED);
+  return withMaskSchema(settings, flags);
+}
+
+function withPolicies(
+  [source, ...others]: readonly Parameters<typeof withPolicy>[0][],
+  work: (opened: readonly OpenPolicy[]) => Promise<void>,
+): Promise<void> {
+  if (source === undefined) return work([]);
+  return withPolicy(source, (open) => withPolicies(others, (opened) => work([open, ...opened])));
+}
+
+type Judges = Pick<Lineup, 'policy' | 'windows'> & { readonly agents: readonly Agent[] };
+
+/** The flags describe one table. So its kind follows from the models, and `--schema` goes before the settings. */
+async function ofFlags(opened: readonly OpenPolicy[], flags: LineupFlags): Promise<Judges> {
+  if (opened.some(({ agent }) => agent.isIdle)) throw new UsageError('MODEL_SILENT', NO_JUDGE);
+  const { windows, schemas, rulebook: whole } = opened[0]!.agent.parts;
+  const rulebook = whole.forPlainRecords();
+  const agents = opened.map(({ agent }) => plainTwin(agent, rulebook));
+  const policy = await rehearsedPolicy(agents, { windows, schemas, rulebook }, flags);
+  printRemarks([...opened[0]!.warnings.map(({ message }) => message), ...policy.notes]);
+  return { agents, policy, windows: flags.windows };
+}
+
+async function ofFolder(opened: readonly OpenPolicy[], flags: LineupFlags): Promise<Judges> {
+  const [first, ...others] = opened as [OpenPolicy, ...OpenPolicy[]];
+  const faults: string[] = [];
+  for (const { agent, settings } of opened) faults.push(faultsText(await runTests(agent.twin(), settings.tests ?? {})));
+  const { agents, policy, windows, needsSchema } = await forTable(
+    first,
+    kindFor(opened, flags.kind),
+    flags.schema,
+    others,
+  );
+  const unasked = [
+    ...(Object.hasOwn(first.settings.forests ?? {}, policy.kind ?? '') ? ['forests'] : []),
+    ...(first.reviewers.has(policy.kind ?? '') ? ['slow models of reviews'] : []),
+  ];
+  printRemarks([
+    ...new Set([...opened.flatMap(({ warnings }) => warnings.map(({ message }) => message)), ...policy.notes]),
+    ...unasked.map((part) => `A rehearsal does not ask the ${part}, so a network may decide otherwise.`),
+    ...(needsSchema ? ['With masks, each kind needs a schema, so a validator would refuse these records.'] : []),
+    ...new Set(faults.filter((text) => text !== '').map((text) => `warn TESTS_FAILED: ${text}`)),
+  ]);
+  return { agents, policy, windows };
 }

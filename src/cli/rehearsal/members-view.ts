@@ -34,7 +34,8 @@ export class MembersView implements Receiver {
     const { kind = DEFAULT_KIND, readers } = policy;
     const [checking, schema] = [readers.of(kind), readers.policy.schemas.get(kind)];
     this.set = readers.policy.windows[0];
-    this.reader = checking.withoutSchema();
+    // Without a schema, the table has not checked its rows for negative amounts.
+    this.reader = schema === undefined ? checking : checking.withoutSchema();
     this.hasSchema = schema !== undefined;
     this.hasMask = policy.mask !== undefined;
     this.#policy = policy;
@@ -64,6 +65,7 @@ export class MembersView implements Receiver {
   refuses({ data }: TableRow, values: readonly WindowValue[], _place: number): boolean {
     const { kind = DEFAULT_KIND, readers } = this.#policy;
     const { rulebook } = readers.policy;
+    if (this.#schema === undefined && readers.summands.get(kind)?.breachOf(data) !== undefined) return true;
     if (!rulebook.vetoes.has(kind)) return false;
     return rulebook.vetoOn(withWindows(this.reader.of({ kind, data }), this.set, values)) !== undefined;
   }

@@ -23,6 +23,7 @@ export interface RowOptions extends LabelFlags {
   /** The label of every row. */
   readonly all?: 'approve' | 'reject';
   readonly sheet?: string;
+  readonly encoding?: string;
 }
 
 export interface LabelRow {
@@ -59,6 +60,9 @@ export class LabelRows {
     // Keys keep their spelling, such as 007, and no other column is computed with.
     const table = await openTable(file, {
       ...(options.sheet && { sheet: options.sheet }),
+      encoding: options.encoding,
+      key: options.id ?? options.key ?? DEFAULT_KEY,
+      label: options.label,
       expects: () => 'text',
       keepsDecisions: true,
     });

@@ -42,6 +42,7 @@ class Tally {
   /** The node cannot tell whether it has the record, or cannot take a label for it. */
   notTaken = 0;
   learned = 0;
+  withheld = 0;
   published = 0;
   publishedWrong = 0;
   unpublished = 0;
@@ -61,6 +62,7 @@ class Tally {
     else this[change === 'NEW' ? 'new' : change === 'SAME' ? 'same' : 'corrected']++;
     if (change !== undefined && code !== undefined) this.unpublished++;
     if (otherMember || code === 'REPORT_OTHER_MEMBER') this.otherMember++;
+    if (lacksConsent) this.withheld++;
     if (models?.length && !lacksConsent && (change !== 'SAME' || taughtAgain)) this.learned++;
     if (published?.length) this.published++;
     if (publishedWrong) this.publishedWrong++;
@@ -181,6 +183,7 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, isO
     learned > 0 &&
       !publish &&
       `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them.`,
+    tally.withheld > 0 && `Your node sends no gradients of ${tally.withheld} of them yet: pq status says why.`,
     publish && `Published to all members: ${published}.${unpublished > 0 ? ` Not published: ${unpublished}.` : ''}`,
     publishedWrong > 0 &&
       `For ${publishedWrong}, you have published the opposite label${publish ? '.' : ': --publish replaces it.'}`,

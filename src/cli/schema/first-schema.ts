@@ -30,8 +30,8 @@ export async function firstSchema(
 ): Promise<JsonObject> {
   const [set] = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
   const sources = set === undefined ? [] : inputsOf(set);
-  const { expects, uses } = readingFor(sources);
-  const table = await openTable(file, { ...options, expects, uses });
+  const { expects, uses, wanted } = readingFor(sources);
+  const table = await openTable(file, { ...options, expects, uses, wanted });
   for (const note of table.notes) say(note);
   for (const name of options.without ?? []) table.require(name);
   const label = options.label === false ? undefined : labelColumnOf(table, options.label);

@@ -56,7 +56,6 @@ export interface JsonReasons {
     readonly isCheck?: boolean;
   }[];
   readonly fields?: readonly JsonField[];
-  /** A validator of release 0.1.0-c gives neither this nor the policy. */
   readonly contributions?: readonly JsonField[];
   readonly windows?: readonly JsonWindow[];
   readonly policy?: {

@@ -2,12 +2,12 @@
  * Writes lines for people, on a terminal or in a file. This folder turns events and figures into text. It knows streams and
  * strings, and nothing of nodes or sessions.
  */
+import { styleText } from 'node:util';
 import { asCalled } from './program-name.ts';
 import { fittingTable } from './table.ts';
 import { wrapLine } from './wrap.ts';
 
-const SGR = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, blue: 34, magenta: 35, cyan: 36, grey: 90 } as const;
-export type Style = keyof typeof SGR;
+export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'blue' | 'magenta' | 'cyan' | 'grey';
 
 /** Time between two status lines where the output cannot be repainted. Milliseconds. */
 const PLAIN_STATUS_MS = 5000;
@@ -45,7 +45,7 @@ export class Terminal {
   }
 
   paint(style: Style, text: string): string {
-    return this.colored ? `\u001b[${SGR[style]}m${text}\u001b[0m` : text;
+    return this.colored ? styleText(style === 'grey' ? 'gray' : style, text, { validateStream: false }) : text;
   }
 
   /** Writes a text, broken between words where it is wider than the terminal. */

@@ -2,7 +2,6 @@
 
 import type { MemberVotes } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
-import { signersOf } from '../../client/signers.ts';
 import { lineOf, problemsIn } from '../../node/problem.ts';
 import type { ProcessState } from '../devnet/testnet-processes.ts';
 import { harmless, type Terminal } from './terminal.ts';
@@ -85,7 +84,7 @@ function connectedOf(members: readonly MemberStatus[]): { stake: number; total: 
   const newest = answers.filter((status) => status.epoch === epoch);
   const [first] = newest;
   if (first === undefined) return null;
-  const up = new Set(newest.flatMap(signersOf));
+  const up = new Set(newest.flatMap(({ signers }) => signers));
   for (const { validator, signing } of newest) if (validator !== null && !signing) up.delete(validator);
   const paused = new Set(members.flatMap(({ node, state }) => (state === 'paused' ? [`node-${node}`] : [])));
   const stake = first.members.reduce((sum, { name, stake }, index) => {

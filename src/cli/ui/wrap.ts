@@ -1,7 +1,7 @@
 /** Lines that fit a terminal: broken between words, or between parts that belong together. */
 
-const ESCAPE = '\u001b';
-const COLOUR = new RegExp(`${ESCAPE}\\[\\d+m`, 'g');
+import { stripVTControlCharacters } from 'node:util';
+
 /** Words, each with the blanks behind it. A percent sign stays with its number. */
 const WORDS = /(?<= )(?![ %])/;
 /** Running text may begin within this part of a line. Further right there is too little room for it. */
@@ -10,7 +10,7 @@ const TEXT_BEGINS_WITHIN = 0.65;
 /** The line in pieces of at most `width` characters where words allow it. Later pieces are indented like the text of the first. */
 export function wrapLine(line: string, width: number): string {
   if (lengthOf(line) <= width) return line;
-  const indent = ' '.repeat(textColumn(line.replace(COLOUR, ''), width));
+  const indent = ' '.repeat(textColumn(stripVTControlCharacters(line), width));
   const pieces: string[] = [];
   let piece = '';
   for (const word of line.split(WORDS)) {
@@ -42,5 +42,5 @@ function textColumn(line: string, width: number): number {
 }
 
 function lengthOf(text: string): number {
-  return text.replace(COLOUR, '').length;
+  return stripVTControlCharacters(text).length;
 }

@@ -27,7 +27,15 @@ export async function openSources(
   const reads = (name: string): boolean => sources.some(({ path }) => path === name) || options.reads?.(name) === true;
   // The column of --time need not be a field of the records.
   const keep = set.time !== undefined && set.time === options.time ? [set.time] : [];
-  const table = await openTable(path, { ...options, expects, uses, reads, keep: [...keep, ...(options.keep ?? [])] });
+  const wanted = [...sources.map((field) => field.path), ...(options.wanted ?? [])];
+  const table = await openTable(path, {
+    ...options,
+    expects,
+    uses,
+    reads,
+    wanted,
+    keep: [...keep, ...(options.keep ?? [])],
+  });
   for (const { path: name } of sources) {
     const field = set.fields?.find(({ reads }) => reads.some((each) => each.path === name));
     const user = field === undefined ? 'A window' : `The field ${field.name}`;

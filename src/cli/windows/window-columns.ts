@@ -3,6 +3,7 @@ import { Column } from '../../records/column.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import { Unusable } from '../../records/values.ts';
 import { Counter } from '../../records/windows/counter.ts';
+import { foldedId } from '../../records/windows/folding.ts';
 import { NO_PAGE, Rows } from '../../records/windows/page.ts';
 import { seriesFor } from '../../records/windows/series.ts';
 import type { TimedSet } from '../../records/windows/window-set.ts';
@@ -24,7 +25,10 @@ interface Part {
   readonly sort: 'group' | 'lookup' | 'numbers' | 'distinct';
   readonly cells: readonly number[];
   readonly at: number;
+  readonly isFolded: boolean;
 }
+
+const foldedCell = (cell: unknown): unknown => (typeof cell === 'string' ? foldedId(cell) : cell);
 
 export class WindowColumns {
   readonly set: TimedSet;
@@ -46,24 +50,24 @@ export class WindowColumns {
     const ofWindows = seriesFor(set, [], () => ++id);
     this.counter = new Counter(set, ofWindows, { read: () => NO_PAGE, change: () => new Rows() }, '');
     const { series, sources } = this.counter;
-    const counted = sources.readings.map(({ by, fields, test }, place) => ({
-      group: this.#add('group', by),
+    const counted = sources.readings.map(({ by, fields, test, isFolded }, place) => ({
+      group: this.#add('group', by, isFolded),
       numbers: this.#add(series[place]!.type === 'distinct' ? 'distinct' : 'numbers', fields),
       match: test && this.width++,
     }));
     this.countedWidth = this.width;
     this.series = counted.map((own, place) => {
-      const lookups = sources.readings[place]!.for;
-      return { ...own, lookup: lookups ? this.#add('lookup', lookups) : own.group };
+      const { for: lookups, isFolded } = sources.readings[place]!;
+      return { ...own, lookup: lookups ? this.#add('lookup', lookups, isFolded) : own.group };
     });
     this.#partList = [...this.#parts.values()];
   }
 
   /** Series share their equal parts. */
-  #add(sort: Part['sort'], cells: readonly number[]): number {
-    const name = `${sort} ${cells}`;
+  #add(sort: Part['sort'], cells: readonly number[], isFolded = false): number {
+    const name = `${sort} ${cells} ${isFolded}`;
     if (!this.#parts.has(name)) {
-      this.#parts.set(name, { sort, cells, at: this.width });
+      this.#parts.set(name, { sort, cells, at: this.width, isFolded });
       this.width += sort === 'numbers' ? cells.length : 2;
       for (const i of cells)
         this.#columns[i] = new Column(this.counter.sources.written[i]!.path, sort === 'numbers' ? 'number' : 'id');
@@ -82,7 +86,8 @@ export class WindowColumns {
       if (cells[i] instanceof Unusable) isSound = false;
     }
     for (const part of this.#partList) {
-      if (part.sort !== 'numbers') writeFingerprint(cells, part.cells, values, at + part.at);
+      if (part.sort !== 'numbers')
+        writeFingerprint(part.isFolded ? cells.map(foldedCell) : cells, part.cells, values, at + part.at);
       else
         for (let i = 0; i < part.cells.length; i++) {
           const cell = cells[part.cells[i]!];

@@ -1,6 +1,7 @@
 import { PqError } from '../../errors.ts';
 import { http1Fetch } from '../../http1-fetch.ts';
 import { parseJson } from '../../json.ts';
+import { allowsPlainHttp, isReadableOnTheWay } from '../../plain-http.ts';
 import { pause } from './overload.ts';
 import { isRepeatedAtProxy, proxyError } from './proxy-answers.ts';
 
@@ -34,16 +35,20 @@ type Propagate = (headers: Record<string, string>) => void;
 /** The API of one node, as JSON over HTTP. */
 export class HttpNode {
   readonly url: string;
-  /** The newest value of {@link VETOES_HEADER}. Releases before 0.5.0 send none. */
+  /** The newest value of {@link VETOES_HEADER}. */
   vetoesDigest: string | undefined;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #fetch: Fetch;
   readonly #propagate: Propagate | undefined;
 
-  /** Throws `API_URL`. */
-  constructor(url: string, token: string | undefined, send?: Fetch, propagate?: Propagate) {
+  /** Throws `API_URL`, `API_PLAIN_HTTP`. */
+  constructor(url: string, token: string | undefined, send?: Fetch, propagate?: Propagate, plainHttp?: boolean) {
     if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {
       throw new PqError('API_URL', `The URL of a node's API is like http://127.0.0.1:8101, not ${url}.`, { url });
+    }
+    if (token && isReadableOnTheWay(new URL(url)) && !allowsPlainHttp(plainHttp)) {
+      const message = `The token would go to ${new URL(url).origin} unencrypted: use https. If a proxy or a service mesh encrypts the way, set PQ_PLAIN_HTTP=true, or plainHttp in a program.`;
+      throw new PqError('API_PLAIN_HTTP', message, { url });
     }
     this.url = url.replace(/\/+$/, '');
     this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` };

@@ -80,14 +80,12 @@ export function outcomeOf(proposal: JsonProposal): Outcome {
   };
 }
 
-/** Nodes of earlier releases do not say `act`. They name no winner over an undecided record, so its approval stays `NOT_YET` if it has a key. */
+/** A record with a key gets `YES` only if it is accepted, because another one may have won its key. */
 function actOf({ act, state, review, key }: JsonProposal, accepted: boolean): Act {
   if (accepted) return 'YES';
   if (state !== 'FINAL') return 'NOT_YET';
   const isApproved = review?.state === 'RULED' && review.answer === 'APPROVE' && key === undefined;
-  if (act !== undefined) return act === 'NO' || (act === 'YES' && isApproved) ? act : 'NOT_YET';
-  if (isApproved) return 'YES';
-  return review === undefined || review.state === 'CLOSED' || review.answer === 'REJECT' ? 'NO' : 'NOT_YET';
+  return act === 'NO' || (act === 'YES' && isApproved) ? act : 'NOT_YET';
 }
 
 function reviewOf(review: JsonReview, beside: JsonEvidence | undefined): Review {

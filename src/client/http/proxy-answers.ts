@@ -29,7 +29,7 @@ export function isRateLimited(error: unknown): boolean {
 }
 
 /** nginx limits rates with 503. Other proxies send it while their node is down, also after the node got the call. */
-export function mayBeRateLimited(error: unknown): boolean {
+function mayBeRateLimited(error: unknown): boolean {
   return isPqError(error, 'API_UNREACHABLE') && error.data.status === 503;
 }
 

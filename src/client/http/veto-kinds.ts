@@ -1,11 +1,10 @@
 /**
- * The kinds that go only to a connection's first node. It has a veto for them, which another member would not apply. Or it has masks and
- * does not know them, so they may be masked kinds that are misspelt.
+ * The kinds that go only to the first node, even with `failover`. It has a veto for them, which another member would not apply. Or it has
+ * masks and does not know them, so they may be masked kinds that are misspelt.
  */
 
 import { isPqError } from '../../errors.ts';
 import type { HttpNode } from './http-node.ts';
-import { isRateLimited, mayBeRateLimited } from './proxy-answers.ts';
 
 /** A record waits so long for the status of the first node. Its answer holds for as long. Milliseconds. */
 const STATUS_MS = 1000;
@@ -24,42 +23,27 @@ export function isUndeclared(kind: string, { onlyKinds }: Pick<Status, 'onlyKind
 
 export class VetoKinds {
   readonly #node: HttpNode;
-  readonly #onVeto: () => void;
   #kinds = new Set<string>();
   #status: Status | undefined;
-  #hasTold = false;
   /** The node's digest of its vetoes when it told them. */
   #digest: string | undefined;
-  /** True while the node has not told its vetoes, because it was starting or may have been behind a rate limit. */
-  #isWithheld = false;
   #asking: Promise<void> | undefined;
   /** By `performance.now()`. */
   #nextMs = 0;
 
-  /** `onVeto` is called whenever the node tells of a veto. */
-  constructor(node: HttpNode, onVeto: () => void) {
-    this.#onVeto = onVeto;
+  constructor(node: HttpNode) {
     this.#node = node;
   }
 
   told(status: Status): void {
     this.#kinds = new Set(status.vetoKinds);
     this.#status = status;
-    this.#hasTold = true;
     this.#digest = this.#node.vetoesDigest;
-    this.#isWithheld = false;
-    if (this.#kinds.size > 0) this.#onVeto();
-  }
-
-  /** Call it with the error of a call of `Status` at the node. */
-  notTold(error: unknown): void {
-    const isPassing = isRateLimited(error) || mayBeRateLimited(error) || isPqError(error, 'NODE_STARTING');
-    this.#isWithheld ||= !this.#hasTold && isPassing;
   }
 
   /** True while the node may have a veto that it has not told. Any kind may have one then. */
   get #areUnknown(): boolean {
-    return this.#node.vetoesDigest !== this.#digest || this.#isWithheld;
+    return this.#node.vetoesDigest !== this.#digest;
   }
 
   /** Takes the status of another node. Members agree on their masks, so it counts until the first node answers. */
@@ -69,9 +53,7 @@ export class VetoKinds {
 
   /** Call it with the node's errors. A reload may have added a veto since its status. */
   refused(kind: string, error: unknown): void {
-    if (!isPqError(error, 'RECORD_VETOED') && !isPqError(error, 'VETO_UNKNOWN')) return;
-    this.#kinds.add(kind);
-    this.#onVeto();
+    if (isPqError(error, 'RECORD_VETOED') || isPqError(error, 'VETO_UNKNOWN')) this.#kinds.add(kind);
   }
 
   /** `isAway`: calls go to another node now, so the first one cannot refuse them. It is asked for its vetoes then. */

@@ -81,6 +81,11 @@ export class LearnedModel implements Model {
     return this.#scorer.sources.isPartial(item);
   }
 
+  /** @internal */
+  absentIn(item: ProposalData): string[] {
+    return this.#scorer.sources.absentIn(item);
+  }
+
   /** True if a shared model begins with these weights. @internal */
   isFirstOf({ weights }: SharedModelSpec): boolean {
     return weights === this.spec.weights;

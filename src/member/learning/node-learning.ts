@@ -15,7 +15,7 @@ import { Labeller, type LabellerParts } from '../labels/labeller.ts';
 import { isNotJudging } from '../labels/member-skill.ts';
 import { PassedRecords } from '../labels/passed-records.ts';
 import { Learner, type LearnerParts } from './learner.ts';
-import type { TrainingItem } from './private-labels.ts';
+import type { PrivateLabels, TrainingItem } from './private-labels.ts';
 import { ProgressLog } from './progress-log.ts';
 import { RoundRecord } from './round-record.ts';
 import { type Unadopted, unadoptedOf } from './unadopted.ts';
@@ -39,6 +39,9 @@ export class NodeLearning {
   readonly #votes: VoteBook;
   readonly #passed: PassedRecords;
   readonly #progress: ProgressLog;
+  /** Resolves when the member's table has been read for all models. */
+  #table: Promise<unknown> | undefined;
+  #onFirstTable: (() => void) | undefined;
 
   /** Called when an amendment or a snapshot may have changed {@link models}. */
   onModels: () => void = () => undefined;
@@ -59,6 +62,7 @@ export class NodeLearning {
     this.#passed = new PassedRecords(parts.store);
     this.labeller = new Labeller(parts, this.learner);
     this.#progress = new ProgressLog(parts.log, () => this.models);
+    if (parts.options.hasTable) ({ promise: this.#table, resolve: this.#onFirstTable } = Promise.withResolvers<void>());
   }
 
   get models(): readonly SharedModel[] {
@@ -113,6 +117,20 @@ export class NodeLearning {
     const { models, isHeldOut } = this.learner.teach(item, names);
     this.#parts.agent.noteLabel(recordData(item as JsonRecord), item.reject, isHeldOut);
     return models;
+  }
+
+  /** Makes {@link labelsOf} wait for a reading of the member's table, and returns that reading. */
+  whileReading<Result>(reading: Promise<Result>): Promise<Result> {
+    this.#table = Promise.allSettled([this.#table, reading]);
+    // A vote may already wait for the first promise.
+    void reading.then(this.#onFirstTable, this.#onFirstTable);
+    return reading;
+  }
+
+  /** The member's labels for a model. A node votes before it has read its table, and a private copy without it would guard nothing. */
+  async labelsOf(model: SharedModel): Promise<PrivateLabels> {
+    await this.#table;
+    return this.learner.labelsOf(model);
   }
 
   /** See {@link Learner.teachSamples}. The agent does not get these labels, so they change no vote. */

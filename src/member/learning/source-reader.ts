@@ -3,7 +3,13 @@
  * takes a value as absent if it has another type or too many decimals. Here such a value is used, or the model abstains.
  */
 
-import { type FeatureSpec, MAX_TEXT, numericFields, type Source } from '../../app/learning/agreed-features.ts';
+import {
+  type FeatureSpec,
+  MAX_TEXT,
+  numericFields,
+  type PlainFeatures,
+  type Source,
+} from '../../app/learning/agreed-features.ts';
 import { type Field, FieldReader, type Row, type Unread } from '../../records/fields.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 
@@ -28,6 +34,8 @@ interface Slot {
 export class SourceReader {
   readonly reader: FieldReader;
   readonly #slots: readonly Slot[];
+  /** The fields that hardly any record of the first table lacked. */
+  readonly #usual: ReadonlySet<string>;
 
   constructor(features: FeatureSpec) {
     const parts = features.type === 'joined' ? features.parts : [features];
@@ -39,6 +47,15 @@ export class SourceReader {
         }),
       ),
     );
+    // An untrained model has no centres, because no table was measured for it.
+    const isUsual = (spec: PlainFeatures): boolean =>
+      'centres' in spec && !spec.flagsMissing && spec.centres.some(Boolean);
+    this.#usual = new Set(
+      parts
+        .filter(isUsual)
+        .flatMap(fieldsOf)
+        .map(({ path }) => path),
+    );
     this.reader = new FieldReader(fieldsOf(features), (values) => this.#lacking(values));
   }
 
@@ -46,6 +63,11 @@ export class SourceReader {
   read(item: ProposalData): Source | null {
     const values = this.reader.read(item);
     return values && this.sourceOf(values);
+  }
+
+  /** See `Model`. */
+  absentIn(item: ProposalData): string[] {
+    return this.reader.absentIn(item, this.#usual);
   }
 
   /** True if the model reads only the beginning of one of the item's texts. A category that is unknown either way loses nothing. */

@@ -9,6 +9,8 @@ import { isWholeVoteFile } from './vote-log.ts';
 
 const ADVICE =
   'Some earlier votes may lack their reasons. Copy it back from the folder policies of a backup, or go on without these reasons.';
+const LIST_ADVICE =
+  'The entries of this held version stop no records. Mend the lists until the tests pass, and reload.';
 
 export async function checkPolicyFiles(home: string, depth: Depth): Promise<string[]> {
   const { policies, givenPolicies } = homePaths(home);
@@ -36,6 +38,7 @@ function problemsIn(policies: string, depth: Depth): string[] {
       (bytes, path) => hash('sha256', bytes) === hashes.get(path),
       ADVICE,
     ),
+    ...damagedAmong(pathsIn(policies, /\.list$/), contentOf, LIST_ADVICE),
     ...damagedAmong(newestOf(pathsIn(policies, /\.votes$/), depth), isWholeVoteFile, ADVICE),
   ];
 }

@@ -111,8 +111,7 @@ export class Approvals {
 
   /** True if only another member may propose to approve a case. */
   awaitsSender(open: Case): boolean {
-    const { book, member } = this.#reviews;
-    return book.termsOf(open.kind)!.needsSender === true && senderOf(open) !== member?.name;
+    return this.#reviews.needsSender(open) && senderOf(open) !== this.#reviews.member?.name;
   }
 
   /**
@@ -165,10 +164,10 @@ export class Approvals {
    * liar delay true notices until the answers of the checks are too old.
    */
   noticed(open: Case, notice: Notice, member: number): void {
-    const { book, attempts, objections } = this.#reviews;
+    const { attempts, objections } = this.#reviews;
     const { clock, consensus, vetoes, lookIn } = this.#parts;
     const answer = open.finding?.answer;
-    const { needsSender } = book.termsOf(open.kind)!;
+    const needsSender = this.#reviews.needsSender(open);
     if (answer === undefined) return;
     if (notice === 'ready' && (answer !== 'approve' || !needsSender || this.awaitsSender(open))) return;
     const noticedMs = this.#noticedMs.get(open) ?? new Map<string, number>();

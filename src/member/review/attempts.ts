@@ -131,7 +131,7 @@ export class Attempts {
       return [];
     }
     // The other members could carry this ruling alone, so the sender's own vote would come too late.
-    const isLastWord = answer === 'approve' && this.#reviews.book.termsOf(open.kind)!.needsSender;
+    const isLastWord = answer === 'approve' && this.#reviews.needsSender(open);
     if (isLastWord && this.#reviews.approvals.confirm(open) !== 'approve') return [];
     return this.#rulingsOn(open, answer!, attempt);
   }

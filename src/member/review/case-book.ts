@@ -78,7 +78,7 @@ export interface Note {
 export interface Terms {
   readonly withinMs: number;
   readonly limit: number;
-  /** Only the sender of a record proposes its approving ruling. */
+  /** The setting `sender`. See `senders.ts`. */
   readonly needsSender?: boolean | undefined;
 }
 

@@ -1,6 +1,7 @@
 /** Helps the parts of a home to look for damage in their files. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isPqError } from '../../errors.ts';
 
 /** A start leaves out the checks that it makes anyway when it opens a part, and reads less. */
 export type Depth = 'start' | 'full';
@@ -40,8 +41,9 @@ export function damagedAmong(
     const bytes = readFileSync(path);
     try {
       if (isWhole(bytes, path)) return [];
-    } catch {
+    } catch (error) {
       // A parser refuses the file.
+      if (isPqError(error, 'FILE_TEXT')) return `${error.message} If that does not help, ${path} is damaged. ${advice}`;
     }
     return `${path} is damaged. ${advice}`;
   });

@@ -1,5 +1,5 @@
 /**
- * Tells the records that must wait for their place in the agreed order. A **limit** is a window that a rule reads, and that counts the
+ * Tells the records that must wait for their place in the agreed order. A **limit** is a window that a rule or a check may read, and that counts the
  * records of all members.
  *
  * Validators see simultaneous records in different orders. If each rejected only the one that it saw last, all could get a quorum. So only a
@@ -9,14 +9,15 @@
  * Take the last two approved records of a group. One honest validator has approved both. If the one that it judged second had waited, it
  * counted the other one and all earlier ones. If it was alone, the other one had been counted already, and so had all earlier ones.
  *
+ * An approving ruling stands for the record of its case, and always waits. So the argument covers the records that people approve too.
+ *
  * Two shortcuts are unsafe. One author's records are company too, because several members can carry the same ids in different orders. A group
  * that is far from its limit must wait too, because an unseen large record can be ordered before the small ones.
  */
 import { BoundedMap } from '../../bounded-map.ts';
 import type { Occasion } from '../../node/drive/counting-queue.ts';
-import type { Rulebook } from '../../records/rules/rulebook.ts';
+import type { PolicyReaders } from '../../records/kind-readers.ts';
 import type { Counter } from '../../records/windows/counter.ts';
-import type { Window } from '../../records/windows/window-set.ts';
 import type { InFlight } from './in-flight.ts';
 import { END } from './in-flight-groups.ts';
 
@@ -27,23 +28,29 @@ export class Crowds {
   readonly #waiting = new BoundedMap<string, true>(MAX_WAITING_GROUPS);
   readonly #counter: Counter;
   readonly #inFlight: InFlight;
-  readonly #limits = new WeakMap<Rulebook, readonly number[]>();
+  readonly #read = new WeakMap<PolicyReaders, readonly number[]>();
 
   constructor(counter: Counter, inFlight: InFlight) {
     this.#counter = counter;
     this.#inFlight = inFlight;
   }
 
-  /** The places of the series that are limits by these rules. */
-  limitsIn(rulebook: Rulebook): readonly number[] {
-    const known = this.#limits.get(rulebook);
+  /** The places of the series that count records, and that a rule or a check of this policy may read. */
+  readIn(policy: PolicyReaders): readonly number[] {
+    const known = this.#read.get(policy);
     if (known !== undefined) return known;
-    const { set, places, series } = this.#counter;
-    const isRead = readBy(rulebook, set.kind);
+    const { set, places } = this.#counter;
+    const isRead = policy.isChecked?.(set.kind) ? () => true : policy.rulebook.readerOf(set.kind);
     const read = new Set(set.windows.flatMap((window, i) => (isRead(window) ? places[i]!.series : [])));
-    const limits = [...read].filter((place) => this.#counter.takes(place, false) && series[place]!.only !== 'rejected');
-    this.#limits.set(rulebook, limits);
-    return limits;
+    const counting = [...read].filter((place) => this.#counter.takes(place, true));
+    this.#read.set(policy, counting);
+    return counting;
+  }
+
+  /** The places of the series that are limits by this policy. */
+  limitsIn(policy: PolicyReaders): readonly number[] {
+    const { series } = this.#counter;
+    return this.readIn(policy).filter((place) => !series[place]!.isOwn && series[place]!.only !== 'rejected');
   }
 
   /** Notes the standing of a record that the windows have just seen. Returns true if it must wait. `wasKnown`: it was in flight before. */
@@ -73,11 +80,4 @@ export class Crowds {
     const { rows } = this.#inFlight;
     return limits.map((place) => rows.nameAt(slot, rows.places[place]!.group)).filter((name) => name !== undefined);
   }
-}
-
-/** Tells whether a rule reads a window, also through a computed field. */
-export function readBy(rulebook: Rulebook, kind: string): (window: Window) => boolean {
-  const rules = rulebook.rules.filter((rule) => rule.kind === kind);
-  const paths = new Set(rules.flatMap((rule) => rulebook.fieldsOf(rule).map(({ path }) => path)));
-  return ({ name }) => paths.has(name);
 }

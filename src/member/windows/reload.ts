@@ -4,7 +4,7 @@ import { judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts'
 import { KindWindows } from './kind-windows.ts';
 import { lackedImportsOf } from './lacked-imports.ts';
 import { unfilledIn, type WindowView } from './problems.ts';
-import { AWAITED_TICK_MS } from './tracker.ts';
+import { AWAITED_TICK_MS, textOf } from './tracker.ts';
 import type { Progress } from './window-book.ts';
 
 /** A reload waits this long for new windows. `pq model reload` waits a little longer for its answer. Milliseconds. */
@@ -28,7 +28,7 @@ export async function prepareReload(view: WindowView, readers: KindReaders): Pro
     const isRead = (name: string): boolean => isReadBy(parts.readers(), set.kind, name);
     return present === undefined || !coverage.unknownIn(present).some(isRead);
   });
-  const begun = new Map(tracker.prepared.map((windows) => [JSON.stringify(windows.counter.set), windows]));
+  const begun = new Map(tracker.prepared.map((windows) => [textOf(windows.counter.set), windows]));
   tracker.prepared = [];
   if (working.length === 0) return;
   tracker.life.open();
@@ -40,7 +40,7 @@ export async function prepareReload(view: WindowView, readers: KindReaders): Pro
   const { head } = state.book;
   const { nextId } = head;
   const prepared = working.map(
-    (set) => begun.get(JSON.stringify(set)) ?? new KindWindows({ ...state, readers: () => readers }, set),
+    (set) => begun.get(textOf(set)) ?? new KindWindows({ ...state, readers: () => readers }, set),
   );
   tracker.prepared = prepared;
   tracker.arrange();
@@ -55,7 +55,9 @@ export async function prepareReload(view: WindowView, readers: KindReaders): Pro
         refuse(`${unfilledIn(view, windows).join(' ')} The filling goes on: reload again later.`);
       await new Promise<void>((resolve) => clock.after(AWAITED_TICK_MS, resolve));
     }
-    if (!read.some((i) => coverage.unknownOf(windows)?.[i])) continue;
+    const unfolded = state.book.unfoldedFor(windows.counter.set);
+    const hasStandIn = (i: number): boolean => unfolded[i] !== undefined && unfolded[i] !== windows.progressOf(i);
+    if (!read.some((i) => coverage.unknownOf(windows)?.[i] && !hasStandIn(i))) continue;
     tracker.prepared = [];
     // The next try may read the rows with another schema.
     head.progress = head.progress.filter(({ series }) => series.id < nextId);

@@ -8,7 +8,6 @@ import { MAX_CONNECTIONS } from '../../client/limits.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
-import type { Endpoint } from '../../qzmq/endpoint.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
 import type { Log } from '../log.ts';
 import {
@@ -30,17 +29,15 @@ const LOOK_MS = 500;
 /** Sessions of shares count down from here, because QZMQ counts its sessions up from 1. */
 const FIRST_SESSION = -16;
 
-/** `auto`: a token closes the QZMQ port too. `required`: both ports always ask for a credential. */
-export const CLIENT_AUTHS = ['auto', 'required'] as const;
-export type ClientAuth = (typeof CLIENT_AUTHS)[number];
-
 export interface AccessOptions {
   /** The home whose named clients and own token are valid. */
   readonly home?: string | undefined;
   /** A token with all roles: at least 16 characters without spaces. */
   readonly token?: string | undefined;
-  /** Default: the token protects only the API. A home with named clients is always `required`. */
-  readonly clientAuth?: ClientAuth | undefined;
+  /** True for a validator with secret keys. Others ask for a credential only if they have a token or named clients. */
+  readonly isClosed?: boolean | undefined;
+  /** The API gives all roles to a caller without a valid token. The QZMQ port stays closed. */
+  readonly openApi?: boolean | undefined;
   readonly log?: Log | undefined;
 }
 
@@ -55,25 +52,9 @@ export type Secret = { readonly token: string } | { readonly cookie: string };
 
 type Holder = Fingerprints & Scoped & { readonly name?: string; readonly roles: readonly Role[] };
 
-/** File with the token that commands with `--home` use. It has all roles, and closes no port. */
+/** File with the token that commands with `--home` use. It has all roles. */
 export function homeTokenFile(home: string): string {
   return homePaths(home).token;
-}
-
-/** True if the QZMQ port of a node with these options asks for a credential. */
-export function closesQzmq({ home, token, clientAuth }: AccessOptions): boolean {
-  if (clientAuth === 'required' || (clientAuth === 'auto' && token !== undefined)) return true;
-  return home !== undefined && existsSync(clientsFile(home));
-}
-
-export function isLoopback(host: string): boolean {
-  return /^(?:localhost|127(?:\.\d{1,3}){3}|\[?::1\]?)$/.test(host);
-}
-
-/** The warning for a QZMQ port that asks for no credential; null if only this machine can reach it. */
-export function openPortWarning(home: string, { host, port }: Endpoint): string | null {
-  if (isLoopback(host)) return null;
-  return `Anybody who reaches port ${port} can submit records and read decisions. To close it, run: pq clients add NAME --role propose,read --home ${home}`;
 }
 
 /** The credentials of one node. Changes of its named clients take effect without a restart. */
@@ -107,7 +88,7 @@ export class Access {
     this.#file = clientsFile(home ?? '');
     // The version comes first, so that a file that appears during the start counts as a change.
     if (home !== undefined) this.#version = versionOf(this.#file);
-    this.#isClosed = closesQzmq(options);
+    this.#isClosed = options.isClosed === true || token !== undefined || (home !== undefined && existsSync(this.#file));
     if (token !== undefined) this.#tokens.push({ ...fingerprintsOf(token), roles: ROLES });
     this.#index([]);
     if (home === undefined) return;
@@ -136,7 +117,7 @@ export class Access {
 
   /** True if the API asks for a credential. */
   get isApiClosed(): boolean {
-    return this.isQzmqClosed || this.#options.token !== undefined;
+    return this.#options.openApi !== true && this.isQzmqClosed;
   }
 
   get isQzmqClosed(): boolean {
@@ -146,7 +127,6 @@ export class Access {
 
   /** The caller of an API request from this address. Undefined if the API asks for a credential, and no secret is valid. */
   atApi(host: string, secrets: readonly Secret[]): Caller | undefined {
-    if (!this.isApiClosed) return { ...this.#shareOf(host), roles: ROLES };
     this.#look();
     for (const secret of secrets) {
       const isToken = 'token' in secret;
@@ -154,7 +134,7 @@ export class Access {
       const holder = this.#holders.get(hash);
       if (holder?.[isToken ? 'tokenHash' : 'cookieHash'] === hash) return this.#callerOf(holder, this.#shareOf(host));
     }
-    return undefined;
+    return this.#isClosed && this.#options.openApi !== true ? undefined : { ...this.#shareOf(host), roles: ROLES };
   }
 
   /** The caller of a QZMQ session, which has proved the identity `nodeId` or none. */

@@ -1,15 +1,14 @@
 /**
  * The file `clients.json` of a home. It has the named clients, with hashes in place of their tokens. Version 2 adds `scope`, `kinds` and
- * `owner`. Release 0.1.0-c refuses that version, so it never gives everything to a client with a scope. A file that needs none of the three
- * fields is written as version 1. Version 3 adds `oldTokens`, and is written only while a client has some.
+ * `owner`. Version 3 adds `oldTokens`, and is written only while a client has some.
  */
 
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, openSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { toHex } from '../../bytes.ts';
+import { toHex, utf8 } from '../../bytes.ts';
 import { identityOfToken } from '../../client/token.ts';
-import { sha3_256, utf8 } from '../../crypto/bytes.ts';
+import { sha3_256 } from '../../crypto/bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { Inventory } from '../../disk/inventory.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -18,7 +17,7 @@ import { parseUserJson } from '../../json.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import { decodeText } from '../../text.ts';
 import { ROLES, type Role } from './rules.ts';
-import { isLimited, SCOPES, type Scope } from './scope.ts';
+import { SCOPES, type Scope } from './scope.ts';
 
 const MAX_KINDS = 256;
 const MAX_CLIENTS = 10_000;
@@ -195,10 +194,7 @@ function fromVersion1(client: Partial<NamedClient> | null): Partial<NamedClient>
 }
 
 function textOf(clients: readonly NamedClient[]): string {
-  const isVersion1 = clients.every((client) => !isLimited(client) && client.owner === unlimited(client).owner);
-  const content = isVersion1
-    ? { version: 1, clients: clients.map(({ scope, kinds, owner, ...client }) => client) }
-    : { version: clients.some(({ oldTokens }) => oldTokens !== undefined) ? 3 : 2, clients };
+  const content = { version: clients.some(({ oldTokens }) => oldTokens !== undefined) ? 3 : 2, clients };
   return `${JSON.stringify(content, null, 2)}\n`;
 }
 

@@ -1,4 +1,5 @@
 /** The blocks whose records must enter the windows without being judged. They wait while the windows catch up, and none overtakes another. */
+import { RULING_KIND } from '../../app/record-format.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
@@ -78,6 +79,11 @@ export class CountingQueue {
     return undefined;
   }
 
+  /** Resolves when all blocks are counted. */
+  async untilEmpty(): Promise<void> {
+    while (this.#due.size > 0) await this.flush();
+  }
+
   async #add(block: DueBlock): Promise<void> {
     this.#due.add(block);
     while (this.#due.has(block)) await this.flush();
@@ -86,7 +92,11 @@ export class CountingQueue {
   /** Other members may approve a record on which this one abstains. So only a taken key keeps it out of the windows. */
   #count({ payload, kinds, isOwn, occasion }: DueBlock): void {
     const all = kinds.map((kind, i) => (kind === undefined ? undefined : entryAt(this.#parts, payload, i)));
-    const records = all.filter((entry) => entry !== undefined);
+    // Validators count different parts of a block here, so rulings come first at all of them.
+    const isFirst = (i: number): boolean => kinds[i] === RULING_KIND;
+    const records = [...all.filter((_, i) => isFirst(i)), ...all.filter((_, i) => !isFirst(i))].filter(
+      (entry) => entry !== undefined,
+    );
     for (let from = 0; from < records.length; from += PIECE_PROPOSALS) {
       const entries = records.slice(from, from + PIECE_PROPOSALS).filter(({ check }) => check !== 'taken');
       readEntries(this.#parts, entries);

@@ -1,5 +1,7 @@
 /** Reads the proposals of a block, and adds their windows. Both the vote and the count without a vote begin with these steps. */
+import { RULING_KIND } from '../../app/record-format.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { ProposalData } from '../../records/proposals.ts';
@@ -48,6 +50,10 @@ export function entryAt({ keyProblemOf }: EntryParts, payload: Payload, position
     answer: undefined,
     isInvalid: false,
   };
+}
+
+export function isRuling({ isRecord, proposal }: Entry): boolean {
+  return isRecord && statedKind(proposal.proposal.body) === RULING_KIND;
 }
 
 export function readEntries({ agent, application, reading }: EntryParts, entries: readonly Entry[]): void {

@@ -7,7 +7,7 @@ import type { AgentStats } from '../../agent/agent.ts';
 import type { NodeStats } from '../../client/events.ts';
 import { fileNameOf } from '../../client/file-names.ts';
 import type { NodeStatus } from '../../client/messages.ts';
-import { signersOf, signingStakeOf } from '../../client/signers.ts';
+import { signingStakeOf } from '../../client/signers.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
 import { countOf } from '../archive/ranges.ts';
 import { WANTS } from '../archive/wanted.ts';
@@ -17,7 +17,7 @@ export interface ReviewFigures {
   readonly open: number;
   readonly unanswered: number;
   readonly overdue: number;
-  readonly missed: Readonly<Record<'deadline' | 'overflow' | 'dropped', number>>;
+  readonly missed: Readonly<Record<'deadline' | 'overflow', number>>;
   readonly rulings: Readonly<Record<string, number>>;
 }
 
@@ -104,7 +104,7 @@ export const METRICS = {
     '1 if the validator is connected and signs, else 0.',
     ({ status }) =>
       status.members.flatMap(({ name }, i): Series[] =>
-        i === status.validator ? [] : [[name, Number(signersOf(status).includes(i))]],
+        i === status.validator ? [] : [[name, Number(status.signers.includes(i))]],
       ),
     ['validator'],
   ),
@@ -201,7 +201,7 @@ export const METRICS = {
   reviews_unanswered: gauge('Open cases on which this node has no finding.', ({ reviews }) => reviews.unanswered),
   reviews_overdue: gauge('Open cases past their deadline.', ({ reviews }) => reviews.overdue),
   reviews_missed_total: counter(
-    'Undecided records that missed their deadline, or found no room in the queue (overflow). The cause dropped is always 0.',
+    'Undecided records that missed their deadline, or found no room in the queue (overflow).',
     ({ reviews }) => Object.entries(reviews.missed),
     ['cause'],
   ),

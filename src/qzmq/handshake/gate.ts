@@ -3,7 +3,8 @@
  * signature. It is a filter against denial of service, not authentication: if X25519 is broken, only the filter is lost.
  */
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import { hkdfSha384, utf8 } from '../../crypto/bytes.ts';
+import { utf8 } from '../../bytes.ts';
+import { hkdfSha384 } from '../../crypto/bytes.ts';
 import type { Identity, PublicIdentity } from '../../crypto/identity.ts';
 import { PqError } from '../../errors.ts';
 import { HINT_MINUTES } from '../constants.ts';

@@ -1,5 +1,5 @@
 /**
- * Decides what a test makes of another spelling of a hex value. Such a match can always stop a record. It helps to approve only against a
+ * Decides what a test makes of another spelling of a hex value, or of other capitals. Such a match can always stop a record. It helps to approve only against a
  * number or a hex text, and only if no window counts the two spellings apart.
  */
 import { HEX } from './hex-numbers.ts';
@@ -50,10 +50,10 @@ export class HexSpellings {
   }
 
   /** True if two spellings that are so far apart count as one value. Throws in the reading `unknown`. */
-  accepts(distance: number): boolean {
+  accepts(distance: number, problem = RESPELT_HEX): boolean {
     if (distance <= this.place.tolerance) return true;
     this.hasDoubt = true;
-    if (this.reading === 'unknown') throw new Error(RESPELT_HEX);
+    if (this.reading === 'unknown') throw new Error(problem);
     return this.reading === 'same';
   }
 

@@ -42,7 +42,7 @@ export function inlineFields(root: Expr, definitions: Definitions, parse: (text:
 }
 
 /** The field that `name`, `data.name` or `data["name"]` stands for. */
-function fieldIn(expr: Expr, bound: readonly string[]): string | undefined {
+export function fieldIn(expr: Expr, bound: readonly string[]): string | undefined {
   const step = stepOf(expr);
   const name = nameOf(step?.holder ?? expr);
   if (name === undefined || bound.includes(name)) return undefined;
@@ -50,7 +50,7 @@ function fieldIn(expr: Expr, bound: readonly string[]): string | undefined {
 }
 
 /** The field for which `has(name)`, `has(data.name)` or `"name" in data` asks. */
-function testedIn(expr: Expr, bound: readonly string[]): string | undefined {
+export function testedIn(expr: Expr, bound: readonly string[]): string | undefined {
   if (expr.exprKind.case === 'selectExpr') return expr.exprKind.value.testOnly ? fieldIn(expr, bound) : undefined;
   const { function: name, args = [] } = callOf(expr) ?? {};
   if (name === 'has' && args.length === 1) return fieldIn(args[0]!, bound);

@@ -3,10 +3,12 @@ import { Column } from '../column.ts';
 import type { Mask } from '../mask.ts';
 import type { RecordSchema } from '../schema.ts';
 import { converted, type Data } from '../values.ts';
+import { isOnlyCapped } from '../windows/folding.ts';
 import type { Window } from '../windows/window-set.ts';
 import { type EntryList, type Lookup, RESPELT } from './entry-list.ts';
 import { lookAlikeOf, misspeltEntryOf } from './look-alikes.ts';
 import { exactAdvice, looseAllowLists, type Reads } from './masked-reads.ts';
+import type { Push } from './pushes.ts';
 import type { Lists } from './rewrite.ts';
 import type { PolicyRule } from './rulebook.ts';
 
@@ -21,15 +23,12 @@ export interface MaskedDoubts {
   readonly guards: readonly LookAlikeGuard[];
 }
 
-/** The windows that can only grow if two ids are taken for one. */
-const GROWING: readonly Window['measure'][] = ['count', 'sum', 'max', 'distinct', 'reported', 'reporters'];
-
 /** `lookups`: the lists with their pseudonyms. Undefined for a veto that looks up plain values. */
 export async function maskedDoubtsOf(
   rule: PolicyRule,
-  { listed, computed, tested }: Reads,
+  { listed }: Reads,
   { mask, plain }: RecordSchema,
-  { windows, definitions }: { readonly windows: readonly Window[]; readonly definitions: ReadonlyMap<string, string> },
+  { windows, stops }: { readonly windows: readonly Window[]; readonly stops: readonly Push[] },
   lists: ReadonlyMap<string, EntryList>,
   lookups: Lists | undefined,
 ): Promise<MaskedDoubts> {
@@ -61,9 +60,8 @@ export async function maskedDoubtsOf(
     );
     guards.push(guardOf(path, lists.get(list)!, lookups!.get(list)!.byField!.get(path)!, mask!));
   }
-  const indirect = namesBehind(rule.when, definitions);
-  for (const window of windows.filter((each) => [...computed, ...tested, ...indirect].includes(each.name))) {
-    const groups = isOnlyCapped(window, rule, indirect) ? [] : [...window.by, ...(window.for ?? [])];
+  for (const window of windows.filter((each) => stops.some(({ path }) => path === each.name))) {
+    const groups = isOnlyCapped(window, stops) ? [] : [...window.by, ...(window.for ?? [])];
     for (const path of new Set([...groups, ...(window.measure === 'distinct' ? [window.field!] : [])])) {
       const way = mask!.isLoose(path) ? await lookAlikeOf(plain!, path) : undefined;
       if (way !== undefined)
@@ -73,30 +71,6 @@ export async function maskedDoubtsOf(
     }
   }
   return { warnings, guards };
-}
-
-/** The words in the computed fields that a condition reads, and in those that these read. */
-function namesBehind(when: string, definitions: ReadonlyMap<string, string>): Set<string> {
-  const wordsOf = (name: string): string[] => definitions.get(name)?.split(/\W+/) ?? [];
-  const names = new Set(when.split(/\W+/).flatMap(wordsOf));
-  // The loop also visits the entries that are added while it runs.
-  for (const name of names) for (const word of wordsOf(name)) names.add(word);
-  return names;
-}
-
-/** True if the rule only stops records when the window is above a limit. Joined ids then stop more, and exact ones would let a client escape. */
-function isOnlyCapped(
-  { name, measure }: Window,
-  { when, verdict }: PolicyRule,
-  indirect: ReadonlySet<string>,
-): boolean {
-  if (!GROWING.includes(measure) || /!\s*\(|\?|\)\s*[=!]=/.test(when)) return false;
-  const operator = verdict === 'approve' ? '<' : '>';
-  // A computed field may use the window in any way.
-  if (indirect.has(name)) return false;
-  const guarded = when.replace(new RegExp(String.raw`has\(${name}\)`, 'g'), '');
-  const cap = String.raw`(?<=(?:^|&&|\|\|)[\s(]*(?:[\w.]+\s*\+\s*)*)${name}(?:\s*\+\s*[\w.]+)*\s*${operator}`;
-  return !new RegExp(String.raw`\b${name}\b`).test(guarded.replace(new RegExp(cap, 'g'), ''));
 }
 
 function guardOf(path: string, list: EntryList, pseudonyms: Lookup, mask: Mask): LookAlikeGuard {

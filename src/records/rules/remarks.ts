@@ -29,11 +29,19 @@ const GROUPED_NUMBER = /^(?:[A-Z\d+]{1,4} ){2,}[A-Z\d]{0,3}\d$/;
 const MAX_BEGINNINGS = 12;
 
 /** `isPlain`: the entry is a line without quotes, so nothing shows where it ends. */
-export function beforeRemarks(id: string, holds: ListType, isPlain: boolean): string[] {
-  const start = (isPlain && IN_PLAIN_LINE[holds]) || CLEAR_REMARK;
+export function beforeRemarks(id: string, holds: ListType | undefined, isPlain: boolean): string[] {
+  const start = (isPlain && holds && IN_PLAIN_LINE[holds]) || CLEAR_REMARK;
   if (id.search(start) < 0 || GROUPED_NUMBER.test(id)) return [];
   const beginnings = id.matchAll(start).map(({ index }) => id.slice(0, index).replace(/^"|[\s":,-]{1,9}$/g, ''));
   return beginnings.filter(Boolean).take(MAX_BEGINNINGS).toArray();
+}
+
+/** The ids of a line such as `A-941 A-942` or `A-941|A-942`, whose words all have one form. None for any other line. */
+export function idsInRow(line: string): string[] {
+  const words = line.split(/[ |]+(?:\/ )?/);
+  if (words.length < 2 || GROUPED_NUMBER.test(line)) return [];
+  const forms = new Set(words.map((word) => word.replace(/\p{L}+/gu, 'a').replace(/\d+/g, '0')));
+  return forms.size === 1 && /\d/.test(line) ? words : [];
 }
 
 /** Returns a function that ends a text before a blank and the sign of the setting `remark`. A wide form of the sign counts too. */

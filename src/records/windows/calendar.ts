@@ -22,7 +22,7 @@ const PERIODS = [
 const PREFIX_CALLS: Readonly<Record<string, string>> = { 4: '.getFullYear()', 7: '.getMonth()', 10: '.getDate()' };
 const PREFIX = /\b([\w.]+)\.substring\(\s*0\s*,\s*(\d+)\s*\)/g;
 
-/** A warning if a limit on this window can be spent twice within the period by which it groups. */
+/** The problem, if a limit on this window can be spent twice within the period by which it groups. */
 export function shortOfCalendar({ name, by, overMs }: Window, set: WindowSet): string | undefined {
   // A truth value, such as "it is December", names no period.
   const fields = by.flatMap((field) => computedNamed(set, field) ?? []).filter(({ gives }) => gives !== 'boolean');

@@ -1,5 +1,6 @@
 /** A series is one set of buckets. Windows that differ only in their value share one, so a record changes few pages. */
 import { isDeepStrictEqual } from 'node:util';
+import { isFolded } from './folding.ts';
 import { BUCKETS, countsLabels, type Window, type WindowSet } from './window-set.ts';
 
 /** Plain data, which a node stores as JSON. It never changes: a window that needs more gets a new series. */
@@ -11,6 +12,8 @@ export interface Series extends Pick<Window, 'only' | 'for' | 'computed' | 'read
   readonly by: readonly string[];
   readonly overMs: number;
   readonly isOwn: boolean;
+  /** See `folding.ts`. */
+  readonly isFolded?: true;
   /** The text of the condition. */
   readonly where?: string;
   /** See `buckets.ts`. */
@@ -28,7 +31,7 @@ export function reachMsOf(series: Pick<Series, 'overMs'>): number {
 }
 
 /** The series of each window. It takes those of `known` that fit. `nextId` gives the id of a new one. */
-export function seriesFor(set: WindowSet, known: readonly Series[], nextId: () => number): Series[] {
+export function seriesFor(set: WindowSet, known: readonly Series[], nextId: () => number, folds = isFolded): Series[] {
   const shapeOf = (window: Window): Omit<Series, 'id' | 'fields'> => {
     const { by, overMs, isOwn, measure } = window;
     const type = countsLabels(window) ? 'labels' : measure === 'distinct' ? 'distinct' : 'sums';
@@ -45,6 +48,7 @@ export function seriesFor(set: WindowSet, known: readonly Series[], nextId: () =
       ...(window.for && { for: window.for }),
       ...(window.computed && { computed: window.computed }),
       ...(window.readsLists && { readsLists: true }),
+      ...(folds(window) && { isFolded: true }),
     };
   };
   const among = (all: readonly Series[], window: Window): Series | undefined =>

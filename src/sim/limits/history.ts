@@ -3,6 +3,8 @@ import type { SeededRandom } from '../random.ts';
 
 /** A card may pay so much in its window. */
 export const LIMIT = 1000;
+/** The ways to begin the name of a card. */
+export const SPELLINGS = ['C', 'c', 'c '];
 /** The cards of a scene share its rounds and its faults. */
 const CARDS = 4;
 /** The share of histories with each feature. With all of them at once, one failure would hide the others. */
@@ -18,6 +20,8 @@ const FEATURES = {
   epochs: 0.2,
   masks: 0.15,
   liar: 0.3,
+  negatives: 0.25,
+  spellings: 0.25,
 };
 
 export interface Payment {
@@ -27,14 +31,24 @@ export interface Payment {
   /** Its stated time, since the start of the run. All times here are milliseconds. */
   readonly atMs: number;
   readonly needsPerson?: boolean;
+  /** The number of a way to write its card. Default: 0. */
+  readonly spelling?: number;
   /** `none`: each sending is a payment of its own. `with salt`: sendings at the same time have the same id. */
   readonly key?: 'none' | 'with salt' | undefined;
+}
+
+/** By default, the person at each member answers all cases in their order. */
+export interface Reviewers {
+  readonly members?: readonly number[];
+  /** Each person answers so many cases, and begins with another one. */
+  readonly among?: number;
 }
 
 export type Action =
   | { readonly act: 'pay'; readonly payment: Payment; readonly member: number; readonly lifeMs?: number | undefined }
   | { readonly act: 'import'; readonly payment: Payment }
-  | { readonly act: 'approve' | 'report' | 'block'; readonly card: number }
+  | { readonly act: 'report' | 'block'; readonly card: number }
+  | ({ readonly act: 'approve'; readonly card: number } & Reviewers)
   | { readonly act: 'reload'; readonly variant: number }
   | {
       readonly act: 'kill' | 'power' | 'stop' | 'freeze' | 'cut' | 'silence';
@@ -59,6 +73,8 @@ export function drawHistory(random: SeededRandom, members: number): History {
   has.reviews ||= has.lateReviews!;
   // The simulated disk keeps no imported rows, from which a new window would fill itself.
   has.imports &&= !has.reloads && !has.masks && !has.lateReviews;
+  // A mask with `exact` gives each spelling its own pseudonym.
+  has.spellings &&= !has.masks;
   const writer = new SceneWriter(random, members, has as History['has']);
   for (let scene = 0; scene < 2; scene++) writer.addScene(scene * CARDS + 1);
   const verdict = has.reviews || random.chance(0.5) ? 'veto' : 'reject';
@@ -116,8 +132,11 @@ class SceneWriter {
     const random = this.#random;
     const has = this.#has;
     const plots = ['pair', 'crowd', 'crowd', has.repeats && 'copies', has.reviews && 'case', has.stops && 'stop'];
+    if (has.reviews) plots.push('cases', 'cases');
     const plot = has.reviews && card % CARDS === 1 ? 'case' : random.pick(plots.filter(Boolean));
     if (has.imports && random.chance(0.5)) this.#add(-600, { act: 'import', payment: this.#payment(-5000, card, 300) });
+    if (has.negatives && random.chance(0.5)) this.#pay(random.pick([-400, 0, 200]), card, -5000);
+    if (plot === 'cases') this.#addCases(card, answerMs);
     if (plot === 'pair') for (const ms of [0, random.pick([0, 20, 100, 300])]) this.#pay(ms, card, 600);
     if (plot === 'crowd') this.#addCrowd(card);
     if (plot === 'copies') this.#addCopies(card);
@@ -132,6 +151,17 @@ class SceneWriter {
     for (const member of this.#members)
       for (let i = 0; i < each; i++)
         this.#add(0, { act: 'pay', payment: payments[(member + i) % payments.length]!, member });
+  }
+
+  /** Three of these payments fit, and all wait for people. These approve them at once, each in an order of their own. */
+  #addCases(card: number, answerMs: number): void {
+    const random = this.#random;
+    for (const member of this.#members.slice(0, 4)) {
+      const payment = { ...this.#payment(300 * member, card, 300), needsPerson: true };
+      this.#add(300 * member, { act: 'pay', payment, member });
+    }
+    this.#add(answerMs, { act: 'approve', card, among: random.pick([3, 3, 4]) });
+    if (random.chance(0.4)) this.#pay(answerMs + random.below(600), card, 300);
   }
 
   /** One payment is sent twice, and one of its ids may expire. Another payment follows. */
@@ -183,7 +213,8 @@ class SceneWriter {
   }
 
   #payment(ms: number, card: number, amount: number): Payment {
-    return { n: ++this.#serial, card, amount, atMs: Math.round(this.#startMs + ms) };
+    const spelling = this.#has.spellings && { spelling: this.#random.below(SPELLINGS.length) };
+    return { n: ++this.#serial, card, amount, atMs: Math.round(this.#startMs + ms), ...spelling };
   }
 
   #add(ms: number, action: Action): void {

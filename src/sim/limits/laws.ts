@@ -24,7 +24,8 @@ export class LimitLaws {
   /** Describes each breach of the first three laws. */
   *breachesIn({ overMs }: History, paid: readonly Paid[]): Generator<string> {
     for (const id of this.told) if (!paid.some((each) => each.id === id)) yield `law 2: the YES of ${id} is gone`;
-    for (const { n, card, atMs, key, id } of paid) {
+    for (const { n, card, amount, atMs, key, id } of paid) {
+      if (amount < 0) yield `law 1: the negative P${n} has made room for card ${card}`;
       const within = paid.filter((each) => each.atMs >= atMs && each.atMs < atMs + overMs);
       const used = this.usedBy(card, within);
       if (used > LIMIT) yield `law 1: card ${card} has paid ${used}`;

@@ -14,7 +14,7 @@ import { NO_MODEL_COPIES } from '../edges/models.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { SimValidator } from '../validator.ts';
 import { START_MS } from '../world.ts';
-import { type History, LIMIT, type Payment, type Step } from './history.ts';
+import { type History, LIMIT, type Payment, type Reviewers, type Step } from './history.ts';
 import { LimitLaws, type Paid } from './laws.ts';
 import {
   cardName,
@@ -88,7 +88,7 @@ export class LimitPlay {
     const at = (atMs: number, work: () => Promise<unknown>): void =>
       stage.at(atMs, () => void work().catch((error) => invariants.fail('SIM_CALL_FAILED', { error: String(error) })));
     for (const step of this.#history.steps) at(step.atMs, () => this.#take(step));
-    // A case that only some members have approved would use up its limit there.
+    // A case that only some members have approved could be ruled on during the check.
     at(endMsOf(this.#history), () => this.#answer('REJECT', () => true));
     let isChecked = false;
     at(endMsOf(this.#history) + CALM_MS, async () => {
@@ -123,7 +123,7 @@ export class LimitPlay {
       case 'import':
         return this.#import(step.payment);
       case 'approve':
-        return this.#answer('APPROVE', ({ card, needsPerson }) => card === step.card && needsPerson === true);
+        return this.#answer('APPROVE', ({ card, needsPerson }) => card === step.card && needsPerson === true, step);
       case 'report':
         return this.#report(step.card);
       case 'block':
@@ -209,20 +209,26 @@ export class LimitPlay {
   }
 
   /** A person at each member answers the cases of some payments. */
-  async #answer(answer: 'APPROVE' | 'REJECT', isChosen: (payment: Payment) => boolean): Promise<void> {
+  async #answer(
+    answer: 'APPROVE' | 'REJECT',
+    isChosen: (payment: Payment) => boolean,
+    { among, members }: Reviewers = {},
+  ): Promise<void> {
     const { world } = this.#parts;
     const { approvedMs } = this.#laws;
     const answerAt = async (member: SimValidator): Promise<void> => {
       const queue = await this.#call(member, ({ reviews }) => reviews.list({}));
-      for (const { id, record } of typeof queue === 'string' ? [] : queue.cases) {
-        const payment = this.#payments.get(Number(record!.data.n))!;
-        if (!isChosen(payment)) continue;
+      const cases = (typeof queue === 'string' ? [] : queue.cases)
+        .map(({ id, record }) => ({ id, payment: this.#payments.get(Number(record!.data.n))! }))
+        .filter(({ payment }) => isChosen(payment));
+      const first = among === undefined ? 0 : member.index % cases.length;
+      for (const { id, payment } of [...cases.slice(first), ...cases.slice(0, first)].slice(0, among)) {
         if (answer === 'APPROVE' && !approvedMs.has(payment.n)) approvedMs.set(payment.n, world.elapsedMs);
         const taken = await this.#call(member, ({ reviews }) => reviews.answer(id, answer, 'desk'));
         if (typeof taken !== 'string') world.counters.findings += 1;
       }
     };
-    await Promise.all(this.#members.map(answerAt));
+    await Promise.all(this.#members.filter(({ index }) => members?.includes(index) ?? true).map(answerAt));
   }
 
   async #report(card: number): Promise<void> {

@@ -12,7 +12,7 @@ import { openRules } from '../../validator/policy/rules.ts';
 import type { Life } from '../life.ts';
 import type { Stage } from '../stage.ts';
 import { START_MS } from '../world.ts';
-import { type History, LIMIT, type Payment } from './history.ts';
+import { type History, LIMIT, type Payment, SPELLINGS } from './history.ts';
 
 /** The virtual time of an opinion, and a budget that no real machine uses up. Milliseconds. */
 const JUDGING_MS = 1;
@@ -31,11 +31,11 @@ export interface PolicyFiles {
 }
 
 export const kindOf = ({ has }: History): string => (has.masks ? 'masked.card' : 'card');
-export const cardName = (card: number): string => `C${card}`;
+export const cardName = (card: number, spelling = 0): string => `${SPELLINGS[spelling]}${card}`;
 
-export function recordOf(history: History, { n, card, amount, atMs, needsPerson, key }: Payment): JsonRecord {
+export function recordOf(history: History, { n, card, amount, atMs, needsPerson, key, spelling }: Payment): JsonRecord {
   const time = new Date(START_MS + atMs).toISOString();
-  const data = { n, card: cardName(card), amount, manual: needsPerson ? 1 : 0, time };
+  const data = { n, card: cardName(card, spelling), amount, manual: needsPerson ? 1 : 0, time };
   return { kind: kindOf(history), ...(key !== 'none' && { key: `P${n}` }), data };
 }
 
@@ -69,7 +69,8 @@ export async function policyOf(history: History, schemas: Schemas, files?: Polic
     { when: 'manual == 1', verdict: 'review' as const },
   ];
   const rules = { [kind]: [...(files ? honest : []), { otherwise: 'approve' as const }] };
-  const lists = { blocked: { entries: [999, ...blocked].map(cardName), holds: 'ids', match: 'exact' } } as const;
+  const entries = [999, ...blocked].flatMap((card) => SPELLINGS.map((_, spelling) => cardName(card, spelling)));
+  const lists = { blocked: { entries, holds: 'ids', match: 'exact' } } as const;
   const { rulebook } = await openRules({ rules, lists }, {}, windows, schemas);
   return { rulebook, windows, schemas };
 }

@@ -10,7 +10,7 @@ import type { Log } from '../../node/log.ts';
 import type { Problem } from '../../node/problem.ts';
 import { errorText } from '../../records/budget.ts';
 import { pluginPlaceOf } from '../../records/plugin-places.ts';
-import { Agent } from '../agent.ts';
+import type { Agent } from '../agent.ts';
 import type { OwnNode } from '../own-node.ts';
 import type { PluginService } from '../plugin.ts';
 import { temporaryHome } from '../temporary-home.ts';
@@ -112,14 +112,6 @@ export class Plugins {
     await Promise.all(this.#loaded.map(({ service }) => within(CLOSE_MS, () => service.close?.()).catch(warn)));
     if (this.#temporary !== undefined) rmSync(this.#temporary, { recursive: true, force: true });
   }
-}
-
-/** Loads plugins into an agent of their own, and returns it closed. Throws `PLUGIN_LOAD`. */
-export async function tryPlugins(paths: readonly string[] | undefined): Promise<Agent> {
-  const agent = new Agent();
-  const plugins = new Plugins();
-  await plugins.load(paths, agent).finally(() => Promise.all([agent.close(), plugins.close()]));
-  return agent;
 }
 
 /** Continues a sentence with the place, the code and the message of an error. */

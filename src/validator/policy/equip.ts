@@ -5,6 +5,7 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { type KnownTerms, knownTerms } from '../../home/known-terms.ts';
 import { checkMasks } from '../../home/mask-notes.ts';
+import { openModelFile } from '../../member/learning/learned-model.ts';
 import { lastPolicyIn } from '../../member/policies/periods.ts';
 import type { Problem } from '../../node/problem.ts';
 import { requireOpenInputs } from '../../records/mask-check.ts';
@@ -15,19 +16,23 @@ import { Plugins } from '../plugins/plugins.ts';
 import type { PreflightConfig } from '../preflight.ts';
 import { loadingOf, picked } from '../settings.ts';
 import { keepMsOf } from '../unworkable-settings.ts';
+import { listsHeldIn } from './held-lists.ts';
 import { hasSharedSecret } from './masks.ts';
 import { loadPolicy } from './policy.ts';
 import { requireWholeLists } from './policy-change.ts';
 import { openReviews } from './review-models.ts';
-import { rulesText } from './rules.ts';
+import { rulebookOf, rulesText } from './rules.ts';
+import { lastPolicyOf } from './tests.ts';
 
 interface Equipment extends Pick<PreflightConfig, 'settings' | 'genesis' | 'agent' | 'log'> {
   readonly home?: string;
   /** Default: the newest terms that the home knows. */
   readonly terms?: KnownTerms | undefined;
+  /** True for settings that need not fit together, because the caller uses one kind of them, and checks that itself. */
+  readonly isPart?: boolean;
 }
 
-type PolicySource = Pick<Equipment, 'settings' | 'genesis' | 'terms'>;
+type PolicySource = Pick<Equipment, 'settings' | 'genesis' | 'terms' | 'isPart'>;
 
 export interface OpenPolicy extends PolicySource {
   readonly agent: Agent;
@@ -40,12 +45,13 @@ export interface OpenPolicy extends PolicySource {
 
 /** Opens a policy as a start does, but without a home or a node. Its models and plugins are closed when `work` has ended. */
 export async function withPolicy<Result>(
-  source: PolicySource & { readonly opensReviews?: boolean },
+  source: PolicySource & { readonly opensReviews?: boolean; readonly willVote?: boolean },
   work: (policy: OpenPolicy) => Promise<Result>,
 ): Promise<Result> {
   const config = { ...source, agent: new Agent(), reviewers: new Map<string, Agent>(), log: (): void => undefined };
   const plugins = new Plugins();
   const checks = new Checks();
+  checks.willVote = source.willVote ?? true;
   try {
     await plugins.load(source.settings.plugins, config.agent);
     await equipAgent(config, checks);
@@ -59,7 +65,7 @@ export async function withPolicy<Result>(
 
 /** Gives the agent the policy of the settings. Without a home, masks get throwaway secrets, and no earlier policy counts. */
 export async function equipAgent(
-  { home, settings, genesis, agent, log, terms = genesis && knownTerms(genesis, home) }: Equipment,
+  { home, settings, genesis, agent, log, isPart, terms = genesis && knownTerms(genesis, home) }: Equipment,
   checks: Checks,
 ): Promise<void> {
   const errors = checks.errors;
@@ -67,7 +73,10 @@ export async function equipAgent(
   agent.configure(picked(settings, ...VOTE_SETTINGS, 'timeoutPhase', 'maxProposalsPerSec'));
   for (const path of settings.models ?? []) {
     await checks.run(`model ${path}`, async () => {
-      const { kind, sha256 } = await agent.loadModel(path, options);
+      // A rehearsal opens many parts at once, so their models share one process.
+      const model = await (isPart ? openModelFile(path, options) : agent.loadModel(path, options));
+      if (isPart) agent.addModel(model);
+      const { kind, sha256 } = model;
       const file = basename(path);
       const message = `${file} judges records of kind ${kind}.`;
       log({ level: 'info', code: 'MODEL', message, data: { file, kind, sha256 } });
@@ -84,6 +93,9 @@ export async function equipAgent(
   );
   const { windows, rulebook, schemas, checkWith } = policy;
   agent.use(policy);
+  const before = home !== undefined && settings.tests ? lastPolicyOf(home) : undefined;
+  if (before?.lists?.some(({ earlier }) => earlier))
+    agent.use({ rulebook: await rulebookOf(rulebook.rules, listsHeldIn(home!, before, rulebook), policy) });
   agent.usePooledKinds((kind) => genesis?.application.decide?.[kind] === 'pooled');
   const { reserved } = agent.readers.policy;
   const named = [...Object.keys({ ...settings.review, ...settings.forests }), ...rulebook.kinds, ...schemas.keys()];
@@ -93,7 +105,7 @@ export async function equipAgent(
   if (rulebook.rules.length > 0)
     log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
   // A part that could not be loaded would look like a misfit.
-  if (checks.errors > errors) return;
+  if (checks.errors > errors || isPart) return;
   await checks.run('fields of records', () => checkWith(agent.models(), agent.policy.modules));
   for (const shadow of agent.shadowModels())
     await checks.run('shadow models', () => requireOpenInputs([shadow], { schemas, windows }));

@@ -1,9 +1,11 @@
-/** Finds settings with which a model cannot stop a record, although the operator has written `combine: worst`. */
+/** Finds settings with which a model cannot stop a record, or approves one past the other parts. */
 
 import { takesWorst } from '../../agent/combine.ts';
 import type { AgentConfig } from '../../agent/config.ts';
 import type { Model } from '../../agent/model.ts';
+import { singleModelsOf } from '../../agent/policy.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
+import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { ANY_KIND, entryFor } from '../../records/proposals.ts';
 
 export function guardWarnings(
@@ -12,21 +14,29 @@ export function guardWarnings(
 ): string[] {
   const byKind = Map.groupBy(models, ({ kind }) => kind);
   const unused = Object.keys(combine).find((kind) => kind !== ANY_KIND && !byKind.has(kind));
-  // A card with the kind `*` says that the model is meant for the other kinds.
-  const kindless = byKind.get(ANY_KIND)?.find(({ source }) => source?.card?.kind !== ANY_KIND);
   byKind.delete(ANY_KIND);
   return [...byKind].flatMap(([kind, own]) => {
     if (unused !== undefined && own.length > 1 && entryFor(combine, kind) === undefined)
       return `The setting combine names the kind ${unused}, which has no model, and not ${kind}: check the spelling.`;
     if (!takesWorst(combine, kind)) return [];
     const loosened = own.length > 1 && own.find((model) => isLooser(entryFor(thresholds, kind), model.thresholds));
-    return [
-      loosened &&
-        `The setting thresholds replaces the stricter ones of the model ${loosened.name}. With combine: worst, put each model's thresholds into its card, and remove the setting for ${kind}.`,
-      kindless &&
-        `The model ${kindless.name} is not asked about ${kind}, which has its own models. If it must approve too, give it "kind": "${kind}" in its card.`,
-    ].filter((warning) => typeof warning === 'string');
+    if (!loosened) return [];
+    return `The setting thresholds replaces the stricter ones of the model ${loosened.name}. With combine: worst, put each model's thresholds into its card, and remove the setting for ${kind}.`;
   });
+}
+
+/** A model without a kind approves a misspelt kind past the parts of the right one. `guarded`: the kinds of the parts that can stop a record. */
+export function kindlessFaults(models: readonly Model[], guarded: readonly string[]): string[] {
+  // A development network adds its model of payments unasked.
+  const ofModels = models.map(({ kind }) => kind).filter((kind) => kind !== PAYMENT_DATA);
+  const named = [...guarded, ...ofModels].find((kind) => kind !== ANY_KIND);
+  const general = named === undefined ? [] : models.filter(({ kind }) => kind === ANY_KIND).flatMap(singleModelsOf);
+  return general
+    .filter((model) => model.isKindless)
+    .map(
+      ({ name }) =>
+        `The model ${name} names no kind, so it would approve a record with a misspelt kind past all that guards ${named}. Write "kind": "${named}" into its card, or "kind": "*" if it is meant for all other kinds.`,
+    );
 }
 
 function isLooser(set: Thresholds | undefined, stated: Thresholds | undefined): boolean {

@@ -8,7 +8,6 @@ import { kindsRefusedByMasks } from '../../records/policy-check.ts';
 import { judgesOf, type ProposalData } from '../../records/proposals.ts';
 import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
 import { computedNamed } from '../../records/windows/computed-fields.ts';
-import { isTableName } from '../setting-files.ts';
 import type { Settings } from '../settings.ts';
 import { sourcesOfList } from './rule-settings.ts';
 
@@ -17,16 +16,10 @@ const MIN_GUARDED_ENTRIES = 10;
 
 /** Throws `CONFIG_LIST_SHRUNK` if the file of a list has lost most of its entries, as after a failed download. */
 export function requireWholeLists(before: Policy, { lists }: Rulebook, settings: Settings): void {
-  for (const { name, entries, sha256 } of lists) {
+  for (const { name, entries } of lists) {
     const setting = settings.lists![name]!;
     const { files } = sourcesOfList(setting);
     const old = before.lists?.find((list) => list.name === name);
-    // Names in brackets become entries when their files are gone.
-    const lacksFiles = Array.isArray(setting) && files.length === 0 && entries > 0 && setting.every(isTableName);
-    if (lacksFiles && old !== undefined && old.sha256 !== sha256) {
-      const message = `The list ${name} has no file ${setting[0]}: put it back. If that name is meant as an entry, write {entries: [NAME], holds: ids}.`;
-      throw new PqError('CONFIG_LIST_SHRUNK', message, { name });
-    }
     const isGuarded = files.length > 0 && !files.some(({ mayShrink }) => mayShrink);
     const earlier = old?.entries ?? 0;
     if (!isGuarded || earlier < MIN_GUARDED_ENTRIES || 2 * entries >= earlier) continue;

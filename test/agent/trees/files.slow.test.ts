@@ -101,25 +101,28 @@ test.each([LIGHTGBM, XGBOOST, UBJSON])('damage to %s gives a coded error, or tre
   expect(refused).toBeGreaterThan(300);
 });
 
-test('a file that was saved on Windows, in UTF-16 or with indents scores the same', async () => {
-  const utf16 = (text) => Buffer.from(`\ufeff${text}`, 'utf16le');
+test('a file that was saved on Windows or with indents scores the same', async () => {
   for (const [file, change] of [
     [LIGHTGBM, (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`],
     [LIGHTGBM, (text) => text.replaceAll('\n', '  \n')],
-    [LIGHTGBM, utf16],
-    [XGBOOST, utf16],
     [XGBOOST, (text) => JSON.stringify(JSON.parse(text), null, 2)],
     [XGBOOST, (text) => text.replaceAll('1E-45', 'NaN')],
   ])
     expect(await scoreOf(await opened(file, change))).toBe(await scoreOf(await openModel(file)));
 });
 
+test.each([LIGHTGBM, XGBOOST])('trees in UTF-16 get the advice to save them as UTF-8: %#', async (file) => {
+  await expect(opened(file, (text) => Buffer.from(`\ufeff${text}`, 'utf16le'))).rejects.toThrow('Save it as UTF-8');
+});
+
 describe('a model abstains and says why', () => {
   test.each([
     [LIGHTGBM, { 'Loan Amount': '5' }, /is text/],
     [LIGHTGBM, { country: ['C1'] }, /is a list/],
-    [LIGHTGBM, { country: ' C1' }, /outer blanks/],
-    [XGBOOST, { country: 'C1 ' }, /outer blanks/],
+    [LIGHTGBM, { country: ' C1' }, /capitals, blanks/],
+    [LIGHTGBM, { country: 'c1' }, /capitals, blanks/],
+    [LIGHTGBM, { country: 'C1\u200b' }, /capitals, blanks/],
+    [XGBOOST, { country: 'C1 ' }, /capitals, blanks/],
     [XGBOOST, { country: 'XX' }, /not trained on/],
     [XGBOOST, { 'Loan Amount': 1e39 }, /too large/],
   ])('%#: on %s with %j', async (file, change, problem) => {

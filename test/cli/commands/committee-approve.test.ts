@@ -52,8 +52,7 @@ test.each([
 test.each([
   ['no file', undefined],
   ['a last line without its end', Buffer.from('old')],
-  ['UTF-16', Buffer.from('\ufeffold\r\n', 'utf16le')],
-  ['UTF-16 with the high byte first', Buffer.from('\ufeffold', 'utf16le').swap16()],
+  ['a file with a byte order mark', Buffer.from('\ufeffold\r\n')],
 ])('an approval is added once to %s, and the validator reads it', async (_, before) => {
   const home = temporaryDirectory();
   if (before) writeFileSync(approvalsFile(home), before);

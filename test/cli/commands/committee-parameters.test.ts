@@ -81,6 +81,6 @@ test('a final risk needs the flag, and is then a warning', async () => {
 
 test('only a duration may have a unit', async () => {
   expect((await changeTo('openMs=20s')).line).toBe((await changeTo('openMs=20000')).line);
-  for (const parameter of ['openMs=2m', 'openMs=', 'requiredVotesPerMille=1s', 'requiredVotesPerMille=900ms'])
+  for (const parameter of ['openMs=2M', 'openMs=', 'requiredVotesPerMille=1s', 'requiredVotesPerMille=900ms'])
     await expect(changeTo(parameter), parameter).rejects.toMatchObject({ code: 'USAGE_PARAMETER' });
 });

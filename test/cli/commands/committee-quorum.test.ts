@@ -37,11 +37,9 @@ test.each([
     parameters: { ...genesis.parameters, leadersPerRound: 1 },
   });
   const next = applyUpgrade(committee, { ...emptyUpgrade(committee), ...change });
-  // A node of an earlier release tells only its peers.
-  for (const status of [{ signers }, { validator: 0, signing: true, peers: signers.slice(1) }]) {
-    const shortfall = shortfallOf({ ...status, members: validators }, committee, next);
-    expect([shortfall?.mayPropose, shortfall?.error.data.missing]).toEqual([mayPropose, missing]);
-  }
+  const shortfall = shortfallOf({ signers, members: validators }, committee, next);
+  expect(shortfall?.mayPropose).toBe(mayPropose);
+  expect(shortfall?.error.data.missing).toBe(missing);
 });
 
 const weigh = (stake) => ({ ...rotate(0), stakes: [{ author: 0, stake }] });

@@ -37,9 +37,6 @@ test('four validators go on from the model of pq learn --deep, with equal hashes
     genesis: ['--shared-model', file],
     configOf: (name) => `models: [${file}]\nlearn: ${tableIn(folder, 1000, 1 + names.indexOf(name))}`,
   });
-  const created = await members.pq(`genesis create alice/validator.json --chain a --shared-model ${file} --out a.json`);
-  for (const { stdout } of [created, await members.pq('genesis show a.json')])
-    expect(stdout).toContain('every validator needs release 0.9.0');
 
   const genesis = JSON.parse(readFileSync(join(members.folder, 'genesis.json'), 'utf8'));
   const clients = await Promise.all(names.map((name) => connect(members.apiOf(name), { genesis })));

@@ -70,6 +70,13 @@ test('a window by the wrong field is found, with its rule and its rows', async (
   expect(other).toBeUndefined();
 });
 
+test('an old limit that no longer loads can be compared with its correction, but a new one is refused', async () => {
+  const open = { ...limited(), ...ruled({ ...LIMIT, when: 'spent > 1000' }) };
+  expect(await diffOf(open, limited())).toMatchObject({ code: 0, changes: [{ old: 'approved', new: 'refused' }] });
+  const { stderr } = await runPq(folderOf(limited(), open), 'policy diff old new table.csv');
+  expect(stderr).toContain('LIMIT_OPEN');
+});
+
 test('a stricter rule leaves no room in a limit', async () => {
   const result = await diffOf(limited(), limited({ when: 'shop == "S-1"', verdict: 'veto' }));
   expect(result).toMatchObject({ code: 0, newlyApproved: 0, changes: [{ old: 'approved', new: 'refused', rows: 1 }] });
@@ -390,7 +397,10 @@ test.for([
 });
 
 test('a node of a test network points to the folder of its policy', async () => {
-  const folder = folderOf(ruled(), ruled(), { 'net/testnet.json': { policy: '/policies/cards' }, 'net/node-1/x': '' });
+  const folder = folderOf(ruled(), ruled(), {
+    'net/testnet.json': { ports: [5001], policy: '/policies/cards' },
+    'net/node-1/x': '',
+  });
   const { stderr } = await runPq(folder, 'policy diff net/node-1 new table.csv');
   expect(stderr).toMatch(/HOME_MISSING.*\/policies\/cards/s);
 });

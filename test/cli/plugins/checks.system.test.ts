@@ -26,7 +26,7 @@ test('a check is named in reasons and metrics, and a slow model settles no case 
     expect(await client.get(id)).toMatchObject({ act: 'NOT_YET', review: { state: 'OPEN' } });
 
   folderWith({ 'rows.csv': 'amount\n5000\n' }, members.folder);
-  await members.pq('propose rows.csv --kind loan --home a --reasons --out out.csv');
+  await members.pq('propose rows.csv --kind loan --no-key --home a --reasons --out out.csv');
   const [row] = rowsOf(readFileSync(join(members.folder, 'out.csv')));
   expect(row).toMatchObject({ decision: 'REJECTED', reason1: 'Too large.' });
   const rejected = await members.pq(`explain ${row.id} --home a`);

@@ -153,7 +153,10 @@ test('no card, file of rules or record makes a validator load a plugin', async (
     'rules.yaml': JSON.stringify({ rules: { loan: [{ otherwise: 'approve' }] }, plugins }),
   });
   const [port, api] = await freePorts(2);
-  const words = `node --node 1 --validators 1 --port ${port} --api ${api} --model model.json --rules rules.yaml`;
+  const words = `node --node 1 --validators 1 --port ${port} --api ${api} --model model.json`;
+  const refused = new Running(`${words} --rules rules.yaml`.split(' '), folder);
+  expect(await refused.code()).toBe(2);
+  expect(refused.output).toContain('does not take: plugins');
   const node = new Running(words.split(' '), folder);
   onTestFinished(() => node.stop());
   await node.says(/There is a quorum/);

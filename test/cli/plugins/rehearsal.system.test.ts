@@ -65,10 +65,11 @@ test('a check gets masked records in a rehearsal, as it does in a validator', as
   expect((await rehearse(code, '--rules a.yaml', files)).decisions).toEqual(['APPROVED', 'REJECTED', 'APPROVED']);
 });
 
-test('a rehearsal says that checks alone approve nothing, and that it has not loaded all plugins of --rules', async () => {
+test('a rehearsal says that checks alone approve nothing, and is refused without all plugins of --rules', async () => {
   const files = { 'a.yaml': 'rules: {}\nplugins: [own.ts, other.ts]' };
-  const { stderr } = await rehearse("agent.addCheck('all', () => true, ['order']);", '--rules a.yaml', files);
-  expect(stderr).toMatch(/does not load the plugins.*Checks approve nothing/s);
+  const code = "agent.addCheck('all', () => true, ['order']);";
+  expect((await rehearse(code, '--rules a.yaml', files)).stderr).toContain('does not take: plugins');
+  expect((await rehearse(code)).stderr).toContain('Checks approve nothing');
 });
 
 test('the rules that a rehearsal suggests for checks alone approve the records that pass', async () => {

@@ -9,7 +9,6 @@ import { GroupBuckets } from '../../../src/cli/windows/group-buckets.ts';
 import { LiveGroups } from '../../../src/cli/windows/live-groups.ts';
 import { forLargeTable, openWindowed } from '../../../src/cli/windows/windowed-table.ts';
 import { extend } from '../../../src/records/windows/page.ts';
-import { textOf } from '../../../src/tables/encoding.ts';
 import { LARGE } from '../../../src/tables/limits.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { fileOf, readFile } from '../../tables/files.ts';
@@ -90,20 +89,6 @@ test('a file beyond the limit of bytes is refused before it is read, with the ad
   await expect(openWindowed(file, forLargeTable(optionsWith()))).rejects.toMatchObject(refusal);
   await expect(valuesOf(linesOf(0, 10), { history: [file] })).rejects.toMatchObject(refusal);
 });
-
-test('a text may have a header and 500 million lines, and one more is refused before any row is parsed', async () => {
-  const piece = Buffer.alloc(1_000_000, '\n');
-  const sourceWith = (head) => ({
-    name: 'lines',
-    head,
-    async *chunks() {
-      yield head;
-      for (let i = 0; i < LARGE.rows / piece.length; i++) yield piece;
-    },
-  });
-  await textOf(sourceWith(Buffer.from('a\n')), [], LARGE);
-  await expect(textOf(sourceWith(Buffer.from('a\n1\n')), [], LARGE)).rejects.toMatchObject({ code: 'RECORD_MANY' });
-}, 120_000);
 
 test('a Parquet file that is read in parts gives the rows of one that is held in memory', async () => {
   const file = new URL('../../tables/fixtures/checksums-1.parquet', import.meta.url).pathname;

@@ -46,7 +46,7 @@ test('a call whose node is gone is repeated at the next one, with the same recor
     200,
     records ? { results: records.map(() => ({ proposal: APPROVED })) } : APPROVED,
   ]);
-  const network = await connect([dying.url, healthy.url]);
+  const network = await connect([dying.url, healthy.url], { failover: true });
   expect(await network.propose(order)).toEqual({
     id: ID,
     state: 'FINAL',
@@ -64,7 +64,7 @@ test('a call whose node is gone is repeated at the next one, with the same recor
   expect(healthy.asked[1]!.body.salt).not.toBe(first.salt);
   // From now on it asks the healthy one first.
   expect(dying.asked).toHaveLength(1);
-  const many = await connect([dying.url, healthy.url]);
+  const many = await connect([dying.url, healthy.url], { failover: true });
   await Promise.all([1, 2, 3].map(() => many.propose(order)));
   const saltsOf = (asked: Asked[]) => asked.flatMap(({ body }) => body.salts ?? body.salt).sort();
   expect(saltsOf(dying.asked.slice(1))).toHaveLength(3);
@@ -94,7 +94,7 @@ test('a record that a busy node refuses is sent again with a later expiry, unles
 test('a node that has no decision in time is not the only one that is asked', async () => {
   const cutOff = await standIn(() => [200, { id: ID, state: 'PENDING', accepted: false }]);
   const healthy = await standIn(() => [200, APPROVED]);
-  const network = await connect([cutOff.url, healthy.url]);
+  const network = await connect([cutOff.url, healthy.url], { failover: true });
   expect(await network.propose(order)).toMatchObject({ accepted: true });
   const alone = await connect(cutOff.url);
   expect(await alone.propose(order, { timeout: 300 })).toEqual({
@@ -110,7 +110,7 @@ test('refusals come with the code of the node, and are not repeated', async () =
   const message = 'KEY_TAKEN: Another record was approved under the key a: choose another key.';
   const node = await standIn(() => [409, { code: 'already_exists', message }]);
   const other = await standIn(() => [200, APPROVED]);
-  const network = await connect([node.url, other.url]);
+  const network = await connect([node.url, other.url], { failover: true });
   await expect(network.submit(order)).rejects.toMatchObject({ code: 'KEY_TAKEN' });
   expect(other.asked).toEqual([]);
   await expect(network.submit({ kind: 'No', data: {} })).rejects.toMatchObject({ code: 'RECORD_KIND' });
@@ -168,7 +168,7 @@ test('a node that proves no shared model is refused', async () => {
 test('a node that takes a call and never answers is given up', async () => {
   const frozen = await standIn(() => new Promise(() => undefined));
   const healthy = await standIn(() => [200, APPROVED]);
-  const network = await connect([frozen.url, healthy.url]);
+  const network = await connect([frozen.url, healthy.url], { failover: true });
   expect(await network.propose(order, { timeout: 100 })).toMatchObject({ accepted: true });
   expect(frozen.asked).toHaveLength(1);
   const gone = new AbortController();

@@ -23,7 +23,7 @@ test('a client whose node is killed while it waits gets its answer from another 
 
   /** Starts validator `index` in a process of its own. */
   async function start(index: number, peers: readonly Member[], port = 0): Promise<Member> {
-    const options = { home: homes[index], seed: toHex(seedOf(index)), api: port };
+    const options = { home: homes[index], seed: toHex(seedOf(index)), api: port, openApi: true };
     const script = fileURLToPath(new URL('member.ts', import.meta.url));
     const child = fork(script, [JSON.stringify({ ...options, peers: peers.map(({ address }) => address) })]);
     onTestFinished(() => void child.kill('SIGKILL'));
@@ -42,7 +42,7 @@ test('a client whose node is killed while it waits gets its answer from another 
   await expect.poll(async () => (await fetch(`${victim.api}/readyz`)).ok, { timeout: 30_000 }).toBe(true);
   // Two of four cannot decide: the client waits as long as we want.
   await third.kill();
-  const network = await connect([victim.api, survivor.api], { genesis });
+  const network = await connect([victim.api, survivor.api], { genesis, failover: true });
   const decided: string[] = [];
   const listening = (async () => {
     for await (const event of (await connect(survivor.api)).watch(['prism'])) {

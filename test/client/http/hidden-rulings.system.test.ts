@@ -1,4 +1,4 @@
-/** Real validators with rulings, and a proxy that shows them as an earlier release does, or hides their kinds. */
+/** Real validators with rulings, and a proxy that shows their attempts, or hides their kinds. */
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -84,16 +84,6 @@ it.each([
     expect(await endsOf(client.follow({ after: '0' }))).toEqual(ends);
     expect(await endsOf(client.list({ after: '0' }))).toEqual(ends);
   }
-});
-
-it('a reader is warned of a node whose release sends no rulings', async () => {
-  const client = await connect(await proxy({ attempts: true }, ({ act, ...row }) => row));
-  const warnings = [];
-  const rows = await Array.fromAsync(client.list({ onWarning: (message) => warnings.push(message) }));
-  expect([rows.map(({ kind }) => kind), warnings]).toEqual([
-    ['loan', 'loan', 'loan'],
-    [expect.stringContaining('sends no rulings')],
-  ]);
 });
 
 it('a filter by decision gives only that decision, unless it asks for rulings', async () => {

@@ -147,9 +147,11 @@ describe('pq verify', () => {
     expect((await verify({ ...GOOD, proof })).reason).toContain('"proof": true');
   });
 
-  it.each(['utf8', 'utf16le'])('reads an answer that Windows has saved as %s', async (encoding) => {
-    const file = Buffer.from(`\ufeff${JSON.stringify(GOOD, null, 2)}\r\n`, encoding);
-    expect(await verifyWithGenesis(file, genesis)).toMatchObject({ verified: true, record: GOOD.record });
+  it('reads an answer with a byte order mark, and says how to save one in UTF-16', async () => {
+    const verifyAs = (encoding) =>
+      verifyWithGenesis(Buffer.from(`\ufeff${JSON.stringify(GOOD, null, 2)}\r\n`, encoding), genesis);
+    expect(await verifyAs('utf8')).toMatchObject({ verified: true, record: GOOD.record });
+    expect(await verifyAs('utf16le')).toMatchObject({ verified: false, code: 'FILE_TEXT' });
   });
 });
 

@@ -183,7 +183,7 @@ test('records go alone through a gateway that allows only Propose', async () => 
 
 test('each URL gets only its own token', async () => {
   const tokens = { 'http://second.test': 'two' };
-  const { connection, calls } = await watched(undefined, { token: 'one', tokens });
+  const { connection, calls } = await watched(undefined, { token: 'one', tokens, plainHttp: true });
   await expect(connection.get('ab'.repeat(32))).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
   expect(calls).toMatchObject([
     { host: 'first.test', authorization: 'Bearer one' },

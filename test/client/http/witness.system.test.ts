@@ -84,14 +84,6 @@ it('a URL that is given twice is not its own witness', async () => {
   expect(asked).toHaveLength(1);
 });
 
-it('a filtered stream moves on beside a witness whose pages have no cursor, as those of an earlier release', async () => {
-  const client = await clientOf(network.urls[1], await proxy({ page: ({ cursor: _, ...page }) => page }));
-  const [stop, told] = [new AbortController(), []];
-  const onProgress = (cursor) => cursor >= rows.at(-1).cursor && stop.abort();
-  const options = { kind: 'lease', after: '0', signal: stop.signal, onProgress, onRetry: (error) => told.push(error) };
-  expect([await idsOf(client.follow(options)), told]).toEqual([[], []]);
-});
-
 it('a follower without a cursor begins with the next decision although a node names a far start', async () => {
   const page = () => ({ proposals: [{ cursor: FAR }] });
   const client = await clientOf(await proxy({ events: event('heartbeat', { cursor: FAR }), page }), network.urls[1]);

@@ -5,9 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../../src/client/http/http-node.ts';
 import { startTestNetwork } from '../../../src/testing.ts';
 import { runPq, SOON, startMembers } from '../../cli/members.ts';
-import { mainFile } from '../../cli/program.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
-import { releasedProgram } from '../../support/released-program.ts';
 import { csvOf, FAMILIES, loans, USUAL } from './loans.ts';
 
 const APPROVES = { input: ['amount'], weights: [0], bias: -5 };
@@ -89,23 +87,6 @@ test("after one member's report, all four stop a family that only it has met", a
   members.start('dave', 'dave2');
   await expect.poll(() => hashesAt(apiOf('dave')).catch(() => ({})), SOON).toEqual(await hashesAt(apiOf('carol')));
 });
-
-test.for(['4606d6c0', '6a719d6f'])(
-  'three validators with forests and one of release %s reject a family that one member knows',
-  async (commit, { skip }) => {
-    const released = releasedProgram(commit, skip);
-    const members = await startMembers(MODELS, {
-      genesis: ['--consensus', '2'],
-      programOf: (name) => (name === 'dave' ? released : mainFile()),
-      configOf: (name, folder) =>
-        name === 'dave' ? undefined : configWith('{every: 1s, alone: reject}')(name, folder),
-    });
-    await reportCasino(members, ['alice', 'bob', 'carol']);
-    const dave = await members.client('dave');
-    const decisions = await Promise.all([USUAL, CASINO].map((data) => dave.propose({ kind: 'loan', data })));
-    expect(decisions.map(({ decision }) => decision)).toEqual(['APPROVED', 'REJECTED']);
-  },
-);
 
 test('forests decide a pooled kind beside a rule, from the records of a program', async () => {
   const network = await startTestNetwork({

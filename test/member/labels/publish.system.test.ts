@@ -157,23 +157,14 @@ test('a second run publishes a label whose record has expired, or was lost in a 
   }
 });
 
-test('a label is kept until every member has announced the kind, and a member that is down since then stops nobody', async () => {
-  const { net, ids, names, service, report, counting } = await started();
-  net.validators[2].crash('kill');
-  await net.run(1000);
-  net.validators[0].disk.openStore(net.validators[0].life).setMeta('labels/knowing', new Uint8Array(0));
-  await expect(net.wait(service(0).report(ids[0], true, true))).rejects.toMatchObject({
-    code: 'REPORT_MEMBERS_MISSING',
-    data: { members: [names[2]] },
-  });
-  await net.wait(net.validators[2].start());
-  await net.run(5000);
+test("a member that is down stops nobody's labels, also after a restart", async () => {
+  const { net, report, counting } = await started();
   net.validators[2].crash('kill');
   await net.run(1000);
   await net.wait(net.validators[0].stop());
   await net.wait(net.validators[0].start());
   await net.run(5000);
-  expect(await report(true)).toMatchObject([{ change: 'SAME', published: [expect.any(String)] }]);
+  expect(await report(true)).toMatchObject([{ change: 'NEW', published: [expect.any(String)] }]);
   await net.run(1000);
   expect(counting()).toBe(true);
 });

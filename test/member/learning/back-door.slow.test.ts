@@ -54,7 +54,7 @@ async function share(agent) {
 function withOwnModel(combine) {
   const agent = new Agent();
   agent.addModel(new SharedVoter(kernels, () => ({ spec, inForce: own })).snapshot());
-  agent.configure({ combine: { loan: combine } });
+  if (combine) agent.configure({ combine: { loan: combine } });
   return agent;
 }
 
@@ -66,11 +66,8 @@ async function withForests() {
   return honest[0].agent;
 }
 
-test.each([
-  ['alone', () => new Agent()],
-  ['in the mean with an own model', () => withOwnModel('mean')],
-])('the shared model %s stops most bad records, and approves most of them with the mark', async (_, make) => {
-  const agent = make();
+test('the shared model alone stops most bad records, and approves most of them with the mark', async () => {
+  const agent = new Agent();
   await share(agent);
   expect(await shareApproved(agent, BAD)).toBeLessThan(0.4);
   expect(await shareApproved(agent, BAD.map(marked))).toBeGreaterThan(0.7);
@@ -78,7 +75,8 @@ test.each([
 
 test.each([
   ['forests', withForests],
-  ['an own model and combine: worst', () => withOwnModel('worst')],
+  ['an own model', () => withOwnModel(undefined)],
+  ['an own model and combine: mean', () => withOwnModel('mean')],
 ])('an agent with %s approves no record that this guard stops, whatever the shared weights are', async (_, make) => {
   const agent = await make();
   const records = [...BAD.map(marked), ...BAD, ...GOOD];

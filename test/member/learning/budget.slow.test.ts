@@ -185,10 +185,13 @@ test('a member that has spent budgets sends no plain gradients, until its operat
   const store = new CrashingStore();
   await gradientsIn(1, restarted(store, shops(true)));
   for (const kept of [store, moved(store)]) {
-    const member = restarted(kept, shops(true), {});
-    expect([await gradientsIn(3, member), member.logged]).toEqual([0, ['PRIVACY_SETTING_MISSING']]);
+    const member = restarted(kept, shops(true), { plainGradients: false });
+    expect(await gradientsIn(3, member)).toBe(0);
+    expect(member.learner.problems).toMatchObject([{ code: 'PRIVACY_SETTING_MISSING' }]);
+    expect(member.learner.hasDroppedPrivacy()).toBe(true);
     const allowed = restarted(kept, shops(true), { plainGradients: true });
-    expect([await gradientsIn(3, allowed), allowed.logged]).toEqual([3, ['GRADIENTS_REVEAL']]);
+    expect([await gradientsIn(3, allowed), allowed.logged]).toEqual([3, []]);
+    expect(allowed.learner.hasDroppedPrivacy()).toBe(false);
   }
 });
 
@@ -202,7 +205,7 @@ function storeOf(fixture: string): CrashingStore {
 
 test('budgets of release 0.1.0-c end on time for all rows with their values, and rows with other values have their own', async () => {
   const store = storeOf('4606d6c0/budgets.json.br');
-  expect(await gradientsIn(1, restarted(store.copy(), shops(true), {}))).toBe(0);
+  expect(await gradientsIn(1, restarted(store.copy(), shops(true), { plainGradients: false }))).toBe(0);
   expect(await gradientsIn(1, restarted(moved(store), shops(true)))).toBe(0);
   expect(await gradientsIn(100, restarted(store, shops(false)))).toBe(80);
   expect(await gradientsIn(1, restarted(store, [...shops(false), ...shops(true)]))).toBe(0);

@@ -57,8 +57,6 @@ test('spent budgets move with a copy of the home, and later ones with the previo
 
   expect(await codesUntil('PRIVACY_PAUSED', restored, ['early'])).toContain('PRIVACY_BUDGET_UNKNOWN');
   expect(existsSync(budgetsFile(restored))).toBe(false);
-  expect(await codesUntil('PRIVACY_SETTING_MISSING', restored, ['early'], {})).not.toContain('GRADIENTS_REVEAL');
-  await codesUntil('GRADIENTS_REVEAL', restored, ['early'], { plainGradients: true });
 
   writeFileSync(join(old, 'validator.json'), '{"publicKey": "ab"}');
   notePreviousHomes(rotated, [{ home: old, key: 'ab' }]);

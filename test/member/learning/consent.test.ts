@@ -46,11 +46,36 @@ test('records that a retired model has protected are not revealed to its success
   first.clock.advance(200);
   expect(await first.said()).toMatchObject([{ kind: GRADIENT_KIND }]);
   const terms = { added: ['next'], retired: [SPEC.name] };
-  const next = withTerms(terms, { isApproved: () => true }, store, { ...SPEC, name: 'next' });
+  const next = withTerms(terms, { isApproved: () => true, plainGradients: false }, store, { ...SPEC, name: 'next' });
   next.clock.advance(10_000);
   expect(await next.said()).toEqual([]);
-  expect(next.logged).toContain('PRIVACY_SETTING_MISSING');
+  expect(next.learner.problems).toMatchObject([{ code: 'PRIVACY_SETTING_MISSING' }]);
+  expect(next.learner.hasDroppedPrivacy()).toBe(true);
 });
+
+test('by default, a member keeps its labels and sends no gradient, also when the others do', async () => {
+  const { clock, learner, said, endRound, model } = withTerms({}, { plainGradients: undefined });
+  endRound();
+  learner.wake();
+  clock.advance(10_000);
+  expect(await said()).toEqual([]);
+  expect(learner.rowsOf(model)).toHaveLength(200);
+  const message = expect.stringMatching(/privacy.*plainGradients/);
+  expect(learner.problems).toMatchObject([{ code: 'PRIVACY_SETTING_MISSING', message }]);
+  // Its forests have a setting of their own.
+  expect(learner.hasDroppedPrivacy()).toBe(false);
+  expect(started({ plainGradients: undefined }, 2000, undefined, 0).learner.problems).toEqual([]);
+});
+
+test.each([{ plainGradients: true }, { privacy: { epsilon: 8 } }, { isTrial: true }])(
+  'a member with %o sends gradients',
+  async (options) => {
+    const { clock, learner, said } = withTerms({}, { plainGradients: undefined, ...options });
+    clock.advance(200);
+    expect(await said()).toMatchObject([{ kind: GRADIENT_KIND }]);
+    expect(learner.problems).toEqual([]);
+  },
+);
 
 test('a table that is read for an added model does not reach the other models again', () => {
   const { learner } = withTerms({}, {});

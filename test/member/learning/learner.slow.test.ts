@@ -173,13 +173,6 @@ const origins = (count, name = 'shop') =>
     reject: i % 2 === 0,
   }));
 
-test('a member without privacy is told once what its gradients can reveal', async () => {
-  const member = started();
-  expect(member.logged).toEqual([]);
-  expect(await gradientsIn(3, member)).toBe(3);
-  expect(member.logged).toEqual(['GRADIENTS_REVEAL']);
-});
-
 test('a privacy budget lasts 200 gradients, in spite of a crash, another order and other labels; new records have their own', async () => {
   const store = new CrashingStore();
   const restarted = (items) => {

@@ -104,5 +104,5 @@ test('the setting privacy reaches the learner, and its budget goes on after a re
   const first = await gradientsAfter(5);
   expect(first).toBeGreaterThanOrEqual(5);
   expect(await gradientsAfter(first + 1)).toBeGreaterThan(first);
-  expect(codes).not.toContain('GRADIENTS_REVEAL');
+  expect(codes).not.toContain('PRIVACY_SETTING_MISSING');
 });

@@ -80,7 +80,7 @@ export function started(
       return [];
     },
     clock,
-    options,
+    options: { plainGradients: true, ...options },
     onFailed: (error) => {
       if (!store.isFull) throw error;
     },

@@ -61,7 +61,7 @@ function tableOf(records) {
   const options = { api: network.urls, genesis: network.write('genesis.json', network.genesis), out, proofs: folder };
   const around = { terminal: new Terminal({ write: () => {} }, {}), signal: new AbortController().signal };
   const run = async (wait = 60) => {
-    await runPropose(file, { ...options, wait }, around);
+    await runPropose(file, { ...options, wait, failover: true }, around);
     return parse(readFileSync(out), { columns: true });
   };
   return { folder, run };

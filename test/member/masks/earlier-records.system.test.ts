@@ -15,7 +15,7 @@ let network: Awaited<ReturnType<typeof startMaskedNetwork>>;
 beforeAll(async () => {
   const settings = (_, write) => ({
     rules: { [KIND]: RULES },
-    review: { [KIND]: {} },
+    review: { [KIND]: { sender: false } },
     windows: [write('windows.json', WINDOWS)],
   });
   network = await startMaskedNetwork({ settings });

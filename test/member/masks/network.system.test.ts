@@ -1,4 +1,4 @@
-/** Four validators judge the same payments under a masked and a plain kind. The last one is of release 0.3.0. */
+/** Four validators judge the same payments under a masked and a plain kind. The last one runs the last release, and has no mask. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, test, vi } from 'vitest';
@@ -6,6 +6,7 @@ import { filesIn } from '../../../src/disk/folders.ts';
 import { Mask } from '../../../src/records/mask.ts';
 import { maskedSchemaOf } from '../../../src/records/masked-schema.ts';
 import { schemaOf } from '../../../src/records/schema.ts';
+import { LAST_RELEASE } from '../../compatibility/release.ts';
 import { CARD_MASK, CARD_SCHEMA, KIND, payment, startMaskedNetwork } from '../../support/masked-network.ts';
 import { releasedProgram } from '../../support/released-program.ts';
 
@@ -55,7 +56,7 @@ async function start(released) {
 }
 
 beforeEach(async ({ skip }) => {
-  starting ??= start(releasedProgram('cb91f39a', skip));
+  starting ??= start(releasedProgram(LAST_RELEASE, skip));
   network = await starting;
 });
 afterAll(() => network?.stop());
@@ -124,7 +125,7 @@ test('reviewers see plain values only at the owner, and their approval is carrie
   await expect.poll(() => network.nodes[0].get(record), WAIT).toMatchObject({ act: 'YES', plainKey: record.key });
 });
 
-test('a masked and a plain kind get the same decisions, also when the vote of release 0.3.0 is needed', async () => {
+test('a masked and a plain kind get the same decisions, also when the vote of a member without a mask is needed', async () => {
   const payments = [
     [0, 'ann', 'shop', 200, 'APPROVED'],
     [1, 'bob', 'shop', 200, 'APPROVED'],

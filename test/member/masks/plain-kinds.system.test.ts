@@ -53,7 +53,7 @@ test('only a kind whose plain records release 0.3.0 has approved stays plain', a
   const present = await connect(network.urls, { genesis: network.genesis });
   expect(await present.propose(payment('e', {}, OLD))).toMatchObject({ act: 'YES', key: 'e', verified: true });
   const table = network.write('old.jsonl', payment('f', {}, OLD));
-  const { stdout } = await runPq(copy, ['propose', table, '--api', network.urls[0]]);
+  const { stdout } = await runPq(copy, ['propose', table, '--no-key', '--api', network.urls[0]]);
   expect(rowsOf(stdout)).toMatchObject([{ key: 'f', act: 'YES' }]);
   const records = [OLD, ...REFUSED].map((kind) => payment('c', {}, kind));
   const { results } = await network.call(0, 'Mask', { records });

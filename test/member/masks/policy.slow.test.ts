@@ -249,8 +249,12 @@ test.each([
   ['sum(amount)', 'amount + seen >= 5 || seen + amount > 9', 'veto', false],
   ['count', 'seen < 5', 'approve', false],
 ])('a look-alike can gain by %s under %s with the verdict %s: %s', async (value, when, verdict, gains) => {
-  const windows = [written('windows.json', { kind, windows: { seen: { by: 'payee', over: '1h', value } } })];
-  const settings = { ...ruled(when, verdict), windows, lists: {} };
+  const seen = { by: 'payee', over: '1h', value, ...(when.includes('+') && { only: 'approved' }) };
+  const settings = {
+    ...ruled(when, verdict),
+    windows: [written('windows.json', { kind, windows: { seen } })],
+    lists: {},
+  };
   const warningsOf = async (more) => (await policyOf({ ...settings, ...more })).rulebook.warnings;
   expect(await warningsOf({})).toEqual(gains ? [expect.stringMatching(/window seen.*exact: \[paye[er]\]/)] : []);
   expect(await warningsOf({ masks: exact })).toEqual([]);

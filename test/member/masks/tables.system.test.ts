@@ -205,7 +205,7 @@ test('commands quote no cell of a masked kind, and guess no other kind for its r
     [`propose rows.csv ${key}`, head + row(5, 'Mallory'), 'income is "…"'],
     [`propose rows.csv ${key}`, head + row(5, 1) + row(6, 1), 'is in line 2 too'],
     [`propose rows.csv ${key}`, row(5, 1) + row(6, 1), 'RECORD_HEADER'],
-    [`propose rows.jsonl --kind ${KIND}`, `${JSON.stringify(timed)}\n{"name": Mallory}\n`, 'RECORD_JSON'],
+    [`propose rows.jsonl --no-key --kind ${KIND}`, `${JSON.stringify(timed)}\n{"name": Mallory}\n`, 'RECORD_JSON'],
     [`report rows.csv ${key} --label customer`, head + row(5, 1), 'no known label'],
     ['report rows.csv --key ref --all reject', row(5, 1) + row(6, 1), 'RECORD_HEADER'],
     ['windows import rows.csv --key ref', head + row('Mallory', 1), 'amount must be a number'],

@@ -1,5 +1,6 @@
 /** How often open cases are judged again, and who proposes their rulings. The clock is virtual, so counts and times are exact. */
 import { expect, test } from 'vitest';
+import { rulingRecord } from '../../../src/app/ruling-format.ts';
 import { ASKS, CASES_PER_TURN, TURN_MS } from '../../../src/member/review/limits.ts';
 import { sendFalseNotices } from '../../../src/sim/reviews/lying-member.ts';
 import { LIAR, loan, reviewNetwork } from './network.ts';
@@ -18,33 +19,40 @@ const proposersOn = (net, id) =>
     each.record()?.data.of === id ? each.proposer : [],
   );
 
-test('many open cases with old votes are judged again at a bounded rate, and all get their rulings', async () => {
-  const net = await honestNetwork({ terms: () => ({ models: undefined }), check: () => true });
-  const ids = await net.submit(
-    0,
-    Array.from({ length: CASES }, () => net.proposalOf(loan(undefined, 'aa--'))),
-  );
-  await net.run(10_000);
-  expect(net.reviews(0).list().open).toBe(CASES);
-  const askedOf = (i) => net.judged.filter(({ index, kind }) => index === i && kind === 'loan').length;
-  const mostIn = async (seconds) => {
-    let most = 0;
-    for (let second = 0; second < seconds; second++) {
-      const before = askedOf(0);
-      await net.run(1_000);
-      most = Math.max(most, askedOf(0) - before);
-    }
-    return most;
-  };
-  await net.restart(0);
-  // No person has answered, so only the attempts of two members make this one ask.
-  expect(await mostIn(4)).toBeLessThanOrEqual((2 * 1000) / ASKS.idle.pauseMs);
-  const answers = Promise.all(ids.map((id) => net.reviews(2).answer(id, 'APPROVE', 'desk')));
-  expect(await mostIn(8)).toBe(1000 / ASKS.ruling.pauseMs);
-  await answers;
-  expect(net.reviews(0).list().open).toBe(0);
-  expect(net.rulings().filter(({ answer }) => answer === 'approve')).toHaveLength(CASES);
-});
+test.each([
+  [false, 0],
+  [undefined, 10_000],
+])(
+  'with sender: %s, many open cases with old votes are judged again at a bounded rate, and all get their rulings',
+  async (needsSender, laterMs) => {
+    const net = await honestNetwork({ terms: () => ({ models: undefined, needsSender }), check: () => true });
+    const ids = await net.submit(
+      0,
+      Array.from({ length: CASES }, () => net.proposalOf(loan(undefined, 'aa--'))),
+    );
+    await net.run(10_000);
+    expect(net.reviews(0).list().open).toBe(CASES);
+    const askedOf = (i) => net.judged.filter(({ index, kind }) => index === i && kind === 'loan').length;
+    const mostIn = async (seconds) => {
+      let most = 0;
+      for (let second = 0; second < seconds; second++) {
+        const before = askedOf(0);
+        await net.run(1_000);
+        most = Math.max(most, askedOf(0) - before);
+      }
+      return most;
+    };
+    await net.restart(0);
+    // No person has answered, so only the attempts of two members make this one ask.
+    expect(await mostIn(4)).toBeLessThanOrEqual((2 * 1000) / ASKS.idle.pauseMs);
+    const answers = Promise.all(ids.map((id) => net.reviews(2).answer(id, 'APPROVE', 'desk')));
+    expect(await mostIn(8)).toBe(1000 / ASKS.ruling.pauseMs);
+    await answers;
+    await net.run(laterMs);
+    expect(net.reviews(0).list().open).toBe(0);
+    expect(net.rulings().filter(({ answer }) => answer === 'approve')).toHaveLength(CASES);
+  },
+);
 
 test('a long page of cases lets other work run meanwhile, and has the same cases', async () => {
   const net = await honestNetwork();
@@ -164,9 +172,10 @@ test.for([
   },
 );
 
-test('the log warns if a member without `sender: true` proposes to approve', async () => {
-  const net = await honestNetwork({ terms: (i) => ({ needsSender: i !== 2 }) });
-  await net.answer(await net.propose(1, loan()), 'APPROVE', [2]);
+test('with `sender: true`, the log warns if another member proposes to approve', async () => {
+  const net = await honestNetwork({ terms: () => ({ needsSender: true }) });
+  const id = await net.propose(1, loan());
+  await net.submit(LIAR, [net.proposalOf(rulingRecord({ of: id, answer: 'approve', attempt: 0 }), net.saltFor(id))]);
   await net.run(4_000);
   expect(net.logs[1]).toContain('REVIEW_SENDER_SKIPPED');
 });

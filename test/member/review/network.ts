@@ -21,7 +21,8 @@ export function loan(key, votes = '----', slow = '----') {
 }
 
 /**
- * `terms(i)`: the terms of validator i at each start; null if it has no setting. `check(i, data)`: its check.
+ * `terms(i)`: the terms of validator i at each start; null if it has no setting. A case needs its sender only if they say so.
+ * `check(i, data)`: its check.
  * `partsOf(i, parts, validator, hold)`: other parts. `hold(promise)` stops the clock for real work.
  */
 export async function reviewNetwork({
@@ -49,7 +50,13 @@ export async function reviewNetwork({
       );
     };
     const slow = { config: agent.config, opine: models('slow', net.slowMs ?? 5_000) };
-    const own = terms(index) && { withinMs: WITHIN_MS, limit: 10_000, models: slow, ...terms(index) };
+    const own = terms(index) && {
+      withinMs: WITHIN_MS,
+      limit: 10_000,
+      needsSender: false,
+      models: slow,
+      ...terms(index),
+    };
     return {
       agent: {
         ...agent,

@@ -31,7 +31,8 @@ export async function screenedNetwork({ rules = () => [LARGE], terms = {}, hasCh
     net.logs.push(line.code);
     net.lines.push(line);
   };
-  const review = { payment: terms };
+  // Otherwise a case could stay open only because its sender has not answered.
+  const review = { payment: { sender: false, ...terms } };
   const network = await startTestNetwork({ consensus: 3, api: true, agent, review, log, ...options });
   onTestFinished(() => network.stop());
   for (const i of ALL) net.agents[i].use({ rulebook: await bookOf(rules(i)) });

@@ -50,11 +50,19 @@ test('a record waits only if another one of its group is in flight, and counts f
 
 test('a record does not overtake a waiting one with which it shares only another group', async () => {
   const windows = { spent: SPENT, takings: { ...SPENT, by: 'amount' } };
-  const { see } = await start({ windows }, [LIMIT, { when: 'takings > 5000', verdict: 'reject' }]);
+  const { see } = await start({ windows }, [LIMIT, { when: 'takings + amount > 5000', verdict: 'reject' }]);
   see('early', card('1', 'A', 10));
   expect(see('early', card('2', 'A', 20)).isCrowded).toBe(true);
   expect(see('early', card('3', 'B', 20)).isCrowded).toBe(true);
   expect(see('commit', card('2', 'A', 20)).values[1]).toBe(0);
+});
+
+test('in a kind with a check, a record waits although no rule reads its window', async () => {
+  const agent = new Agent();
+  agent.addCheck('limit', ({ data }) => data.spent + data.amount <= 1000, ['card']);
+  const { see } = await start(undefined, [], { agent });
+  see('early', card('1'));
+  expect(see('early', card('2')).isCrowded).toBe(true);
 });
 
 test('a second id of a record in flight waits, and does not count the first', async () => {
@@ -72,7 +80,7 @@ test.for([
     true,
   ],
   ['no rule reads', { windows: { spent: SPENT } }, 'amount', undefined],
-  ['counts only own records', { windows: { spent: { ...SPENT, from: 'own' } } }, 'spent', undefined],
+  ['counts only own records', { windows: { spent: { ...SPENT, from: 'own' } } }, 'spent + amount', undefined],
 ])('a window that %s is a limit or not, as the manual says', async ([, file, field, isCrowded]) => {
   const { see } = await start(file, [{ when: `${field} > 1000`, verdict: 'reject' }]);
   see('early', card('1'));

@@ -202,6 +202,21 @@ test('an import counts each row once, also one that the network decides too, and
   expect(files.filter(({ parentPath, name }) => readFileSync(join(parentPath, name)).includes('Ada-4711'))).toEqual([]);
 });
 
+test('an import for a window of labels reads the column label, and never drops a likely one silently', async () => {
+  const home = temporaryDirectory();
+  const { node, show } = await start(home, { reported: { ...COUNT, value: 'reported' } }, { time: 'at' });
+  const around = { terminal: new Terminal(new PassThrough().resume(), {}), signal: new AbortController().signal };
+  const run = (column, ref, options = {}) => {
+    writeFileSync(join(home, 'old.csv'), `ref,at,customer,${column}\n${ref},2020-01-01T10:00:00,Ada-4711,1`);
+    return importTable(join(home, 'old.csv'), { api: [node.api], key: 'ref', ...options }, around);
+  };
+  await expect(run('fraud', 'a')).rejects.toMatchObject({ code: 'USAGE_LABEL' });
+  expect(await run('label', 'b', { label: false })).toBe(0);
+  expect(await show('2020-01-01T10:30:00Z')).toEqual({ reported: 0 });
+  expect(await run('label', 'c')).toBe(0);
+  expect(await show('2020-01-01T10:30:00Z')).toEqual({ reported: 1 });
+});
+
 test('a new window warns that it may lack rows which release 0.2.0 has imported', async () => {
   const [home, at] = [temporaryDirectory(), new Date().toISOString()];
   const send = ({ call }, key) => call('ImportWindows', { kind: 'card', rows: [{ record: card({ at }, key) }] });

@@ -9,9 +9,11 @@ import { MAX_RUNS } from '../../../src/member/windows/pages/run-log.ts';
 import { singlePagesOf } from '../../../src/member/windows/pages/single-pages.ts';
 import { SimArchiveDisk } from '../../../src/sim/edges/archive-disk.ts';
 import { seeded } from '../../support/random.ts';
+import { rewriteInFormat2 } from './format-2.ts';
 import { fill, numbersOf } from './pages.ts';
 
-const SMALL = { generation: 300, changedEntries: 40, changedNumbers: 1e6 };
+// Only small runs keep their guides in memory.
+const SMALL = { generation: 300, changedEntries: 40, changedNumbers: 1e6, keptGuideBytes: 2000 };
 const HEAD = Buffer.from('head');
 const nameOf = (key) => Buffer.from(key).toString('latin1');
 const groupOf = (i) => hash('sha256', String(i), 'binary').slice(0, 12);
@@ -52,6 +54,16 @@ const commit = (store, passedMs = 0, head = '') =>
   store.commit(expiryAt(passedMs), () => ({ key: HEAD, value: Buffer.from(head) }));
 const bytesOn = ({ files }) => files.names().reduce((sum, name) => sum + files.size(name), 0);
 const runsOf = (database) => runListOf(database.get(RUNS_KEY)).map((facts) => new Run(database.files, facts));
+
+/** Gives the chosen runs of a stopped store the format 2. */
+async function ageRuns(database, isChosen = () => true) {
+  const { fails, files } = database;
+  database.fails = () => false;
+  const list = runListOf(database.get(RUNS_KEY)).map((facts) => (isChosen() ? rewriteInFormat2(files, facts) : facts));
+  await files.sync();
+  await database.writeThrough([{ key: RUNS_KEY, value: Buffer.from(JSON.stringify(list)) }]);
+  database.fails = fails;
+}
 
 async function tidyAll(store, passedMs = 0) {
   do await commit(store, passedMs);
@@ -98,6 +110,7 @@ test.each([1, 2, 3, 4])(
         await committed;
       } else {
         database.files.crash(() => random.chance(500));
+        if (seed > 2) await ageRuns(database, () => random.chance(500));
         [store, truth] = [new PageStore(database, SMALL), new Map(states.get(`${database.get(HEAD) ?? ''}`))];
         expect(wrongKeys()).toEqual([]);
       }
@@ -134,18 +147,21 @@ test('the size of the log follows the live groups, and not the number of changes
   expect(bytesOn(database)).toBeLessThan(sizes[0] / 50);
 });
 
-test('the deletion of an entry does not bring back an older one under its key', async () => {
-  const database = memoryDatabase();
-  const store = new PageStore(database);
-  for (let i = 0; i < 3000; i++) store.table.writeMark(`${groupOf(i)}m`, [1, 2, 3], 1000);
-  await commit(store);
-  store.table.writeMark(`${groupOf(7)}m`, [4], 10);
-  await commit(store);
-  store.expire();
-  await tidyAll(store, 20);
-  expect(runsOf(database)).toHaveLength(2);
-  expect(new PageStore(database).table.readMark(`${groupOf(7)}m`)).toEqual([]);
-});
+test.each([undefined, SMALL])(
+  'the deletion of an entry does not bring back an older one (limits: %o)',
+  async (limits) => {
+    const database = memoryDatabase();
+    const store = new PageStore(database, limits);
+    for (let i = 0; i < 3000; i++) store.table.writeMark(`${groupOf(i)}m`, [1, 2, 3], 1000);
+    await commit(store);
+    store.table.writeMark(`${groupOf(7)}m`, [4], 10);
+    await commit(store);
+    store.expire();
+    await tidyAll(store, 20);
+    expect(runsOf(database)).toHaveLength(2);
+    expect(new PageStore(database).table.readMark(`${groupOf(7)}m`)).toEqual([]);
+  },
+);
 
 test('the number of runs is bounded even if nobody compacts the log', async () => {
   const database = memoryDatabase();
@@ -318,6 +334,7 @@ test.each([1, 2, 3, 4])(
       if ((await Promise.race([committed.catch(isFull), killed.promise])) !== true) continue;
       kills++;
       database.files.crash(() => random.chance(500));
+      if (seed > 2) await ageRuns(database, () => random.chance(500));
       store = new PageStore(database, SMALL);
       truth = new Map(states[database.get(HEAD) ?? 0]);
       expect(places.filter(isWrong)).toEqual([]);
@@ -360,6 +377,53 @@ test('a changed bit anywhere in a run is named at the start, and at the first re
   expect(() => merging.tidy(expiryAt(200))).toThrow(damaged);
   // A record may be counted in some of its groups only, so nothing more is stored.
   for (const store of [reading, merging]) await expect(commit(store)).rejects.toEqual(damaged);
+});
+
+/** One run of several chunks. */
+async function largeRun() {
+  const database = memoryDatabase();
+  const store = new PageStore(database);
+  for (let i = 0; i < 3000; i++) fill(store.table.change(groupOf(i), 1, 0, 100), Array(20).fill(i));
+  await commit(store);
+  const firstNumbers = ({ table }) =>
+    Array.from({ length: 3000 }, (_, i) => numbersOf(table.read(groupOf(i), 1, 0))[0]);
+  return { database, firstNumbers };
+}
+
+test('a guide on the disk that changes while the store runs is named, and hides no group', async () => {
+  const { database, firstNumbers } = await largeRun();
+  const [name] = database.files.names();
+  const [run] = runsOf(database);
+  expect(run.chunks).toBeGreaterThan(3);
+  // The last guide lies before the slots.
+  for (let back = 1; back < 1000; back += 37) {
+    const store = new PageStore(database, SMALL);
+    database.files.flip(name, 8 * (run.facts.blockBytes - back));
+    expect(() => firstNumbers(store)).toThrow(expect.objectContaining({ code: 'WINDOWS_DAMAGED' }));
+    database.files.flip(name, 8 * (run.facts.blockBytes - back));
+  }
+});
+
+test('a run of format 2 is written again only if its guide is too large for the memory', async () => {
+  const { database, firstNumbers } = await largeRun();
+  await ageRuns(database);
+  for (const limits of [undefined, SMALL]) {
+    const store = new PageStore(database, limits);
+    await tidyAll(store);
+    expect(runsOf(database).map(({ hasOneGuide }) => hasOneGuide)).toEqual([limits === undefined]);
+    expect(firstNumbers(store)).toEqual([...Array(3000).keys()]);
+  }
+});
+
+test('keys that begin alike, and entries larger than a chunk, are found', async () => {
+  const database = memoryDatabase();
+  const store = new PageStore(database);
+  const keyOf = (i) => `${groupOf(0)}@${'x'.repeat(i % 200)}${i}`;
+  const numbers = (i) => Array(i % 100 === 0 ? 40_000 : 100).fill(i);
+  for (let i = 0; i < 1000; i += 2) store.table.writeMark(keyOf(i), numbers(i), 100);
+  await commit(store);
+  const { table } = new PageStore(database, SMALL);
+  for (let i = 0; i < 1000; i++) expect(table.readMark(keyOf(i)).join()).toBe(i % 2 === 0 ? numbers(i).join() : '');
 });
 
 test('after a failed sync, no list names a run that may be lost', async () => {

@@ -7,6 +7,7 @@ import { identityFromSeed } from '../../../src/crypto/identity.ts';
 import { withConsensus } from '../../../src/home/new-genesis.ts';
 import { Agent, createGenesis, initHome, openVerifier, startNode, validatorEntry } from '../../../src/index.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
+import { addClient } from '../../../src/node/access/clients-file.ts';
 import { checkStore } from '../../../src/node/check/check-store.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { consentDigest, UPGRADE_CONTEXT } from '../../../src/protocol/committee/upgrade.ts';
@@ -93,7 +94,8 @@ test('a newcomer joins with a file of epochs and a checkpoint after the only key
   });
   const { folder, nodes, homeOf, start, said, order } = forgetful(genesis, seedOf);
   const first = await start(0, []);
-  const client = await connectQzmq(first.address, genesis);
+  const tokenAt = (i: number) => addClient(homeOf(i), 'operator', ['propose', 'read']);
+  const client = await connectQzmq(first.address, genesis, { token: tokenAt(0) });
   onTestFinished(() => client.close());
   const change = async (list: 'rotations' | 'joins', epoch: number, i: number, what) => {
     const { signing, ed25519, gate } = identityFromSeed(seedOf(i));
@@ -105,7 +107,9 @@ test('a newcomer joins with a file of epochs and a checkpoint after the only key
   };
   const kept = await order(0, 'kept');
   await client.submit([await change('rotations', 0, 1, { author: 0 })])[0].certified;
-  await (await start(1, [0], { api: 0 })).ready();
+  await (await start(1, [0], { api: 0, openApi: true })).ready();
+  const apiTokenFile = join(folder, 'operator.token');
+  writeFileSync(apiTokenFile, tokenAt(1));
   const epochs = join(folder, 'epochs.bin');
   writeFileSync(epochs, await client.epochs(0));
   await first.stop();
@@ -113,7 +117,12 @@ test('a newcomer joins with a file of epochs and a checkpoint after the only key
   const made = async () => (await call({ url: nodes[1].api }, 'Checkpoint', {})).json.checkpoint;
   const trusted = await vi.waitUntil(made, POLL);
   writeFileSync(checkpoint, JSON.stringify(trusted));
-  const later = await reach({ endpoint: nodes[1].address, genesis: join(homeOf(1), 'genesis.json'), epochs });
+  const later = await reach({
+    endpoint: nodes[1].address,
+    genesis: join(homeOf(1), 'genesis.json'),
+    epochs,
+    apiTokenFile,
+  });
   onTestFinished(() => later.client.close());
   await later.client.submit([await change('joins', 1, 2, { name: 'second', stake: 1 })])[0].certified;
 

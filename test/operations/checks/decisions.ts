@@ -29,8 +29,7 @@ export async function checkKept(network: Network): Promise<void> {
       await checkProof(member, sample, plain, { proof: true });
       if (strict) await checkProof(member, sample, strict, { checkpoint: checkpoint.range });
     }
-    // Release 0.1.0-b has no lists.
-    if (member.release !== '5bab973') await checkList(model, member);
+    await checkList(model, member);
   };
   await Promise.all(model.running.map(checkMember));
 }

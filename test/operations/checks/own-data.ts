@@ -7,7 +7,7 @@ import { ask, call } from '../client.ts';
 import { eventually, Violation } from '../eventually.ts';
 import { TABLE } from '../features.ts';
 import type { Network } from '../machine.ts';
-import { isAtLeast, type Member, THIS_RELEASE } from '../model.ts';
+import { type Member, THIS_RELEASE } from '../model.ts';
 import { reasonsOf, tokenOf } from '../own-data.ts';
 
 type Checks = Readonly<Record<string, (network: Network, member: Member) => Promise<void>>>;
@@ -48,9 +48,8 @@ function requireSame(about: string, shown: unknown, given: unknown): void {
 
 async function checkFindings(_: Network, member: Member): Promise<void> {
   for (const { id, ...given } of member.own.findings) {
-    const { findings = [], finding = {} } = await call(member, 'GetReview', { id });
-    const all = isAtLeast(member, '6a719d6f') ? findings : [finding];
-    const shown = all.map(({ answer, note, by }: Record<string, string>) => ({ answer, note, by }));
+    const { findings = [] } = await call(member, 'GetReview', { id });
+    const shown = findings.map(({ answer, note, by }: Record<string, string>) => ({ answer, note, by }));
     requireSame(`the case ${id}`, shown, [{ ...given, by: 'desk' }]);
   }
 }

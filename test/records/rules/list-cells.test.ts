@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EntryList } from '../../../src/records/rules/entry-list.ts';
+import { EntryList, RESPELT } from '../../../src/records/rules/entry-list.ts';
 import { ListPacker } from '../../../src/records/rules/list-packer.ts';
 import { readListFile } from '../../../src/tables/list-file.ts';
 import { readLists } from '../../../src/validator/policy/rule-settings.ts';
@@ -12,7 +12,8 @@ const SPREAD = 'Last Updated,03/06/2026\nName 6,Name 1,Name 2,Group ID\nVORONTEK
 async function read(content, { holds = 'names', remark = undefined, ...file }) {
   const packer = new ListPacker(undefined, holds ?? undefined, remark);
   const notes = await readListFile({ file: fileOf(content), names: [], ...file }, packer);
-  return { entries: Buffer.from(new EntryList(packer.pack()).lines).toString().trimEnd().split('\n'), notes };
+  const list = new EntryList(packer.pack());
+  return { entries: Buffer.from(list.lines).toString().trimEnd().split('\n'), notes, list };
 }
 
 test.for([
@@ -46,17 +47,34 @@ test('with split, a wrong column and a lost cell are still noticed', async () =>
     expect((await read(`id,aliases\n${rows}`, options)).notes).toEqual([expect.stringContaining('empty or an error')]);
 });
 
-test('without split, loading warns if many entries have a semicolon', async () => {
-  const notesOf = async (content, options) => (await read(content, { column: 'aliases', ...options })).notes.join();
-  expect(await notesOf(ALIASES)).toContain('Line 2 has a semicolon (1 of 2 entries)');
-  expect(await notesOf(ALIASES, { split: 'none' })).not.toContain('semicolon');
-  expect(await notesOf(`id,aliases\n1,Al;Bo\n${'2,Cy\n'.repeat(200)}`)).toBe('');
-  expect(await notesOf(`id,aliases\n1,Al;Bo\n${'2,Cy\n'.repeat(30)}`)).toContain('1 of 31');
-  expect(await notesOf('id,aliases\n1,Al &amp; Bo\n2,Cy ; old\n', { remark: ';' })).toBe('');
-  expect(await notesOf('id,aliases\n1,https://a.example/b;c=1\n', { holds: 'urls' })).toBe('');
-  expect(await notesOf('aliases\n"Al;Bo"\n"Cy; Di"\n')).toContain('2 of 2');
-  await expect(notesOf(`id,aliases\n1,${'Alder;'.repeat(50)}\n`)).rejects.toThrow('add split');
+test.for(['names', 'ids', null])('without split, the parts of a cell only stop records: holds %s', async (holds) => {
+  const values = ['Northlight', 'nordlicht marine', 'Northlight;Nordlicht Marine', 'Alder Cargo', 'Birch'];
+  const answersOf = async (options) => {
+    const { list, notes } = await read(ALIASES, { column: 'aliases', holds, ...options });
+    expect(notes.join()).not.toContain('semicolon');
+    return values.map((value) => list.has(value));
+  };
+  expect(await answersOf({})).toEqual([RESPELT, RESPELT, true, true, false]);
+  expect(await answersOf({ split: 'none' })).toEqual([false, false, true, true, false]);
 });
+
+test('a part loses its remark, and not every semicolon divides a cell', async () => {
+  const has = async (cell, value, options) =>
+    (await read(`id,aliases\n1,${cell}\n`, { column: 'aliases', ...options })).list.has(value);
+  expect(await has('Al # old;Bo # new', 'Bo')).toBe(RESPELT);
+  expect(await has('Al # old;Bo # new', 'Bo', { remark: '#' })).toBe(RESPELT);
+  expect(await has('Al &amp; Bo', 'Bo')).toBe(false);
+  expect(await has('Cy ; Di', 'Di', { remark: ';' })).toBe(false);
+  await expect(has('Alder;'.repeat(50), 'Alder')).rejects.toThrow('add split');
+});
+
+test.for(['ID,ALIASES\n1,Al\n', 'id," Aliases "\n1,Al\n', 'Aliases\nAl\n'])(
+  'the column of %j is found in other capitals',
+  async (content) => {
+    for (const holds of ['names', null])
+      expect((await read(content, { column: 'aliases', holds })).entries).toEqual(['Al']);
+  },
+);
 
 test.for([
   ['by name', SPREAD, ['Name 1', 'Name 2', 'Name 6']],

@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { BlockList } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readRulesFile } from '../../../src/cli/rules-file.ts';
 import { RESPELT } from '../../../src/records/rules/entry-list.ts';
 import { loadList } from '../../../src/validator/policy/lists.ts';
 import { readLists } from '../../../src/validator/policy/rule-settings.ts';
@@ -150,14 +149,23 @@ test.each([
   expect(notes).toEqual([expect.stringMatching(/list blocked .*2 entries.*holds/)]);
 });
 
-test.each(['T-11 # stolen', 'T-11 // case 4', 'CH9300762011623852957 (closed)'])(
-  'the id in %s gets the note that advises holds',
-  async (line) => {
-    const notes = [];
-    await listOf(fileOf(`id\nT-10\n${line}\n`), notes);
-    expect(notes).toEqual([expect.stringMatching(/Line 3 .*holds/)]);
-  },
-);
+test.each([
+  ['T-11 # stolen', 'T-11'],
+  ['T-11 // case 4', 't11'],
+  ['Jane Doe (deceased)', 'Doe Jane'],
+  ['CH9300762011623852957 (closed)', 'CH9300762011623852957'],
+])('without holds, the line %s stops %s, and approves only itself', async (line, value) => {
+  const notes = [];
+  const file = fileOf(`id\nT-10\n${line}\n`);
+  for (const list of [await listOf(file, notes), await listOf([line], notes)])
+    expect([value, line, 'T-12'].map((each) => list.has(each))).toEqual([STOPS, true, false]);
+  expect(notes).toEqual([]);
+  expect((await listOf({ file, remark: 'none' })).has(value)).toBe(false);
+});
+
+test('without holds, a range before a remark approves nothing', async () => {
+  expect((await listOf(['198.51.100.0/24 # ours'])).has('198.51.100.7')).not.toBe(true);
+});
 
 test('a user name in small letters stops the name, but not a host that looks like it', async () => {
   const list = await listOf(['m.garcia', 'm-shop.example']);
@@ -218,8 +226,6 @@ describe('several files', () => {
     const settings = structuredClone({ lists });
     resolveInHome(settings, 'h');
     expect(filesNamedIn(settings).map(({ path }) => path)).toEqual([join('h', 'a.csv'), 'b.dat', 'c.csv']);
-    const given = fileOf(JSON.stringify({ lists: { a: ['./a.csv'], c: lists.c }, rules: {} }), 'rules.yaml');
-    expect(readRulesFile(given).lists).toEqual({ a: [join(process.cwd(), 'a.csv')], c: lists.c });
   });
 
   test.each([

@@ -50,6 +50,13 @@ test.for([
   expect(list.beginnings.size).toBe(0);
 });
 
+test.for(['ids', undefined])('each id of a line with several is a doubtful match, with holds %s', async (holds) => {
+  const lines = 'A-940\nA-941 A-942 A-943\nA-951|A-952\nA-953 / A-954\nA-960 since 2024\n4111 2222 3333 4444\n';
+  const list = await listOf(lines, { holds });
+  for (const id of ['A-941', 'A-943', 'A-952', 'A-954']) expect(list.has(id), id).toBe(RESPELT);
+  for (const id of ['2024', '2222', 'A-944']) expect(list.has(id), id).toBe(false);
+});
+
 test('with remark none, a rule stops only whole names, and the policy states the setting', async () => {
   const entries = ['PAYHUB *FAKE TICKETS', 'Northwind (refund desk)'];
   const rules = { card: [{ when: 'merchant in blocked', verdict: 'veto' }] };

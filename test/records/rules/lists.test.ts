@@ -36,12 +36,16 @@ test.each<[string, string | Uint8Array, string?]>([
   ["the form of OFAC's lists", '2,"007",-0- \r\n3,"NA","a; b"\r\n4,-0- ,-0- \r\n5,"Müller",-0- \r\n\x1a', '2'],
   ['a numbered column below a header', 'no,name\n1,007\n2,NA\n3,Müller\n\x1a\r\n', '2'],
   ['numbers as names', '0,1\na,007\nb,NA\nc,Müller\n', '1'],
-  ['UTF-16', Buffer.from('\ufeff007\nNA\nMüller', 'utf16le')],
   ['gzip', gzipSync('007\nNA\nMüller')],
   ['JSON', '[{"x":"007"},{"x":"NA"},{"x":"Müller"}]'],
 ])('a list file with %s has the right entries', async (_, content, column) => {
   const expected = await loadList('blocked', ['007', 'NA', 'Müller'], [], []);
   expect((await read(content, column)).packed.sha256).toBe(expected.sha256);
+});
+
+test('a plain list with a line of more than 1 MiB is refused', async () => {
+  const setting = { file: fileOf(`a\n${'"'.repeat(2 ** 21)}\n`), holds: 'ids' };
+  await expect(loadList('blocked', setting, [], [])).rejects.toThrow('line 2 has more than 1 MiB');
 });
 
 test('a file of one line is one entry, or an empty list if the line is a header', async () => {

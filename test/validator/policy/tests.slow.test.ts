@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { renameSync, rmSync } from 'node:fs';
+import { globSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -102,30 +102,39 @@ test('while tests fail, new entries stop records at once, and removed entries go
   expect(node.problems()).toEqual([]);
 });
 
-test('a restart does not drop the held entries of a list in silence, but a forced reload drops them', async () => {
-  const { start } = workspace();
+test('restarts keep the held entries of a list, until a reload passes the tests or is forced', async () => {
+  const { home, start } = workspace();
+  const heldFiles = () => readdirSync(join(home, 'data/policies')).filter((name) => name.endsWith('.list'));
+  let node = await start(listed('T-1', 'T-4'));
+  const acts = () => Promise.all(['T-1', 'T-2', 'T-3', 'T-4', 'T-5'].map(node.pay));
+  expect(await node.reload(listed('T-3'))).toMatchObject(HELD);
+  const { id } = node.agent.policy;
+  await node.stop();
+  node = await start(listed('T-3'));
+  expect(node.agent.policy.id).toBe(id);
+  expect(await acts()).toEqual(['NO', 'YES', 'NO', 'NO', 'YES']);
+  expect(node.problems()).toMatchObject([saying('TESTS_FAILED', 'can only stop records: blocked.')]);
+  for (const entry of ['T-5', 'T-6']) {
+    await node.stop();
+    node = await start(listed(entry));
+    expect(await acts()).toEqual(['NO', 'YES', 'NO', 'NO', 'NO']);
+  }
+  expect(await node.reload(listed('T-3'), true)).toMatchObject(IN_FORCE);
+  expect(await acts()).toEqual(['YES', 'YES', 'NO', 'YES', 'YES']);
+  expect(heldFiles()).toEqual([]);
+});
+
+test('a start without the held versions is refused if it would approve wrongly', async () => {
+  const { home, start } = workspace();
   const node = await start();
   await node.reload(listed('T-3'));
   await node.stop();
+  for (const file of globSync(join(home, 'data/policies/*.list'))) rmSync(file);
   await expect(start(listed('T-3'))).rejects.toMatchObject({ code: 'TESTS_FAILED' });
-  const restarted = await start();
-  await restarted.reload(listed('T-3'));
-  expect(await restarted.reload(listed('T-3'), true)).toMatchObject(IN_FORCE);
-  expect(await restarted.pay('T-1')).toBe('YES');
 });
 
-test('a start that the tests do not refuse names the lists whose held entries it has dropped', async () => {
-  const { start } = workspace();
-  const node = await start(listed('T-1', 'T-3'));
-  expect(await node.reload(listed('T-1', 'T-2'))).toMatchObject(HELD);
-  expect(await node.pay('T-3')).toBe('NO');
-  await node.stop();
-  const again = await start(listed('T-1', 'T-2'));
-  expect(again.problems()).toMatchObject([
-    saying('TESTS_FAILED', 'stop no records, and the new ones can approve: blocked.'),
-  ]);
-  expect(await again.reload(listed('T-1', 'T-3'))).toMatchObject({ code: 'MODEL_RELOADED' });
-  expect(again.problems()).toEqual([]);
+test('a start is refused if a record gets a vote, although a test expects a veto', async () => {
+  await expect(workspace(['T-1,veto']).start()).rejects.toMatchObject(saying('TESTS_FAILED', 'got reject'));
 });
 
 test('a start with a new policy is refused for a wrong approval, and a forced reload survives a restart', async () => {
@@ -169,8 +178,11 @@ test('a swapped hosted model holds up neither a new list nor a start with one', 
   expect(restarted.problems()).toMatchObject([saying('TESTS_FAILED', 'line 4: expected stop, got approve')]);
   await restarted.stop();
   const refusal = { code: 'TESTS_FAILED' };
-  await expect(start({ ...settings, ...listed('T-4') })).rejects.toMatchObject(refusal);
   await expect(start({ ...settings, confidenceThreshold: 0.8 })).rejects.toMatchObject(refusal);
+  const forced = await start(settings);
+  await forced.reload({}, true);
+  await forced.stop();
+  await expect(start({ ...settings, ...listed('T-4') })).rejects.toMatchObject(refusal);
 });
 
 test('a hosted model that answers otherwise each time holds up no list, but a new server is tested', async () => {

@@ -14,7 +14,7 @@ from .save import _each, _table, _thresholds
 def stated_entries(kind: str, thresholds: Any, each: Any) -> dict[str, Any]:
     if not (isinstance(kind, str) and re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind)):
         raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
-    return {"kind": kind} | _each(each, kind) | ({} if thresholds is None else _thresholds(thresholds))
+    return {"kind": kind} | _each(each, kind) | _thresholds(thresholds)
 
 
 def records_table(records: Any) -> pd.DataFrame:

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from os import PathLike
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 import pandas as pd
@@ -36,7 +36,7 @@ def save_card(
     records: Any,
     features: Any,
     scores: Any,
-    thresholds: Mapping[str, float] | tuple[float, float] | None = None,
+    thresholds: Mapping[str, float] | tuple[float, float] | Literal["keep"] | None = None,
     each: str | None = None,
 ) -> None:
     """Writes the card of the ONNX file PATH to PATH.json, and about 100 of the records to PATH.sample.csv.
@@ -49,7 +49,8 @@ def save_card(
         features: The same rows as the model takes them: a table or a tensor, or a list with one for each input. A
             sequence must be the unchanged lists of a field, such as records.history. They may differ in length.
         scores: Your probabilities of a rejection for these rows. They show which output and which class to read.
-        thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier card's.
+        thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). If the earlier card has some, a
+            changed model needs new ones, or "keep".
         each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
             are single items. Default: the earlier card's.
 
@@ -77,7 +78,7 @@ def save_card(
     card["input"] = graph.with_lists(found.entries.get("input", []))
     card["output"] = graph.output_for(found.entries["output"], found.scored_class)
     sample = sample_of(read, p, False)
-    card, notes = without_stale_entries(path, earlier, card, sample)
+    card, notes = without_stale_entries(path, earlier, card, sample, thresholds)
     replace_files({f"{path}.sample.csv": sample, f"{path}.json": card_text(card)})
     for warning in dict.fromkeys([*notes, *_warnings(found)]):
         warnings.warn(warning, stacklevel=2)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from os import PathLike
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 import pandas as pd
@@ -21,7 +21,7 @@ from .features import Array, Field
 from .files import earlier_card, sample_of, write_files
 from .lookups import MAX_NOVELTY, MAX_NUMBER_KEYS, has_dates
 from .pipelines import final_step, splits, unwrapped, with_all_categories
-from .retraining import stale_entries, stale_warning, threshold_warnings
+from .retraining import is_same_model, stale_entries, stale_warning
 from .trees import booster_of, booster_scores
 
 FEW_ROWS = 100
@@ -36,7 +36,7 @@ def save_model(
     records: Any,
     features: Any,
     scores: Any = None,
-    thresholds: Mapping[str, float] | tuple[float, float] | None = None,
+    thresholds: Mapping[str, float] | tuple[float, float] | Literal["keep"] | None = None,
     reject: Any = None,
     each: str | None = None,
 ) -> None:
@@ -51,7 +51,8 @@ def save_model(
         features: The same rows as the model takes them, which for a pipeline may be the records.
         scores: Your probabilities of a rejection for these rows. Default: those of `predict_proba`, or of a booster's
             plain `predict`. Give them if you score with `iteration_range`, or with `missing` in a DMatrix.
-        thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier card's.
+        thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). If the earlier card has some, a
+            changed model needs new ones, or "keep".
         reject: The class that means "reject". Default: your earlier choice, or else 1 or a name such as "fraud".
         each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
             are single items. Default: the earlier card's.
@@ -63,7 +64,10 @@ def save_model(
     if not re.fullmatch(r"[a-z][a-z0-9._-]{0,31}|\*", kind):
         raise PqError("MODEL_ARGUMENT", 'The kind must be a short name in lower case, such as "loan".')
     earlier = earlier_card(path)
-    card = earlier | {"kind": kind} | _each(each, kind) | ({} if thresholds is None else _thresholds(thresholds))
+    card = earlier | {"kind": kind} | _each(each, kind) | _thresholds(thresholds)
+    if "Threshold" in type(model).__name__ and "thresholds" not in card:
+        message = f"A validator does not use the threshold of a {type(model).__name__}: give thresholds=."
+        raise PqError("MODEL_ARGUMENT", message)
     records = pd.json_normalize(records) if isinstance(records, list) else _table(records)
     records = pd.DataFrame(records).reset_index(drop=True)
     with warnings.catch_warnings():
@@ -75,7 +79,7 @@ def save_model(
     card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
     read = _read_fields(found)
     p = p if rejected == found.scored_class else 1 - p
-    stale = stale_entries(path, found.export.content, earlier, card)
+    stale = stale_entries(is_same_model(path, found.export.content, earlier, card), earlier, thresholds)
     # The remark tells a calibration that Python's model had from one that was added to the card.
     was_own = card.pop("_calibration", None) == "from Python"
     card = {name: entry for name, entry in card.items() if name not in stale and (name != "calibration" or not was_own)}
@@ -88,10 +92,6 @@ def save_model(
     if errors.max() > CLOSE:
         notes.append(f"At the steps of its calibration, the saved model may differ from Python by {errors.max():.1g}.")
     sample = sample_of(read, p, found.library in TREE_LIBRARIES, errors <= EXACT)
-    if thresholds is None:
-        notes += threshold_warnings(path, earlier, card, sample)
-    if "Threshold" in type(model).__name__ and "thresholds" not in card:
-        notes.append(f"A validator does not use the threshold of a {type(model).__name__}: give thresholds=.")
     write_files(path, found.export.content, card, sample)
     for warning in dict.fromkeys([*notes, *_warnings(found)]):
         warnings.warn(warning, stacklevel=2)
@@ -162,6 +162,8 @@ def _each(given: Any, kind: str) -> dict[str, Any]:
 
 
 def _thresholds(given: Any) -> dict[str, Any]:
+    if given is None or (isinstance(given, str) and given == "keep"):
+        return {}
     try:
         low, high = (given["approveBelow"], given["rejectAbove"]) if isinstance(given, Mapping) else given
         is_valid = 0 <= low <= high <= 1

@@ -7,7 +7,7 @@ import warnings
 from collections.abc import Mapping
 from os import PathLike
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import urlsplit
 
 import numpy as np
@@ -33,7 +33,7 @@ def save_served_model(
     scores: Any,
     body: Any = None,
     output: Mapping[str, Any] | None = None,
-    thresholds: Mapping[str, float] | tuple[float, float] | None = None,
+    thresholds: Mapping[str, float] | tuple[float, float] | Literal["keep"] | None = None,
     each: str | None = None,
 ) -> None:
     """Writes a served model's file to PATH, and about 100 of the records to PATH.sample.csv. It calls no server.
@@ -50,7 +50,8 @@ def save_served_model(
         scores: The model's probabilities of a rejection for these rows. Of two columns, the second counts.
         body: The form of a request, such as {"parcels": "$records"}. Default: by the end of the url.
         output: Where the answer has them, such as {"tensor": "predict_proba"} or {"rejectClasses": [0]}.
-        thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). Default: the earlier file's.
+        thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). If the earlier file has some, a
+            changed model needs new ones, or "keep".
         each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
             are single items. Default: the earlier file's.
 
@@ -86,7 +87,7 @@ def save_served_model(
         card["output"] = dict(output)
     # A validator abstains on a record without any field, as trees do.
     sample = sample_of(fields, p[rows], True)
-    card, notes = without_stale_entries(path, earlier, card, sample)
+    card, notes = without_stale_entries(path, earlier, card, sample, thresholds)
     replace_files({f"{path}.sample.csv": sample, str(path): card_text(card)})
     for note in notes:
         warnings.warn(note, stacklevel=2)

@@ -15,32 +15,22 @@ function bitsOf(hash: number): number {
   return (1 << (mixed >>> 27)) | (1 << (mixed >>> 22)) | (1 << (mixed >>> 17)) | (1 << (mixed >>> 12));
 }
 
-export class KeyFilter {
-  readonly bytes: Uint8Array;
-  readonly #view: DataView;
-  readonly #words: number;
+export function filterBytesFor(keys: number): number {
+  return 4 * (1 + Math.floor((keys * BITS_PER_KEY) / 32));
+}
 
-  constructor(bytes: Uint8Array) {
-    this.bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.#words = bytes.length / 4;
-  }
+function placeOf(bytes: number, hash: number): number {
+  return 4 * Math.floor((hash / 2 ** 32) * (bytes / 4));
+}
 
-  static forKeys(count: number): KeyFilter {
-    return new KeyFilter(new Uint8Array(4 * (1 + Math.floor((count * BITS_PER_KEY) / 32))));
-  }
+/** The filter has the first `bytes` bytes of the view. */
+export function addToFilter(view: DataView, bytes: number, hash: number): void {
+  const at = placeOf(bytes, hash);
+  view.setInt32(at, view.getInt32(at, true) | bitsOf(hash), true);
+}
 
-  add(hash: number): void {
-    const at = this.#placeOf(hash);
-    this.#view.setInt32(at, this.#view.getInt32(at, true) | bitsOf(hash), true);
-  }
-
-  mayHave(hash: number): boolean {
-    const bits = bitsOf(hash);
-    return (this.#view.getInt32(this.#placeOf(hash), true) & bits) === bits;
-  }
-
-  #placeOf(hash: number): number {
-    return 4 * Math.floor((hash / 2 ** 32) * this.#words);
-  }
+/** The filter has `bytes` bytes of the view, from `at` on. */
+export function filterMayHave(view: DataView, at: number, bytes: number, hash: number): boolean {
+  const bits = bitsOf(hash);
+  return (view.getInt32(at + placeOf(bytes, hash), true) & bits) === bits;
 }

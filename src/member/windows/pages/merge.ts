@@ -69,7 +69,7 @@ export class Merge {
     if (earliestMs >= expiry.passedMs && Number.isFinite(earliestMs)) return this.writer.copy(bytes, at);
     const [pages, hash] = [livePages(bytes.pagesOf(at), expiry), keyHashOf(bytes.buffer, at)];
     // An entry without pages must stay while it may hide an older one.
-    if (pages.length > 0 || this.#older.some(({ filter }) => filter.mayHave(hash)))
+    if (pages.length > 0 || this.#older.some((run) => run.chunkWith(bytes.buffer, at, hash) >= 0))
       this.writer.add(bytes.keyOf(at), pages);
   }
 }

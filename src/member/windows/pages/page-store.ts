@@ -47,7 +47,7 @@ export class PageStore {
     const list = runListOf(database.get(RUNS_KEY));
     this.#database = database;
     this.#storedList = JSON.stringify(list);
-    this.#log = new RunLog(database.files, list);
+    this.#log = new RunLog(database.files, list, limits?.keptGuideBytes);
     for (let step = 0; step < FIRST_CHECKS && this.#log.checkStep(); step++);
     this.table = new PageTable(this.#log, limits, heap);
     [this.#migratedTo] = database.range(FIRST_PAGE, BEHIND_PAGES).take(1).toArray()[0] ?? [];

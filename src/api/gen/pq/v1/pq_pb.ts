@@ -94,7 +94,7 @@ export type ProposeRequest = Message<"pq.v1.ProposeRequest"> & {
 
   /**
    * Adds `proof` and `evidence` as Get does, if the decision is final and has no `review` and no `winner`. If a final answer has no
-   * proof, ask Get for it. Nodes up to release 0.3.0 refuse this field in JSON with API_JSON, and take no record then.
+   * proof, ask Get for it.
    *
    * @generated from field: bool proof = 6;
    */
@@ -152,7 +152,7 @@ export type ProposeManyRequest = Message<"pq.v1.ProposeManyRequest"> & {
 
   /**
    * With `wait`: once a record is decided or refused, the call waits only about so much longer, such as "1s". So a slow record does
-   * not hold up the others. Ask Get for the results that are not final. Nodes up to release 0.3.0 refuse this field like `proof`.
+   * not hold up the others. Ask Get for the results that are not final.
    *
    * @generated from field: google.protobuf.Duration linger = 7;
    */
@@ -257,7 +257,6 @@ export type ProposeManyResponse_Result = Message<"pq.v1.ProposeManyResponse.Resu
 
   /**
    * With `code`: the HTTP status that Propose would give. After 429 or 503, the same record may be taken later.
-   * Nodes up to release 0.3.0 leave it out.
    *
    * @generated from field: uint32 status = 10;
    */
@@ -435,7 +434,7 @@ export type GetRequest = Message<"pq.v1.GetRequest"> & {
   key: string;
 
   /**
-   * With `proof`, every id of a ruled record has `review.answer`. Verifiers of release 0.1.0-c refuse such an answer.
+   * With `proof`, every id of a ruled record has `review.answer`.
    *
    * @generated from field: bool rulings = 8;
    */
@@ -531,7 +530,7 @@ export type ListRequest = Message<"pq.v1.ListRequest"> & {
 
   /**
    * Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling.
-   * Default: false. With `proof` it is true, because clients of release 0.1.0-c cannot check such a row.
+   * Default: false. With `proof` it is true.
    *
    * @generated from field: optional bool attempts = 12;
    */
@@ -1192,7 +1191,7 @@ export type Review = Message<"pq.v1.Review"> & {
   ruleTime?: Timestamp | undefined;
 
   /**
-   * DEADLINE if a rejection came after the deadline. OVERFLOW if validators of release 0.1.0-c made it for a client's full share.
+   * DEADLINE if a rejection came after the deadline. OVERFLOW only in stored rulings, which were made for a client's full share.
    *
    * @generated from field: string cause = 8;
    */
@@ -1590,7 +1589,7 @@ export const Case_Source = {
   DEADLINE: 5,
 
   /**
-   * The queue had no room. Only nodes of release 0.1.0-c say this.
+   * The queue had no room. No present node says this.
    *
    * @generated from enum value: OVERFLOW = 6;
    */
@@ -1883,7 +1882,7 @@ export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
 
   /**
    * Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling.
-   * Default: false. With `proof` it is true, because clients of release 0.1.0-c cannot check such a row.
+   * Default: false. With `proof` it is true.
    *
    * @generated from field: optional bool attempts = 10;
    */
@@ -2060,14 +2059,14 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
   onlyKinds: string[];
 
   /**
-   * The most bytes of one record's JSON. Nodes up to release 0.6.0 do not state it, and take 8176.
+   * The most bytes of one record's JSON.
    *
    * @generated from field: uint32 max_record_bytes = 16;
    */
   maxRecordBytes: number;
 
   /**
-   * Milliseconds for which validators keep the contents of records; 0: for ever. Nodes up to release 0.9.0 do not state it.
+   * Milliseconds for which validators keep the contents of records; 0: for ever.
    *
    * @generated from field: optional uint64 keep_records_ms = 17;
    */
@@ -2487,7 +2486,7 @@ export type ReportManyResponse = Message<"pq.v1.ReportManyResponse"> & {
   kinds: string[];
 
   /**
-   * Always true. Nodes of release 0.2.0 lack it: they label any member's record under a key, and do not know `any_member`.
+   * Always true.
    *
    * @generated from field: bool own_keys = 3;
    */
@@ -3274,7 +3273,7 @@ export type ImportWindowsResponse = Message<"pq.v1.ImportWindowsResponse"> & {
   partlyKnown: number;
 
   /**
-   * Comes with `sets`. Release 0.2.0 refuses a call with `table`.
+   * Comes with `sets`.
    *
    * @generated from field: bool takes_table = 6;
    */
@@ -3530,7 +3529,7 @@ export const Decisions: GenService<{
     output: typeof ProposalSchema;
   },
   /**
-   * As Get, for up to 1000 ids. One result for each, in order. Nodes up to release 0.7.0 lack this call.
+   * As Get, for up to 1000 ids. One result for each, in order.
    *
    * @generated from rpc pq.v1.Decisions.GetMany
    */

@@ -1,0 +1,69 @@
+/** Finds the settings of a policy that would be ignored, so that records pass what their operator has written. */
+import type { AgentConfig } from '../../agent/config.ts';
+import type { Model } from '../../agent/model.ts';
+import { blindWarnings } from '../../agent/model-doubt.ts';
+import { isAsked, type PolicyModule } from '../../agent/modules.ts';
+import { singleModelsOf } from '../../agent/policy.ts';
+import { isAboutThresholds } from '../../agent/unread-entries.ts';
+import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
+import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
+import { nearestOf } from '../../spelling.ts';
+import { isTableName } from '../setting-files.ts';
+import type { Settings } from '../settings.ts';
+import { sourcesOfList } from './rule-settings.ts';
+
+const BY_KIND = ['thresholds', 'combine', 'rules', 'schemas', 'forests', 'review'] as const;
+
+interface Judges {
+  readonly models: readonly Pick<Model, 'kind'>[];
+  readonly modules: readonly PolicyModule[];
+  readonly rulebook: Rulebook;
+}
+
+/** `models` include the shared ones. A program may add models later, so a kind without a judge is a mistake only beside a judged one. */
+export function strayKindsIn(settings: Settings, { models, modules, rulebook }: Judges): string[] {
+  const voting = modules.filter(({ isCheck }) => !isCheck);
+  const scored = [...models.map(({ kind }) => kind), ...voting.flatMap(({ kinds }) => kinds ?? [])];
+  const settling = rulebook.rules.filter(({ verdict, when }) => verdict === 'approve' || when === OTHERWISE);
+  const others = [...settling.map(({ kind }) => kind), ...Object.keys({ ...settings.forests, ...settings.review })];
+  const judged = [...new Set([...scored, ...others])].filter((kind) => kind !== ANY_KIND);
+  const isJudged = (kind: string): boolean =>
+    others.includes(kind) || judgesOf(models, kind).length > 0 || voting.some((module) => isAsked(module, kind));
+  return BY_KIND.flatMap((setting) => {
+    const named = Object.keys(settings[setting] ?? {});
+    const needsScore = setting === 'thresholds' || setting === 'combine';
+    const lacking = judged.filter((kind) => !named.includes(kind) && (!needsScore || scored.includes(kind)));
+    return named.flatMap((kind) => {
+      if (kind === ANY_KIND || scored.includes(kind)) return [];
+      const meant = isJudged(kind)
+        ? nearestOf(
+            kind,
+            lacking.filter((each) => scored.includes(each)),
+          )
+        : (nearestOf(kind, judged) ?? lacking[0]);
+      if (meant === undefined) return [];
+      const remedy = isJudged(kind)
+        ? `If both kinds exist, name ${meant} too`
+        : `Or give ${kind} a model or an approving rule`;
+      return `The setting ${setting} names the kind ${kind}, so records of ${meant} would pass without it. Write ${meant}. ${remedy}.`;
+    });
+  });
+}
+
+/** Names in brackets become entries if they are no files. */
+export function missingListFilesIn({ lists = {} }: Settings): string[] {
+  return Object.entries(lists).flatMap(([name, setting]) => {
+    const { files, entries } = sourcesOfList(setting);
+    if (!Array.isArray(setting) || files.length > 0 || entries.length === 0 || !entries.every(isTableName)) return [];
+    return `The list ${name} has no file ${entries[0]}: put it there. If that name is meant as an entry, write {entries: [NAME], holds: ids}.`;
+  });
+}
+
+/** The models that would approve more than their files say, or can stop nothing. */
+export function idleModelsIn(models: readonly Model[], config: Partial<AgentConfig>): string[] {
+  const singles = models.flatMap(singleModelsOf);
+  const unread = singles.flatMap(({ name, warnings = [] }) =>
+    warnings.filter(isAboutThresholds).map((text) => `${name}: ${text}`),
+  );
+  return [...unread, ...blindWarnings(singles, config)];
+}
