@@ -56,7 +56,7 @@ export interface ProposerOptions {
   /** The run stops when no row has got a result for so long. Milliseconds. */
   readonly patienceMs: number;
   /** Called for each final decision with the node's answer, which then has a proof even without a genesis document. */
-  readonly onProof?: ((row: Row, answer: JsonProposal) => void) | undefined;
+  readonly onProof?: ((row: Row, answer: RowAnswer) => void) | undefined;
   readonly onEnded: (row: Row) => void;
   /** Called with each problem after which the work goes on. */
   readonly onProblem: (problem: PqError) => void;
@@ -262,14 +262,18 @@ export class Proposer {
     for (const lane of await Promise.allSettled(lanes)) if (lane.status === 'rejected') throw lane.reason;
   }
 
-  /** Empty if the rows need `Get`. That call gives whole proofs, and also names a node's problem. */
+  get #wantsProofs(): boolean {
+    return this.#checker !== null || this.#options.onProof !== undefined;
+  }
+
+  /** Empty if the rows need `Get`. That call also names a node's problem. */
   async #getMany({ node, signal }: Attempt, rows: readonly Row[]): Promise<(Sent | PqError)[]> {
-    if (rows.length < 2 || this.#options.onProof !== undefined || performance.now() < this.#fallbackUntilMs) return [];
+    if (rows.length < 2 || performance.now() < this.#fallbackUntilMs) return [];
     const waitMs = rows.every(({ step }) => step === 'wait') ? LINGER_MS : 0;
     const request = {
       ids: rows.map((row) => row.proposal!.id),
       wait: durationOf(waitMs),
-      proof: this.#checker !== null,
+      proof: this.#wantsProofs,
     };
     try {
       return resultsOf(node, await node.call('GetMany', request, waitMs, signal), rows.length);
@@ -286,10 +290,11 @@ export class Proposer {
     // No proof covers this field, so the quick check would refuse it. Only the summary reads it.
     const { outvoted: _, ...answer } = json;
     requireAbout(proposal.id, answer);
+    if (this.#wantsProofs && proof === undefined) return;
     const outcome = this.#checker
       ? await this.#checker.checkQuickly(attempt.node, answer, row.record, proof)
       : outcomeOf(answer);
-    if (outcome !== undefined) await this.#final(attempt, row, { proposal, outcome, json });
+    if (outcome !== undefined) await this.#final(attempt, row, { proposal, outcome, json, proof });
   }
 
   async #ask(attempt: Attempt, row: Row): Promise<void> {
@@ -298,11 +303,7 @@ export class Proposer {
     const { id, salt, expiryMs } = proposal;
     // A node would also wait for an id that it does not know.
     const waitMs = row.step === 'wait' ? WAIT_MS : 0;
-    const request = {
-      id,
-      wait: `${waitMs / 1000}s`,
-      proof: this.#checker !== null || this.#options.onProof !== undefined,
-    };
+    const request = { id, wait: `${waitMs / 1000}s`, proof: this.#wantsProofs };
     const answer = await node
       .call<JsonProposal>('Get', request, Math.max(waitMs, WAIT_MS), signal)
       .catch((error: unknown) => {
@@ -355,7 +356,7 @@ export class Proposer {
 
   #end(row: Row, answer: RowAnswer): void {
     this.#progressMs = performance.now();
-    this.#options.onProof?.(row, answer.json);
+    this.#options.onProof?.(row, answer);
     this.#options.onEnded(row);
   }
 
