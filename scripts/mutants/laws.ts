@@ -25,7 +25,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'law 2: another spelling of an id approves, and has a window of its own',
-    file: 'records/rules/hex-spellings.ts',
+    file: 'records/rules/doubtful-matches.ts',
     from: 'distance <= this.place.tolerance',
     to: 'true',
     tests: ['laws/records'],

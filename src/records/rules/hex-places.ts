@@ -2,7 +2,7 @@
  * Reads from a condition's syntax tree which tests get a slice of a text, or a field by which a window groups. So a test's result never
  * depends on the tests that ran before it. Each recursion is as deep as the operator's condition.
  */
-import { ANYWHERE, DISTANCE, type Place } from './hex-spellings.ts';
+import { ANYWHERE, DISTANCE, type Place } from './doubtful-matches.ts';
 import { RECORD } from './rewrite.ts';
 import { callOf, childrenOf, type Expr, nameOf, numberedCall, stepOf } from './syntax.ts';
 

@@ -34,7 +34,7 @@ export const ANYWHERE: Place = { cuts: [], tolerance: DISTANCE.DIGITS };
 
 const digitsOf = (text: string): string => text.toLowerCase().replace(/^0x/, '');
 
-export class HexSpellings {
+export class DoubtfulMatches {
   readonly places: Place[] = [];
   /** The place of the running test. */
   place = ANYWHERE;
