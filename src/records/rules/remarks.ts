@@ -44,6 +44,9 @@ export function idsInRow(line: string): string[] {
   return forms.size === 1 && /\d/.test(line) ? words : [];
 }
 
+/** The entry of a line such as `1. A-938` or `- A-938`. Undefined for a line without such a mark. */
+export const afterBullet = (line: string): string | undefined => /^(?:\(?\d{1,7}[.)]|[-*•–]) (.+)/.exec(line)?.[1];
+
 /** Returns a function that ends a text before a blank and the sign of the setting `remark`. A wide form of the sign counts too. */
 export function remarkCutter(remark: string): (text: string) => string {
   if (remark === 'none') return (text) => text;

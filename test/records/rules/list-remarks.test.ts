@@ -57,6 +57,15 @@ test.for(['ids', undefined])('each id of a line with several is a doubtful match
   for (const id of ['2024', '2222', 'A-944']) expect(list.has(id), id).toBe(false);
 });
 
+test.for(['ids', 'names', undefined])(
+  'an entry after a number or a dash is a doubtful match, with holds %s',
+  async (holds) => {
+    const list = await listOf('A-940\n1. Jane Doe\n2) Jane Roe # left\n- John Poe\n• Ann Lee\n', { holds });
+    for (const name of ['Jane Doe', 'Jane Roe', 'John Poe', 'Ann Lee']) expect(list.has(name), name).toBe(RESPELT);
+    expect(list.has('Jane Poe')).toBe(false);
+  },
+);
+
 test('with remark none, a rule stops only whole names, and the policy states the setting', async () => {
   const entries = ['PAYHUB *FAKE TICKETS', 'Northwind (refund desk)'];
   const rules = { card: [{ when: 'merchant in blocked', verdict: 'veto' }] };
