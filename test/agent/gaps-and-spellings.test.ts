@@ -42,7 +42,7 @@ test.for([undefined, null, ''])('trees without a sample can reject the gap %j, b
   expect(await voteOf(trees, { ...LOAN, days })).toBe('abstain');
   expect(await voteOf(trees, { ...LOAN, days }, { approveBelow: 1e-9, rejectAbove: 1e-8 })).toBe('reject');
   const { notes } = await agentOf(trees).explain(loan({ ...LOAN, days }));
-  expect(notes).toContainEqual(expect.stringContaining('trained on records without days'));
+  expect(notes).toContainEqual(expect.stringContaining('trained on records without a known value of days'));
 });
 
 test('trees approve a gap that their sample or their card has', async () => {
@@ -53,6 +53,24 @@ test('trees approve a gap that their sample or their card has', async () => {
   expect(await voteOf(await treesWith({ '.sample.csv': sample }), data)).toBe('approve');
   const input = plain.input.map((name) => (name === 'days' ? 'default(days, nan)' : name.replace('_', ' ')));
   expect(await voteOf(await treesWith({ '.json': JSON.stringify({ input }) }), data)).toBe('approve');
+});
+
+test.for([{ country: 'Nigeria' }, { grade: 'z' }])(
+  'trees can reject the new category %j, but not approve it',
+  async (change) => {
+    const trees = await treesWith();
+    expect(await voteOf(trees, { ...LOAN, ...change })).toBe('abstain');
+    expect(await voteOf(trees, { ...LOAN, ...change }, { approveBelow: 1e-9, rejectAbove: 1e-8 })).toBe('reject');
+  },
+);
+
+test('trees with a sample approve a new category only where a row of the sample has a gap', async () => {
+  const { grade: _, ...data } = LOAN;
+  const [p] = await (await treesWith()).score([recordData(loan(data))], 30_000);
+  const sample = `${Object.keys(LOAN)},python_p\n${Object.values({ ...LOAN, grade: '' })},${p}\n`;
+  const trees = await treesWith({ '.sample.csv': sample });
+  expect(await voteOf(trees, { ...LOAN, grade: 'z' })).toBe('approve');
+  expect(await voteOf(trees, { ...LOAN, country: 'Nigeria' })).toBe('abstain');
 });
 
 /** Every second record of its table lacks `tip`. */

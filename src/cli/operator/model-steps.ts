@@ -23,6 +23,10 @@ export function modelSteps({ home, genesis, agent }: LoadedHome): string[] {
       steps.push(
         `${model.name} will approve a record with a gap only if its training is known to have had that gap. If honest records have gaps, see docs/reference/features.md#absent-and-unusable-values.`,
       );
+    if (inner instanceof TreeModel && inner.library === 'LightGBM' && inner.exampleCategories.size > 0)
+      steps.push(
+        `${model.name} will treat a new category as a gap. If honest records have new categories, see docs/reference/features.md#unknown-categories.`,
+      );
     const beside = shared.find(({ kind }) => kind === model.kind);
     if (beside !== undefined && !(model instanceof LearnedModel && model.isFirstOf(beside)))
       steps.push(

@@ -33,9 +33,9 @@ interface Slot {
 
 export class SourceReader {
   readonly reader: FieldReader;
+  /** See `Model`. It names the absent fields that hardly any record of the first table lacked. */
+  readonly absentIn: (item: ProposalData) => string[];
   readonly #slots: readonly Slot[];
-  /** The fields that hardly any record of the first table lacked. */
-  readonly #usual: ReadonlySet<string>;
 
   constructor(features: FeatureSpec) {
     const parts = features.type === 'joined' ? features.parts : [features];
@@ -50,24 +50,15 @@ export class SourceReader {
     // An untrained model has no centres, because no table was measured for it.
     const isUsual = (spec: PlainFeatures): boolean =>
       'centres' in spec && !spec.flagsMissing && spec.centres.some(Boolean);
-    this.#usual = new Set(
-      parts
-        .filter(isUsual)
-        .flatMap(fieldsOf)
-        .map(({ path }) => path),
-    );
+    const usual = parts.filter(isUsual).flatMap(fieldsOf);
     this.reader = new FieldReader(fieldsOf(features), (values) => this.#lacking(values));
+    this.absentIn = this.reader.gapsIn(new Map(usual.map(({ path }) => [path, null])));
   }
 
   /** The values that the model reads of an item; null if it abstains. */
   read(item: ProposalData): Source | null {
     const values = this.reader.read(item);
     return values && this.sourceOf(values);
-  }
-
-  /** See `Model`. */
-  absentIn(item: ProposalData): string[] {
-    return this.reader.absentIn(item, this.#usual);
   }
 
   /** True if the model reads only the beginning of one of the item's texts. A category that is unknown either way loses nothing. */
