@@ -28,7 +28,7 @@ const MAX_THREADS = 64;
 /** The execution providers of the native build, each with what it needs. */
 const PROVIDERS = {
   cpu: 'nothing',
-  cuda: 'Linux x64, CUDA 12, cuDNN 9, and the files that the install script of onnxruntime-node downloads',
+  cuda: 'Linux x64, CUDA 13, cuDNN 9, and the files that the install script of onnxruntime-node downloads',
   coreml: 'macOS',
   webgpu: 'a graphics driver, and on Linux x64 also libvulkan.so.1, in a system folder or in LD_LIBRARY_PATH',
 } as const;
@@ -67,16 +67,21 @@ export function hardwareInUse(): Hardware & { readonly runtime: RuntimeKind } {
   return { runtime, ...chosenHardware(), ...(runtime === 'wasm' && { threads: 1 }) };
 }
 
+/** The hardware of one model. Only text models get the chosen provider, for the reason in processes/provider.ts. */
+export function hardwareOf(isText: boolean): ReturnType<typeof hardwareInUse> {
+  return { ...hardwareInUse(), ...(!isText && { provider: 'cpu' }) };
+}
+
 /** Such as `the provider cpu with 2 threads`. */
-export function hardwareText(): string {
-  const { runtime, provider, threads } = hardwareInUse();
+export function hardwareText(isText: boolean): string {
+  const { runtime, provider, threads } = hardwareOf(isText);
   return `the provider ${provider} with ${threads} thread${threads === 1 ? '' : 's'}${runtime === 'wasm' ? ' of WebAssembly' : ''}`;
 }
 
 /** A sentence for an ONNX model that is too slow. */
-export function fasterAdvice(): string {
-  const card = chosenHardware().provider === 'cpu' ? ', and PQ_ONNX_PROVIDER a graphics card' : '';
-  return `It runs on ${hardwareText()}. With the native ONNX Runtime, PQ_ONNX_THREADS can use idle cores${card}.`;
+export function fasterAdvice(isText: boolean): string {
+  const card = isText && chosenHardware().provider === 'cpu' ? ', and PQ_ONNX_PROVIDER a graphics card' : '';
+  return `It runs on ${hardwareText(isText)}. With the native ONNX Runtime, PQ_ONNX_THREADS can use idle cores${card}.`;
 }
 
 /** The time that counts as a run's own, in milliseconds. A graphics card uses no processor time, and several threads use more than passes. */

@@ -75,7 +75,7 @@ test('a provider that is lost later is named, and fails every record until a new
 test("a provider's error is one line, and a provider in use is not recommended", () => {
   vi.stubEnv('PQ_ONNX_PROVIDER', 'webgpu');
   expect(missingProvider('No supported adapters\n').message).toContain('adapters. It needs');
-  expect(fasterAdvice()).not.toContain('PQ_ONNX_PROVIDER');
+  expect(fasterAdvice(true)).not.toContain('PQ_ONNX_PROVIDER');
 });
 
 test('WebAssembly does not take over for a chosen provider when the native build fails', () => {
@@ -108,8 +108,21 @@ test('pq model check names the provider and the threads in use', () => {
   expect(runs).toEqual({ runtime: 'wasm', provider: 'cpu', threads: 1 });
 });
 
-test('a model that is too slow for the time limit gets advice on threads and providers', async () => {
+test('a model that is too slow for the time limit gets advice on threads', async () => {
   const model = await open();
   vi.spyOn(model.pool, 'stats').mockReturnValueOnce({ cpuMs: 0 }).mockReturnValueOnce({ cpuMs: 700 });
-  expect(await slownessLines(model)).toEqual([expect.stringMatching(/700 ms.*PQ_ONNX_THREADS.*PQ_ONNX_PROVIDER/)]);
+  expect(await slownessLines(model)).toEqual([expect.stringMatching(/700 ms.*PQ_ONNX_THREADS can use idle cores\.$/)]);
 });
+
+test('only a text model gets the advice of a graphics card', () => {
+  expect(fasterAdvice(true)).toContain('PQ_ONNX_PROVIDER');
+  expect(fasterAdvice(false)).not.toContain('PQ_ONNX_PROVIDER');
+});
+
+test.skipIf(process.platform !== 'linux' || process.arch !== 'x64')(
+  'without CUDA, the missing library is named',
+  () => {
+    const { stderr } = check({ PQ_ONNX_PROVIDER: 'cuda' });
+    expect(stderr).toMatch(/cuda cannot run: \S*lib\S+\.so\S*: cannot open shared object file.* CUDA 13,/);
+  },
+);

@@ -13,6 +13,7 @@ import { TreeScorer } from '../trees/tree-scorer.ts';
 import { loadRuntime } from './load-runtime.ts';
 import { unpackRows } from './packed-rows.ts';
 import type { Answer, Feeds, Plan, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
+import { providerOptions, requireEveryText } from './provider.ts';
 import { type RunBatches, Scorer } from './scorer.ts';
 
 const PARENT_CHECK_MS = 1_000;
@@ -37,7 +38,6 @@ const threads = Number(process.argv[5]);
 
 /** One thread by default, because the machine's other cores are for consensus and other nodes. Severity 3: errors only. */
 const SESSION_OPTIONS: InferenceSession.SessionOptions = {
-  executionProviders: [provider],
   intraOpNumThreads: threads,
   interOpNumThreads: 1,
   executionMode: 'sequential',
@@ -87,10 +87,16 @@ async function load(bytes: Uint8Array, plan: Plan | null): Promise<Loaded> {
     trees.score([]);
     return { session: null, score: async (rows) => trees.score(rows) };
   }
-  const session = await ort.InferenceSession.create(bytes, SESSION_OPTIONS);
-  if (plan === null) return { session, score: null };
+  const open = (name: string): Promise<InferenceSession> =>
+    ort.InferenceSession.create(bytes, { ...SESSION_OPTIONS, executionProviders: [providerOptions(name)] });
+  if (plan === null) return { session: await open(provider), score: null };
   const scorer = new Scorer(plan);
+  let session = await open('cpu');
   const runs: RunBatches = (batches, outputs) => run(session, batches, outputs);
+  if (provider !== 'cpu' && plan.tokenizer !== null) {
+    await requireEveryText(scorer, runs).finally(() => session.release());
+    session = await open(provider);
+  }
   return { session, score: async (rows) => (await scorer.score(rows, runs)) ?? new Float64Array(0) };
 }
 
