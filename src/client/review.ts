@@ -22,7 +22,7 @@ export interface Review {
   /** The id of the ruling, and its commit time. */
   readonly ruling?: string;
   readonly ruledMs?: number;
-  /** Present if a rejection came after the deadline, or from validators of release 0.1.0-c for a client's full share. */
+  /** Present if a rejection came after the deadline, or in an early stored ruling for a client's full share. */
   readonly cause?: 'DEADLINE' | 'OVERFLOW';
   /** The id of the ruling that rejected the record before it was reconsidered. */
   readonly earlier?: string;
@@ -40,7 +40,7 @@ export interface RulingEvidence {
   readonly expiryMs: number;
 }
 
-/** `VOTE`: the first vote, or a veto of this member that `note` names. `MODEL`: the slow models. `VETO` and `DEADLINE` make every finding a rejection, as `OVERFLOW` does at a node of release 0.1.0-c. */
+/** `VOTE`: the first vote, or a veto of this member that `note` names. `MODEL`: the slow models. `VETO` and `DEADLINE` make every finding a rejection, and so does `OVERFLOW` in findings that were stored without a time. */
 export type FindingSource = 'VOTE' | 'MODEL' | 'PERSON' | 'VETO' | 'DEADLINE' | 'OVERFLOW';
 
 /** One reason why a case waits at this member. */
@@ -81,7 +81,7 @@ export interface GivenFinding {
   readonly case: string;
   /** The name of the client that gave it; empty if it has none. */
   readonly by: string;
-  /** Milliseconds since 1970. Absent if a node of release 0.1.0-c took the finding. */
+  /** Milliseconds since 1970. Absent if the finding was stored in format 1 of reviews. */
   readonly atMs?: number;
   readonly note?: string;
   /** In `findings`: the name, or else the type, of each overruled cause. */
