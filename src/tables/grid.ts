@@ -33,8 +33,13 @@ export interface Grid {
   readonly usualMark: DecimalMark | null;
   /** True if the file states which cells are texts. */
   readonly isTyped?: boolean;
-  /** The rows below the header, in batches. */
-  rows(padded?: PaddedTexts): AsyncIterable<readonly GridRow[]> | Iterable<readonly GridRow[]>;
+  /** The number of first rows that show which columns hold times, if the format has its own. */
+  readonly sampleRows?: number;
+  /** The rows below the header, in batches. With the indexes of the `needed` columns, other cells may be empty. */
+  rows(
+    padded?: PaddedTexts,
+    needed?: readonly number[],
+  ): AsyncIterable<readonly GridRow[]> | Iterable<readonly GridRow[]>;
 }
 
 /** Number of rows at the top of a file in which the header is looked for. */

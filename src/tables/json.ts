@@ -116,7 +116,7 @@ export function itemOf(text: string, line: number): JsonItem {
 /** As `JSON.parse`. It also takes Python's `NaN` and `Infinity`, and keeps the digits of whole numbers that it would round. */
 function parse(text: string): unknown {
   const strict = /NaN|Infinity/.test(text) ? text.replace(PYTHON_WORD, jsonWord) : text;
-  return parseJson(strict, /\d{16}/.test(strict) ? keepDigits : undefined);
+  return parseJson(strict, /(?<![\d.])\d{16}/.test(strict) ? keepDigits : undefined);
 }
 
 function jsonWord(word: string): string {

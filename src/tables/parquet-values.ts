@@ -8,6 +8,8 @@ import { dateText, isoTextOf, timeText } from './grid.ts';
 /** Every decimal with so many digits survives a 64-bit float. */
 const EXACT_DIGITS = 15;
 const MAX_DECIMAL_SCALE = 1000;
+/** The powers of ten whose product with a 32-bit float is exact. Rounding with them is much quicker than with a text. */
+const EXACT_SCALES = Array.from({ length: 13 }, (_, i) => Number(`1e${i}`));
 const NANOSECONDS = { MILLIS: 1_000_000n, MICROS: 1000n, NANOS: 1n } as const;
 
 type Converter = (value: unknown) => Json;
@@ -87,8 +89,11 @@ function signedOf(bytes: Uint8Array): bigint {
 /** The shortest decimal of a 32-bit float, as Python prints it: 0.1, not 0.10000000149. */
 function shortest(value: number): number {
   if (Number.isInteger(value)) return value;
+  const size = Math.abs(value);
+  const exponent = Math.floor(Math.log10(size));
   for (let digits = 6; digits < 10; digits++) {
-    const short = Number(value.toPrecision(digits));
+    const scale = EXACT_SCALES[digits - 1 - exponent];
+    const short = scale ? (Math.sign(value) * Math.round(size * scale)) / scale : Number(value.toPrecision(digits));
     if (Math.fround(short) === value) return short;
   }
   return value;

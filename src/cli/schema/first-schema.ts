@@ -46,7 +46,7 @@ export async function firstSchema(
   const [record, problems] = [new FieldShape(), new ProblemSummary()];
   const wantedKind = options.kind ?? set?.kind;
   let [kind, count] = [wantedKind, 0];
-  for await (const row of table.rows()) {
+  for await (const row of table.rows(names.filter((name) => !leftOut.includes(name)))) {
     kind ??= kindIn(row);
     if ((kindIn(row) ?? kind) !== kind) {
       if (wantedKind !== undefined) continue;

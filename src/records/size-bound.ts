@@ -1,0 +1,39 @@
+/** Bounds the size of a record's canonical text without writing it. */
+import { MAX_RECORD_DEPTH } from '../app/record-format.ts';
+import { BoundedMap } from '../bounded-map.ts';
+import { KIND_NAME, type ProposalData } from './proposals.ts';
+
+/** The bytes of -9999.999999, of -0.0000012345678901234567, of an escaped character, and of the text around the data. */
+const MOST = { short: 12, number: 25, character: 6, frame: 52 };
+const MAX_NAMES = 4096;
+const MAX_NAME_LENGTH = 200;
+const NAME_BYTES = new BoundedMap<string, number>(MAX_NAMES);
+
+/** For a record of parsed values, without a key. The bound is infinite if `recordText` might refuse its kind or a value. */
+export function mostBytesOf({ kind, data }: Pick<ProposalData, 'kind' | 'data'>): number {
+  return KIND_NAME.test(kind) ? MOST.frame + boundOf(data, 0) : Number.POSITIVE_INFINITY;
+}
+
+/** The recursion ends at the depth that a record may have. */
+function boundOf(value: unknown, depth: number): number {
+  if (typeof value === 'string' && value.isWellFormed()) return MOST.character * value.length + 2;
+  if (typeof value === 'boolean' || value === null) return MOST.short;
+  if (typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER)
+    return Math.abs(value) < 1e4 && Math.round(value * 1e6) / 1e6 === value ? MOST.short : MOST.number;
+  if (typeof value !== 'object' || depth === MAX_RECORD_DEPTH) return Number.POSITIVE_INFINITY;
+  let bytes = 2;
+  if (Array.isArray(value)) for (const item of value) bytes += boundOf(item, depth + 1) + 1;
+  else
+    for (const name in value)
+      bytes += nameBytesOf(name) + boundOf((value as ProposalData['data'])[name], depth + 1) + 2;
+  return bytes;
+}
+
+/** Names are measured exactly, because a table may have hundreds. */
+function nameBytesOf(name: string): number {
+  const known = NAME_BYTES.get(name);
+  if (known !== undefined) return known;
+  if (name.length > MAX_NAME_LENGTH || !name.isWellFormed()) return boundOf(name, 0);
+  NAME_BYTES.set(name, Buffer.byteLength(JSON.stringify(name)));
+  return NAME_BYTES.get(name)!;
+}
