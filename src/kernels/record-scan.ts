@@ -16,7 +16,7 @@ export const TAG = {
 /** Results of a scan that has failed. `UNSURE`: the bytes may not be canonical JSON. `NEW_NAME`: the plan lacks a name. */
 export const SCAN = { UNSURE: -1, NEW_NAME: -2 } as const;
 
-/** The value of a text is its start times this, plus its length. So records must be shorter. */
+/** The value of a text or a list is its start times this, plus its length, without quotes or brackets. So records must be shorter. */
 export const TEXT_START = 65_536;
 
 /** A name that an object may have. Without `members`, the names inside of its value are checked, and get no slots. */

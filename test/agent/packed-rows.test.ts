@@ -9,7 +9,15 @@ test('rows of numbers travel as one array, and keep every bit', () => {
     [1, -0, 0.1],
     [Number.NaN, Number.MAX_SAFE_INTEGER, -5e-324],
   ];
-  expect(packRows(rows)).toHaveProperty('width', 3);
+  expect(sent(rows)).toStrictEqual(rows);
+});
+
+test('a text or a list in a row does not keep its numbers out of the array', () => {
+  const rows = [
+    [1, 'a', 2],
+    [3, [4], 5],
+  ];
+  expect(packRows(rows).others).toEqual(['a', [4]]);
   expect(sent(rows)).toStrictEqual(rows);
 });
 

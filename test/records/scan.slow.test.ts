@@ -91,6 +91,14 @@ test("one client's many names do not keep other records from the quick path for 
   expect(reading.scan(honest).value(columnOf(AMOUNT))).toBe(5);
 });
 
+test('a list is read without parsing the rest of its record', () => {
+  const field = { path: 'items', wants: 'value' };
+  const { reading } = readingOf({ fields: [field] });
+  const items = [{ name: 'é"]', price: 1.5 }, [], null];
+  expect(reading.scan(proposalOf({ a: 'é', items, z: [] })).value(columnOf(field))).toEqual(items);
+  expect(causesOf(reading)).toEqual([]);
+});
+
 test("users' code can copy a scanned record", () => {
   const { reading } = readingOf({ fields: [AMOUNT] });
   expect({ ...copyOfItem(reading.scan(proposalOf({ amount: 5 }))) }).toEqual({ kind: 'card', data: { amount: 5 } });
