@@ -207,7 +207,9 @@ export class ZmtpReader {
   }
 
   #takeReady(body: Buffer): boolean {
-    const type = this.#peerTypes.find((each) => body.includes(socketType(each)));
+    // RFC 23 ignores the case of a property's name.
+    const properties = body.toString('latin1').replace(/socket-type/gi, 'Socket-Type');
+    const type = this.#peerTypes.find((each) => properties.includes(socketType(each).toString('latin1')));
     if (!body.subarray(0, READY.length).equals(READY) || type === undefined) return false;
     this.#stage = 'messages';
     this.#handlers.onReady(type);
