@@ -3,18 +3,22 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@modelcontextprotocol/sdk/client/index.js';
-import { StdioClientTransport } from '@modelcontextprotocol/sdk/client/stdio.js';
 import { Server } from '@modelcontextprotocol/sdk/server/index.js';
 import { StdioServerTransport } from '@modelcontextprotocol/sdk/server/stdio.js';
-import type { RequestOptions } from '@modelcontextprotocol/sdk/shared/protocol.js';
+import { Protocol, type RequestOptions } from '@modelcontextprotocol/sdk/shared/protocol.js';
 import {
   CallToolRequestSchema,
-  type CallToolResult,
   CancelledNotificationSchema,
+  ErrorCode,
+  LATEST_PROTOCOL_VERSION,
   ListToolsRequestSchema,
+  McpError,
+  type Result,
+  ResultSchema,
   ToolListChangedNotificationSchema,
 } from '@modelcontextprotocol/sdk/types.js';
 import { type Connection, connect, isPqError, type JsonObject, type Outcome } from 'photon-quasar/connect';
+import { ServerProcess } from './server-process.ts';
 
 /** It must be shorter than the agent's own time limit, because some agents stop waiting without a cancellation. */
 const WAIT_MS = Number(process.env.PQ_GATE_WAIT_MS || 15_000);
@@ -23,6 +27,7 @@ const MAX_WAIT_MS = 3_600_000;
 const GRACE_MS = 500;
 /** The longest delay of a timer. The agent chooses how long it waits for a tool, and its cancellation is passed on. */
 const TOOL_MS = 2 ** 31 - 1;
+const VERSIONS = `The gate speaks MCP up to ${LATEST_PROTOCOL_VERSION}`;
 
 function exitWithUsage(message: string): never {
   console.error(message);
@@ -36,7 +41,12 @@ if (!Number.isInteger(WAIT_MS) || WAIT_MS < 1 || WAIT_MS > MAX_WAIT_MS)
 const { PQ_TOKEN: token, ...env } = process.env as Record<string, string>;
 
 const tools = new Client({ name: 'gate', version: '1' });
-await tools.connect(new StdioClientTransport({ command, args, env }));
+await tools.connect(new ServerProcess(command, args, env)).catch(async ({ message }: Error) => {
+  await tools.close();
+  exitWithUsage(
+    `The gate cannot connect to its server (${message}). Check its command. ${VERSIONS}, and so must the server.`,
+  );
+});
 // The gate ends with its server, after its last answers are written. The agent can then start both again.
 tools.onclose = () =>
   setImmediate(() => process.stdout.write('', () => process.exit(process.stdin.readableEnded ? 0 : 1)));
@@ -69,11 +79,11 @@ function outcomeOf(call: JsonObject, untilMs: number, cancelled: AbortSignal): P
   return Promise.race([propose(), delay(WAIT_MS + GRACE_MS, undefined, { signal })]).finally(() => ended.abort());
 }
 
-function refusal(reason: string): CallToolResult {
+function refusal(reason: string): Result {
   return { isError: true, content: [{ type: 'text', text: `The call was not run: ${reason}` }] };
 }
 
-function lateRefusal(problem?: string): CallToolResult {
+function lateRefusal(problem?: string): Result {
   return refusal(`no decision came in time${problem ? ` (${problem})` : ''}. It will not run later.`);
 }
 
@@ -91,8 +101,13 @@ const gate = new Server(
   { capabilities: { tools: tools.getServerCapabilities()?.tools ?? {} }, ...(instructions && { instructions }) },
 );
 tools.setNotificationHandler(ToolListChangedNotificationSchema, () => gate.transport && gate.sendToolListChanged());
-gate.setRequestHandler(ListToolsRequestSchema, ({ params }) => tools.listTools(params));
-gate.setRequestHandler(CallToolRequestSchema, async ({ params }, { requestId, signal: own, sendNotification }) => {
+gate.fallbackRequestHandler = () => {
+  throw new McpError(ErrorCode.MethodNotFound, `${VERSIONS}, and passes on only tools.`);
+};
+// The SDK's `listTools`, `callTool` and `Server.setRequestHandler` check results. A tool has run by then, so only the agent may judge its result.
+const handle = Protocol.prototype.setRequestHandler.bind(gate) as Server['setRequestHandler'];
+handle(ListToolsRequestSchema, (request) => tools.request(request, ResultSchema));
+handle(CallToolRequestSchema, async ({ params }, { requestId, signal: own, sendNotification }) => {
   const untilMs = performance.now() + WAIT_MS;
   const signal = requestId ? own : AbortSignal.any([own, ofFalsyId.signal]);
   const progressToken = params._meta?.progressToken;
@@ -104,11 +119,11 @@ gate.setRequestHandler(CallToolRequestSchema, async ({ params }, { requestId, si
       );
     };
   const call = { name: params.name, arguments: (params.arguments ?? {}) as JsonObject };
-  const resultOf = async ({ act, verified, state, decision, problem }: Outcome): Promise<CallToolResult> => {
+  const resultOf = async ({ act, verified, state, decision, problem }: Outcome): Promise<Result> => {
     const isApproved = act === 'YES' && verified;
     // The SDK sends no call that is cancelled, or whose server is closing.
     if (isApproved && performance.now() <= untilMs)
-      return (await tools.callTool(call, undefined, options)) as CallToolResult;
+      return await tools.request({ method: 'tools/call', params: call }, ResultSchema, options);
     return isApproved || state !== 'FINAL' ? lateRefusal(problem) : refusal(decision ?? act);
   };
   try {
