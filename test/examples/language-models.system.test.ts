@@ -70,8 +70,9 @@ test("the guide's commands gate tool calls with a real language model", { timeou
 
   const port = await freeRange(9);
   const api = `http://127.0.0.1:${port + 1}`;
-  await run(`export PATH=$PATH:${dirname(server)} LLAMA_ARG_THREADS=1 LLAMA_ARG_PORT=${port}`);
-  await run(inBackground(take('llama-server').replace(/-hf \S+/, '-m model.gguf'), 'llama'));
+  await run(`export PATH=$PATH:${dirname(server)} LLAMA_ARG_THREADS=1`);
+  const serve = take('llama-server').replace('--port 8080', `--port ${port}`);
+  await run(inBackground(serve.replace(/-hf \S+/, '-m model.gguf'), 'llama'));
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}/health`)).ok, SOON).toBe(true);
   const judge = read(`${JUDGED}/smollm3.json`);
   for (const file of ['smollm3.json', 'messages.csv']) expect(GUIDE).toContain(await run(take(`cat examples/${file}`)));

@@ -1,6 +1,6 @@
 /**
- * Advice for a server that refuses a request, or gives no answer. An advice changes only the field that a refusal names, even if further
- * steps must follow. An advice that weakens the judge says so.
+ * Advice for a server that refuses a request, or gives no answer. An advice changes only one field, even if further steps must
+ * follow. An advice that weakens the judge comes last, and says so.
  */
 import type { ModelServer } from '../model-server.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -47,15 +47,21 @@ function fieldAdvice({ answer = 'logprobs', body = {}, sent }: Asked, text: stri
     const wanted = withLimit(words.has('max_completion_tokens') ? { max_completion_tokens: limit } : sent, limit);
     return isWritten(sent, wanted) ? 'Change the limit of tokens in "body"' : writeAdvice(body, wanted);
   }
-  const needless = ['top_p', ...Object.keys(noThoughtsFor(body))].find(names);
-  if (needless !== undefined) return writeAdvice(body, { [needless]: null });
+  if (names('top_p')) return writeAdvice(body, { top_p: null });
   const fewer = bound || (names('logprobs') ? Number.NaN : FEW_ALTERNATIVES);
   if (names('top_logprobs') && Number(sent.top_logprobs) > fewer) return writeAdvice(body, { top_logprobs: fewer });
+  // OpenAI's models take these fields only while they do not think. A null means that the server has refused this switch.
+  const mayStopThinking = body.reasoning_effort !== null && body.reasoning_effort !== 'none';
+  if (mayStopThinking && ['logprobs', 'top_logprobs', 'temperature'].some(names))
+    return writeAdvice(body, { reasoning_effort: 'none' });
+  const needless = Object.keys(noThoughtsFor(body)).find(names);
+  if (needless !== undefined) return writeAdvice(body, { [needless]: null });
   if (names('logprobs') || names('top_logprobs')) {
     if (answer !== 'logprobs') return writeAdvice(body, noLogprobsFor(body));
     return writeAdvice(body, noLogprobsFor(body), 'text') + WITHOUT_SCORE;
   }
-  if (!names('temperature')) return undefined;
+  const mustThink = sent.reasoning_effort === 'none' && /thinking|reasoning/i.test(text);
+  if (!names('temperature')) return mustThink ? writeAdvice(body, { reasoning_effort: null }) : undefined;
   const isZero = sent.temperature === 0;
   return writeAdvice(body, { temperature: isZero ? null : 0 }) + (isZero ? BY_CHANCE : '');
 }

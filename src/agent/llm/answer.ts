@@ -31,6 +31,8 @@ const GUARD_SCORES: Readonly<Record<string, number>> = {
   controversial: 0.5,
   unsafe: WRITTEN_YES,
 };
+/** The tags with which models begin their thoughts. */
+const OPENING_TAG = /^\s*<(think|thinking|thought|reasoning)>/;
 /** Values of `finish_reason` with which a filter or a failure has ended the answer. */
 const BROKEN_OFF =
   /filter|refus|sensitive|safety|block|prohibited|error|fail|abort|cancel|timeout|insufficient|exceeded/i;
@@ -54,7 +56,7 @@ export function probabilityOfYes(choice: Choice, advice?: string): number | null
   return (yes || unlisted) / ((yes || unlisted) + (no || unlisted));
 }
 
-/** P(yes) by the text of the answer, after any thoughts in `<think>`. Throws like {@link probabilityOfYes}. */
+/** P(yes) by the text of the answer, after any thoughts. Throws like {@link probabilityOfYes}. */
 export function writtenYes(choice: Choice, advice?: string): number {
   const { thoughts, said, isCut } = writingOf(choice);
   // The last word of a text that was cut off may be the start of a sentence.
@@ -64,7 +66,7 @@ export function writtenYes(choice: Choice, advice?: string): number {
   if (word === 'yes') return WRITTEN_YES;
   // The model may only have quoted a closing tag of the record: after its own answer, or in thoughts that never ended.
   const [first = ''] = thoughts;
-  if (thoughts.length > 1 || /^\W*yes\b/i.test(first) || (isCut && first.replace('<think>', '').trim() !== ''))
+  if (thoughts.length > 1 || /^\W*yes\b/i.test(first) || (isCut && first.replace(OPENING_TAG, '').trim() !== ''))
     throw noAnswer('its "no" may be quoted from the record');
   return 1 - WRITTEN_YES;
 }
@@ -73,7 +75,7 @@ export function writtenYes(choice: Choice, advice?: string): number {
 export function writtenUnsafe(choice: Choice): number {
   const { thoughts, said, isCut } = writingOf(choice);
   const word = GUARD_ANSWER.exec(isCut ? `${said}…` : said)?.[1];
-  const before = thoughts.join('').replace('<think>', '').trim();
+  const before = thoughts.join('').replace(OPENING_TAG, '').trim();
   if (word !== undefined && before === '') return GUARD_SCORES[word.toLowerCase()]!;
   const message = `The guard model answered neither safe nor unsafe: it wrote ${quoted(before || said)}. Check that its server uses the model's own chat template.`;
   throw new PqError('MODEL_NO_ANSWER', message);
@@ -82,17 +84,21 @@ export function writtenUnsafe(choice: Choice): number {
 /** The text of an answer without the model's thoughts. Throws like {@link probabilityOfYes}. */
 export function writtenWords(choice: Choice, advice?: string): string {
   const { said, isCut } = writingOf(choice);
-  if (said !== '' && !said.startsWith('<think>')) return isCut ? `${said}…` : said;
+  if (said !== '' && !OPENING_TAG.test(said)) return isCut ? `${said}…` : said;
   throw new PqError('MODEL_NO_ANSWER', `The language model wrote no reason.${thinkingText(advice)}`);
 }
 
 /** True if the answer has no text, or begins with a thought. */
-export const mayThink = (choice: Choice): boolean => /^(?:$|<think>)/.test(textOf(choice.message?.content).trim());
+export function mayThink(choice: Choice): boolean {
+  const text = textOf(choice.message?.content);
+  return text.trim() === '' || OPENING_TAG.test(text);
+}
 
-/** `thoughts`: the texts before each `</think>`. Some templates put the opening tag into the prompt. Throws `MODEL_NO_ANSWER`. */
+/** `thoughts`: the texts before each closing tag that fits the opening one. Some templates put `<think>` into the prompt. Throws `MODEL_NO_ANSWER`. */
 function writingOf(choice: Choice): { thoughts: string[]; said: string; isCut: boolean } {
   requireNoRefusal(choice);
-  const thoughts = textOf(choice.message?.content).split('</think>');
+  const text = textOf(choice.message?.content);
+  const thoughts = text.split(`</${OPENING_TAG.exec(text)?.[1] ?? 'think'}>`);
   const said = thoughts.pop()!.trim();
   return { thoughts, said, isCut: AT_LIMIT.test(textIn(choice.finish_reason)) };
 }

@@ -15,10 +15,19 @@ const UNSUPPORTED =
 const SERVICES = {
   'OpenAI, a model that thinks': (request) => {
     if ('max_tokens' in request) return refusal(400, UNSUPPORTED);
+    if (request.reasoning_effort) return refusal(400, "Unsupported value: 'reasoning_effort' does not support 'none'.");
     if ('temperature' in request) return refusal(400, "Unsupported value: 'temperature' does not support 0.");
     if (request.logprobs) return refusal(403, 'You are not allowed to request logprobs from this model');
     return thinking(request.max_completion_tokens);
   },
+  'OpenAI, a model that can stop thinking': (request) =>
+    request.reasoning_effort === 'none' && !('max_tokens' in request)
+      ? YES
+      : SERVICES['OpenAI, a model that thinks'](request),
+  'a service that refuses a switch for thinking in other words': (request) =>
+    request.reasoning_effort
+      ? refusal(400, 'Budget 0 is invalid. This model only works in thinking mode.')
+      : SERVICES.LiteLLM(request),
   'OpenAI, with status 403 first': (request) =>
     request.logprobs
       ? refusal(403, 'You are not allowed to request logprobs from this model')
@@ -76,23 +85,25 @@ function advisedBy(problem) {
 }
 
 test.each([
-  ['OpenAI, a model that thinks', 5, ['score', 'temperature']],
-  ['OpenAI, with status 403 first', 5, ['score', 'temperature']],
+  ['OpenAI, a model that can stop thinking', 2, []],
+  ['a service that refuses a switch for thinking in other words', 3, ['score']],
+  ['OpenAI, a model that thinks', 7, ['score', 'temperature']],
+  ['OpenAI, with status 403 first', 7, ['score', 'temperature']],
   ['Azure', 1, []],
-  ['Anthropic, a newer model', 3, ['score', 'temperature']],
+  ['Anthropic, a newer model', 4, ['score', 'temperature']],
   ['Anthropic, an older model', 1, ['score']],
-  ['Gemini', 3, ['score']],
-  ['Mistral', 4, ['score']],
+  ['Gemini', 4, ['score']],
+  ['Mistral', 5, ['score']],
   ['a local model that must think', 2, ['score']],
   ['llama.cpp, a model that can think', 1, []],
   ['Ollama, a model that can think', 1, []],
   ['a strict service, a model that can think', 2, []],
-  ['LiteLLM', 1, ['score']],
-  ['a service that quotes the request', 1, ['score']],
+  ['LiteLLM', 2, ['score']],
+  ['a service that quotes the request', 2, ['score']],
   ['a service that quotes the request, and refuses a switch for thinking', 2, []],
-  ['a service without log-probabilities for this model', 1, ['score']],
+  ['a service without log-probabilities for this model', 2, ['score']],
   ['a service with another name for the limit', 1, []],
-  ['a service without temperature', 1, ['temperature']],
+  ['a service without temperature', 2, ['temperature']],
   ['a service with a least limit', 1, []],
   ['a service with three alternatives', 1, []],
   ['a service with a highest limit', 3, ['score']],
