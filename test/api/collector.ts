@@ -32,6 +32,8 @@ function spansIn(request) {
       .flatMap((scope) => fieldsOf(scope)[2].map(fieldsOf))
       .map((span) => ({
         service: attributesOf(fieldsOf(resource[0])[1])['service.name'],
+        sender: attributesOf(fieldsOf(resource[0])[1])['service.instance.id'],
+        status: fieldsOf(span[15]?.[0] ?? Buffer.of())[3]?.[0] ?? 0,
         trace: span[1][0].toString('hex'),
         id: span[2][0].toString('hex'),
         parent: span[4]?.[0].toString('hex'),
@@ -45,7 +47,7 @@ function spansIn(request) {
 
 /** Starts the collector for one test, and names it in the environment. While `status` is 0, it never answers. With 206, its answer never ends. */
 export async function startCollector() {
-  const collector = { spans: [], bodies: [], headers: [], drips: [], status: 200 };
+  const collector = { spans: [], bodies: [], headers: [], drips: [], status: 200, answer: undefined };
   const server = createServer(async (request, response) => {
     const body = await buffer(request);
     collector.bodies.push(body);
@@ -54,7 +56,7 @@ export async function startCollector() {
     if (collector.status === 206) {
       const dripping = setInterval(() => response.write('x'), 200);
       response.once('close', () => collector.drips.push(clearInterval(dripping)));
-    } else if (collector.status !== 0) response.writeHead(collector.status).end();
+    } else if (collector.status !== 0) response.writeHead(collector.status).end(collector.answer);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   vi.stubEnv('OTEL_EXPORTER_OTLP_ENDPOINT', `http://127.0.0.1:${server.address().port}`);

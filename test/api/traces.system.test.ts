@@ -1,3 +1,5 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { context, defaultTextMapSetter, trace } from '@opentelemetry/api';
@@ -5,6 +7,7 @@ import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-ho
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
+import { MAX_QUEUED_SPANS, openCollector } from '../../src/api/traces/collector.ts';
 import {
   MAX_FOLLOWED,
   MAX_FOLLOWED_MS,
@@ -13,6 +16,7 @@ import {
   Traces,
 } from '../../src/api/traces/traces.ts';
 import { connect } from '../../src/connect.ts';
+import { Agent, startNode } from '../../src/index.ts';
 import { unworkableSettings } from '../../src/validator/unworkable-settings.ts';
 import { call, testApi } from './calls.ts';
 import { startCollector } from './collector.ts';
@@ -54,6 +58,7 @@ test("a record's trace continues its caller's, with five phases and each vote by
   const [decide] = await decideSpans(collector, 1);
   expect(decide).toMatchObject({
     service: 'bank',
+    sender: names[0],
     trace: traceOf(1),
     parent: CALLER,
     'pq.record.id': json.id,
@@ -141,11 +146,12 @@ test("the sampler's variables and the caller's flag choose the traces, and a mal
 });
 
 test.for([
-  ['without the setting', undefined, ''],
-  ['with OTEL_SDK_DISABLED', true, 'true'],
-])('%s, the variables of OpenTelemetry send nothing', async ([, traces, disabled]) => {
+  ['without the setting', undefined, {}],
+  ['with OTEL_SDK_DISABLED', true, { OTEL_SDK_DISABLED: 'true' }],
+  ['with OTEL_TRACES_EXPORTER=none', true, { OTEL_TRACES_EXPORTER: 'none' }],
+])('%s, the variables of OpenTelemetry send nothing', async ([, traces, variables]) => {
   const collector = await startCollector();
-  vi.stubEnv('OTEL_SDK_DISABLED', disabled);
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
   const { api } = await tracedNetwork(1, { traces });
   await call(api, 'Propose', { record: loan(), wait: '20s' }, parent(1));
   await api.close();
@@ -188,6 +194,66 @@ test('a collector that fails or hangs gets one warning for each outage, and cost
   await expect.poll(codes).toEqual(['TRACES_LOST', 'TRACES', 'TRACES_LOST']);
   expect(api.lines[0].message).toContain('status 401');
   await api.close();
+});
+
+function loggingCollector() {
+  const codes = [];
+  const { tracer, close } = openCollector(({ code }) => codes.push(code), Promise.resolve('alice'));
+  onTestFinished(close);
+  const send = (count) => Array.from({ length: count }, () => tracer.startSpan('decide').end());
+  return { codes, send };
+}
+
+test('spans beyond the queue get one warning, and the log tells when the collector has caught up', async () => {
+  await startCollector();
+  const { codes, send } = loggingCollector();
+  send(MAX_QUEUED_SPANS);
+  expect(codes).toEqual([]);
+  send(MAX_QUEUED_SPANS);
+  expect(codes).toEqual(['TRACES_LOST']);
+  await expect.poll(() => codes).toEqual(['TRACES_LOST', 'TRACES']);
+});
+
+test('spans that a collector rejects with status 200 get a warning', async () => {
+  const collector = await startCollector();
+  const { codes, send } = loggingCollector();
+  // partial_success { rejected_spans: 1 }
+  collector.answer = Buffer.from('0a020801', 'hex');
+  send(1);
+  await expect.poll(() => codes).toEqual(['TRACES_LOST']);
+  // partial_success { error_message: "a" }, which rejects nothing.
+  collector.answer = Buffer.from('0a03120161', 'hex');
+  send(1);
+  await expect.poll(() => codes).toEqual(['TRACES_LOST', 'TRACES']);
+});
+
+test.for([
+  ['1', 1],
+  ['', 0],
+])('with NODE_USE_ENV_PROXY="%s", the proxy gets %i spans', async ([NODE_USE_ENV_PROXY, count]) => {
+  const proxy = await startCollector();
+  const HTTP_PROXY = process.env.OTEL_EXPORTER_OTLP_ENDPOINT;
+  const collector = await startCollector();
+  const program = `import { openCollector } from '${new URL('../../src/api/traces/collector.ts', import.meta.url)}';
+    const { tracer, close } = openCollector(() => {}, Promise.resolve('alice'));
+    tracer.startSpan('decide').end();
+    await close();`;
+  const env = { OTEL_EXPORTER_OTLP_ENDPOINT: process.env.OTEL_EXPORTER_OTLP_ENDPOINT, HTTP_PROXY, NODE_USE_ENV_PROXY };
+  await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program], { env });
+  expect(proxy.spans).toHaveLength(count);
+  expect(collector.spans).toHaveLength(1 - count);
+});
+
+test("a veto is no error of its span, and the operator's name for the sender wins", async () => {
+  const collector = await startCollector();
+  vi.stubEnv('OTEL_RESOURCE_ATTRIBUTES', 'service.instance.id=pod-7');
+  const rules = { loan: [{ when: 'amount > 5', verdict: 'veto' }, { otherwise: 'approve' }] };
+  const node = await startNode({ agent: new Agent(), rules, api: 0, traces: true, log: () => {} });
+  onTestFinished(() => node.stop());
+  await call({ url: node.api }, 'Propose', { record: { kind: 'loan', data: { amount: 6 } } });
+  const [span] = await decideSpans(collector, 1);
+  expect(span).toMatchObject({ 'pq.reason': 'RECORD_VETOED', status: 0, sender: 'pod-7' });
+  expect(span['error.type']).toBeUndefined();
 });
 
 test('a stop closes the connection to a collector whose answer never ends', async () => {

@@ -1,17 +1,20 @@
 /** Sends spans to an OpenTelemetry collector. The SDK reads its address, headers, service name and sampler from the variables `OTEL_…`. */
 import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent } from 'node:http';
-import { Agent as HttpsAgent } from 'node:https';
+import { globalAgent, Agent as HttpsAgent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Tracer } from '@opentelemetry/api';
 import { getBooleanFromEnv, getStringFromEnv } from '@opentelemetry/core';
-import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
+import { OTLPExporterBase } from '@opentelemetry/otlp-exporter-base';
+import { convertLegacyHttpOptions, createOtlpHttpExportDelegate } from '@opentelemetry/otlp-exporter-base/node-http';
+import { ProtobufTraceSerializer, TraceExporterMetricsHelper } from '@opentelemetry/otlp-transformer';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import {
   AlwaysOffSampler,
   BasicTracerProvider,
   BatchSpanProcessor,
   type SpanExporter,
+  type SpanProcessor,
 } from '@opentelemetry/sdk-trace-base';
 import type { Log } from '../../node/log.ts';
 
@@ -21,6 +24,11 @@ export const MAX_QUEUED_SPANS = 4096;
 const EXPORT_MS = 2000;
 const EXPORT_EVERY_MS = 1000;
 const NAME = 'photon-quasar';
+const TOO_SLOW =
+  'The collector is too slow, so traces are dropped. Decisions go on. Sample fewer with OTEL_TRACES_SAMPLER.';
+const REJECTED = 'The collector rejects some spans, so they are lost. Decisions go on. Check its log and its limits.';
+
+type AgentOf = (protocol: string) => HttpAgent;
 
 export interface Collector {
   readonly tracer: Tracer;
@@ -28,22 +36,24 @@ export interface Collector {
   close(): Promise<void>;
 }
 
-/** Throws the system's error if a file of `OTEL_EXPORTER_OTLP_CERTIFICATE` or its like cannot be read. */
-export function openCollector(log: Log): Collector {
+/**
+ * Spans wait until `sender` has a name. Throws the system's error if a file of `OTEL_EXPORTER_OTLP_CERTIFICATE` or its like cannot be read.
+ */
+export function openCollector(log: Log, sender: Promise<string>): Collector {
   // The exporter's own time limit covers neither a connection that never opens nor an answer that never ends.
-  const options = { keepAlive: true, timeout: EXPORT_MS };
+  // Node.js gives the proxy of NODE_USE_ENV_PROXY only to its global agents.
+  const options = { keepAlive: true, timeout: EXPORT_MS, proxyEnv: globalAgent.options.proxyEnv };
   const plain = new HttpAgent(options);
   const tls = { ca: fileOf('CERTIFICATE'), cert: fileOf('CLIENT_CERTIFICATE'), key: fileOf('CLIENT_KEY') };
   const secure = new HttpsAgent({ ...options, ...tls });
-  const httpAgentOptions = (protocol: string): HttpAgent => (protocol === 'http:' ? plain : secure);
-  const exporter = warning(new OTLPTraceExporter({ timeoutMillis: EXPORT_MS, httpAgentOptions }), log);
-  const queue = { maxQueueSize: MAX_QUEUED_SPANS, scheduledDelayMillis: EXPORT_EVERY_MS };
+  const own = resourceFromAttributes({ 'service.name': NAME, 'service.instance.id': sender });
+  const isOff = getBooleanFromEnv('OTEL_SDK_DISABLED') || /^\s*none\s*$/i.test(process.env.OTEL_TRACES_EXPORTER ?? '');
   const provider = new BasicTracerProvider({
-    resource: resourceFromAttributes({ 'service.name': NAME }).merge(detectResources({ detectors: [envDetector] })),
-    ...(getBooleanFromEnv('OTEL_SDK_DISABLED') && { sampler: new AlwaysOffSampler() }),
-    spanProcessors: [new BatchSpanProcessor(exporter, queue)],
+    resource: own.merge(detectResources({ detectors: [envDetector] })),
+    ...(isOff && { sampler: new AlwaysOffSampler() }),
+    spanProcessors: [spanQueue((protocol) => (protocol === 'http:' ? plain : secure), log)],
   });
-  // The exporter has warned of a failure already.
+  // The queue has warned of a failure already.
   const shutDown = (): Promise<void> => provider.shutdown().catch(() => undefined);
   return {
     tracer: provider.getTracer(NAME),
@@ -59,20 +69,63 @@ function fileOf(name: string): Buffer | undefined {
   return path === undefined ? undefined : readFileSync(path);
 }
 
-/** Warns once for each outage of the collector. */
-function warning(exporter: SpanExporter, log: Log): SpanExporter {
-  let isFailing = false;
+/** The SDK's exporter of protobuf, put together here because it does not tell its caller of the spans that a collector rejects. */
+function openExporter(httpAgentOptions: AgentOf, onRejected: () => void): SpanExporter {
+  const headers = { 'Content-Type': 'application/x-protobuf' };
+  const options = convertLegacyHttpOptions(
+    { timeoutMillis: EXPORT_MS, httpAgentOptions },
+    'TRACES',
+    'v1/traces',
+    headers,
+  );
+  const serializer: typeof ProtobufTraceSerializer = {
+    ...ProtobufTraceSerializer,
+    deserializeResponse(bytes) {
+      const response = ProtobufTraceSerializer.deserializeResponse(bytes);
+      if (response.partialSuccess?.rejectedSpans) onRejected();
+      return response;
+    },
+  };
+  return new OTLPExporterBase(
+    createOtlpHttpExportDelegate(options, serializer, NAME, TraceExporterMetricsHelper, undefined),
+  );
+}
+
+/** Sends spans in batches. It warns once when spans begin to get lost, and tells when that has ended. */
+function spanQueue(agentOf: AgentOf, log: Log): SpanProcessor {
+  let isLosing = false;
+  let losses = 0;
+  let queued = 0;
+  const lose = (message: string): void => {
+    if (!isLosing) log({ level: 'warn', code: 'TRACES_LOST', message });
+    isLosing = true;
+    losses += 1;
+  };
+  const exporter = openExporter(agentOf, () => lose(REJECTED));
+  const send: SpanExporter['export'] = (spans, done) => {
+    const lossesBefore = losses;
+    queued -= spans.length;
+    exporter.export(spans, (result) => {
+      if (result.code !== 0) lose(lostMessage(result.error));
+      if (isLosing && losses === lossesBefore && queued < MAX_QUEUED_SPANS / 2) {
+        isLosing = false;
+        log({ level: 'info', code: 'TRACES', message: 'The collector takes traces again.' });
+      }
+      done(result);
+    });
+  };
+  const limits = { maxQueueSize: MAX_QUEUED_SPANS, scheduledDelayMillis: EXPORT_EVERY_MS };
+  const batches = new BatchSpanProcessor({ export: send, shutdown: () => exporter.shutdown() }, limits);
   return {
-    shutdown: () => exporter.shutdown(),
-    export: (spans, done) =>
-      exporter.export(spans, (result) => {
-        const hasFailed = result.code !== 0;
-        if (hasFailed && !isFailing) log({ level: 'warn', code: 'TRACES_LOST', message: lostMessage(result.error) });
-        if (!hasFailed && isFailing)
-          log({ level: 'info', code: 'TRACES', message: 'The collector takes traces again.' });
-        isFailing = hasFailed;
-        done(result);
-      }),
+    onStart: () => undefined,
+    onEnd(span) {
+      // The SDK would drop it without a word.
+      if (queued >= MAX_QUEUED_SPANS) return lose(TOO_SLOW);
+      queued += 1;
+      batches.onEnd(span);
+    },
+    forceFlush: () => batches.forceFlush(),
+    shutdown: () => batches.shutdown(),
   };
 }
 

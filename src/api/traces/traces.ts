@@ -3,6 +3,7 @@
  * A record's span begins with its call. Its phases are added when it is final, from the times that the timeline has noted.
  */
 import type { IncomingHttpHeaders } from 'node:http';
+import { hostname } from 'node:os';
 import {
   type Attributes,
   defaultTextMapGetter,
@@ -43,19 +44,22 @@ interface Followed {
 
 export class Traces {
   readonly #collector: Collector;
+  readonly #sender = Promise.withResolvers<string>();
   readonly #now: () => number;
   readonly #followed = new Set<Followed>();
   #node: { readonly service: NodeService; readonly timeline: Timeline; readonly timer: NodeJS.Timeout } | undefined;
   #second = { number: 0, records: 0 };
 
   constructor(log: Log, now: () => number = Date.now) {
-    this.#collector = openCollector(log);
+    this.#collector = openCollector(log, this.#sender.promise);
     this.#now = now;
   }
 
   /** Follows this node from now on. */
   attach(service: NodeService): void {
     clearInterval(this.#node?.timer);
+    const { validator, members } = service.status();
+    this.#sender.resolve(validator === null ? hostname() : members[validator]!.name);
     const timeline = new Timeline(this.#now, service.memberNames);
     this.#node = { service, timeline, timer: setInterval(() => this.#endFinal(), LOOK_EVERY_MS).unref() };
     service.recentEvents.tap = (event) => {
@@ -108,6 +112,7 @@ export class Traces {
 
   async close(): Promise<void> {
     clearInterval(this.#node?.timer);
+    this.#sender.resolve(hostname());
     for (const followed of this.#followed) this.#fail(followed, 'NODE_STOPPED');
     await this.#collector.close();
   }
@@ -121,7 +126,9 @@ export class Traces {
 
   #fail(followed: Followed, code: string): void {
     if (!this.#followed.delete(followed)) return;
-    followed.span.setAttribute('error.type', code).setStatus({ code: SpanStatusCode.ERROR, message: code });
+    // A veto is the policy at work, and must not look like an outage.
+    if (code === 'RECORD_VETOED') followed.span.setAttribute('pq.reason', code);
+    else followed.span.setAttribute('error.type', code).setStatus({ code: SpanStatusCode.ERROR, message: code });
     followed.span.end(this.#now());
   }
 
