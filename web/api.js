@@ -1,6 +1,16 @@
 // @ts-check
 // Calls the API of the node that served the page.
 import { parseJson } from './json.js';
+import { html, put } from './markup.js';
+
+/** Milliseconds until a question is repeated that the node could not answer. */
+const RETRY_MS = 1000;
+/** Refusals that end by themselves, or with a new token. Null stands for no answer. */
+const PASSING = [null, 'NODE_STARTING', 'NODE_STOPPED', 'NODE_BUSY', 'API_TOKEN'];
+const NO_ANSWER = 'The node does not answer.';
+
+/** The number of questions that wait for the node. */
+let waiting = 0;
 
 /**
  * `Proposal` of the API's schema as JSON, which leaves out empty fields.
@@ -45,7 +55,8 @@ import { parseJson } from './json.js';
  * @property {string} [earlier]
  */
 
-/** @typedef {{ kind: string, fields: { path: string, wants: string, categories?: string[] }[] }} Kind */
+/** @typedef {{ path: string, wants: string, categories?: string[], isBoolean?: boolean }} Field */
+/** @typedef {{ kind: string, fields: Field[], rules?: Field[] }} Kind */
 
 /** A refusal of the node. */
 export class NodeError extends Error {
@@ -56,31 +67,68 @@ export class NodeError extends Error {
   }
 }
 
+/** @returns {never} */
+function lost() {
+  throw new NodeError(NO_ANSWER, null);
+}
+
+/** @param {number} ms */
+export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
 /** The parsed body. `Response.json` can mistake a name that has an escape. @param {Response} response @returns {Promise<any>} */
 export async function jsonOf(response) {
-  return parseJson(await response.text());
+  return parseJson(await response.text().catch(lost));
 }
 
 /** Fetches a path of the node. Throws a {@link NodeError}. @param {string} url @param {RequestInit} [init] */
 export async function fromNode(url, init) {
-  const response = await fetch(url, init).catch(() => {
-    throw new NodeError('The node does not answer.', null);
-  });
+  const response = await fetch(url, init).catch(lost);
   if (response.ok) return response;
   const { message = `The node answered ${response.status}.` } = await jsonOf(response).catch(() => ({}));
-  throw new NodeError(message.replace(/^[A-Z_]+: /, ''), response.headers.get('pq-code'));
+  throw new NodeError(
+    message.replace(/^[A-Z_]+: /, ''),
+    response.headers.get('pq-code') ?? (response.status < 500 ? '' : null),
+  );
 }
 
 /**
- * Calls a method that changes nothing. The cookie of the page admits only GET requests.
+ * Repeats a question until the node can answer it, and says so above the page. Throws other errors, and after `signal` has aborted.
+ * @template T @param {AbortSignal} signal @param {() => Promise<T>} question @returns {Promise<T>}
+ */
+export async function patiently(signal, question) {
+  const notice = /** @type {HTMLElement} */ (document.getElementById('trouble'));
+  let hasFailed = false;
+  try {
+    for (;;) {
+      try {
+        return await question();
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!(error instanceof NodeError) || !PASSING.includes(error.refusal)) throw error;
+        if (!hasFailed) waiting += 1;
+        hasFailed = true;
+        const cause = { API_TOKEN: 'Sign in again.', NODE_BUSY: 'The node is busy.' }[String(error.refusal)];
+        put(notice, html`${cause ?? NO_ANSWER} What you see may be old. The page goes on by itself.`);
+        await pause(RETRY_MS);
+      }
+    }
+  } finally {
+    if (hasFailed) waiting -= 1;
+    if (waiting === 0) put(notice, html``);
+  }
+}
+
+/**
+ * Calls a method that changes nothing. The cookie of the page admits only GET requests. With `signal`, it asks {@link patiently}.
  * @param {string} method @param {object} message @param {AbortSignal | null} [signal]
  */
 export async function ask(method, message, signal = null) {
   const query = new URLSearchParams({ connect: 'v1', encoding: 'json', message: JSON.stringify(message) });
-  return jsonOf(await fromNode(`pq.v1.Decisions/${method}?${query}`, { signal }));
+  const question = () => fromNode(`pq.v1.Decisions/${method}?${query}`, { signal }).then(jsonOf);
+  return signal === null ? question() : patiently(signal, question);
 }
 
-/** The kinds that the node's models judge, with their fields. `*` stands for every kind. @returns {Promise<Kind[]>} */
-export async function kindsOfNode() {
-  return jsonOf(await fromNode('v1/kinds'));
+/** The kinds that the node's models judge, with their fields. `*` stands for every kind. @param {AbortSignal} signal @returns {Promise<Kind[]>} */
+export function kindsOfNode(signal) {
+  return patiently(signal, () => fromNode('v1/kinds', { signal }).then(jsonOf));
 }

@@ -3,6 +3,12 @@ import { parseJson } from './json.js';
 
 const RETRY_MS = 1000;
 
+const sessionStatus = (init) =>
+  fetch('v1/session', init).then(
+    (response) => response.status,
+    () => 0,
+  );
+
 export class Connection {
   /** `onHello` gets the first message of each new start, `onMessage` the others. `onRefused` gets the HTTP status, or 0 if nobody answers. */
   constructor({ onHello, onMessage, onRefused }) {
@@ -22,21 +28,31 @@ export class Connection {
 
   /** Asks the node why there are no events, because the browser does not say it. */
   async #askWhy() {
-    const status = await fetch('v1/session').then(
-      (response) => response.status,
-      () => 0,
-    );
+    const status = await sessionStatus();
     if (status === 204) return this.open();
     this.handlers.onRefused(status);
     // The node wants a token, so it would refuse every new try.
     if (status !== 401) setTimeout(() => this.#askWhy(), RETRY_MS);
   }
 
-  /** Exchanges the token for a cookie, because browsers can send only cookies with a stream of events. Returns false if the token is wrong. */
+  /** Exchanges the token for a cookie, because browsers can send only cookies with a stream of events. Returns the status, or 0 if nobody answers. */
   async signIn(token) {
-    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
-    const { ok } = await fetch('v1/session', { method: 'POST', headers });
-    if (ok) this.open();
-    return ok;
+    const headers = { authorization: `Bearer ${encodeURI(token)}`, 'content-type': 'application/json' };
+    const status = await sessionStatus({ method: 'POST', headers });
+    if (status === 204) this.open();
+    return status;
+  }
+
+  /** Deletes the cookie, and then everything that the page knows. Returns false if the node does not answer. */
+  async signOut() {
+    const isDone = (await sessionStatus({ method: 'DELETE' })) === 204;
+    if (isDone) location.reload();
+    return isDone;
+  }
+
+  /** True if the page has got in with a cookie. */
+  async isSignedIn() {
+    const response = await fetch('v1/session').catch(() => undefined);
+    return response?.headers.has('pq-signed-in') === true;
   }
 }

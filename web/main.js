@@ -4,12 +4,14 @@ import { jsonOf } from './api.js';
 import { Connection } from './connection.js';
 import { Minute } from './drawn/minute.js';
 import { Network } from './known/network.js';
-import { SILENT_MS } from './known/status.js';
+import { overviewOf, SILENT_MS } from './known/status.js';
 import { byId, html, put } from './markup.js';
 import { readableOf } from './pages/masks.js';
 import { countCases } from './pages/queue.js';
 import { searchAddress, showRoute } from './pages/routes.js';
+import { forgetToken } from './pages/token-form.js';
 import { Decisions } from './panels/decisions.js';
+import { Endings } from './panels/endings.js';
 import { drawHeadline } from './panels/headline.js';
 import { drawLearning } from './panels/learning.js';
 import { Lens } from './panels/lens.js';
@@ -39,22 +41,24 @@ let drawn = 0;
 let due;
 let drawnMs = 0;
 let counting;
+/** True from a sign-in until the node's next `hello`. The new token may have other roles. */
+let isNewReader = false;
 
 const proofs = new Proofs();
-const sheet = new Sheet(proofs);
-const titles = new Titles(
-  async (proposal) => readableOf(await proofs.check(proposal, { withRecord: true })),
-  () => {
-    if (byId('live').hidden) return;
-    lens.look();
-    decisions.draw(network);
-  },
-);
-const decisions = new Decisions(titles);
+const redraw = () => {
+  if (byId('live').hidden) return;
+  lens.look();
+  decisions.draw(network);
+};
+const endings = new Endings(redraw);
+const sheet = new Sheet(proofs, endings);
+const titles = new Titles(async (proposal) => readableOf(await proofs.check(proposal, { withRecord: true })), redraw);
+const decisions = new Decisions(titles, endings);
 const lens = new Lens(
   () => still.matches,
   (proposal) => proofs.show(network, proposal),
   titles,
+  endings,
 );
 const minute = new Minute(byId('minute'), () => network !== null && minute.draw(network));
 
@@ -75,7 +79,9 @@ function begin(hello) {
   decisions.reset();
   lens.reset(network);
   minute.resize();
-  if (seen !== seenBefore) navigate();
+  if (seen !== seenBefore || isNewReader) navigate();
+  isNewReader = false;
+  void connection.isSignedIn().then((is) => byId('sign-out').toggleAttribute('hidden', !is));
   counting?.abort();
   counting = new AbortController();
   void countCases(network, () => !document.hidden && !byId('live').hidden, counting.signal);
@@ -96,9 +102,8 @@ function scopeText({ client, scope, kinds }) {
 
 function navigate() {
   if (network === null) return;
-  const { isDevelopment } = network;
-  byId('try').hidden = !isDevelopment;
-  const title = showRoute({ proofs, isDevelopment });
+  byId('try').hidden = !network.isDevelopment;
+  const title = showRoute({ proofs, networkNow: () => overviewOf(network) });
   document.title = `${title === undefined ? '' : `${title} · `}${network.self} · photon-quasar`;
   sheet.close();
   if (title === undefined) drawSoon();
@@ -106,7 +111,7 @@ function navigate() {
 addEventListener('hashchange', navigate);
 byId('search').addEventListener('submit', (event) => {
   event.preventDefault();
-  location.hash = searchAddress(event.target[0].value.trim());
+  location.hash = searchAddress(event.target[0].value);
   event.target.reset();
 });
 
@@ -160,8 +165,21 @@ setInterval(() => {
 
 byId('sign-in').addEventListener('submit', async (event) => {
   event.preventDefault();
-  const isRight = await connection.signIn(byId('token').value.trim());
-  put(byId('door-text'), html`${isRight ? 'Welcome.' : 'This is no token of this node with the role read.'}`);
+  const status = await connection.signIn(byId('token').value.trim());
+  const text = { 0: 'The node does not answer.', 204: 'Welcome.' }[status];
+  put(byId('door-text'), html`${text ?? 'This is no token of this node with the role read.'}`);
+  if (status !== 204) return;
+  isNewReader = true;
+  forgetToken();
+  event.target.reset();
+});
+byId('sign-out').addEventListener('click', async () => {
+  if (await connection.signOut()) return;
+  byId('door').hidden = false;
+  put(
+    byId('door-text'),
+    html`You are still signed in, because the node does not answer. Try again, or delete this site's cookies.`,
+  );
 });
 
 document.addEventListener('click', ({ target }) => {
@@ -202,8 +220,18 @@ function theme(name) {
   lens.graph.resize(network.size);
   minute.resize();
 }
-byId('theme').addEventListener('click', () =>
-  theme(document.documentElement.dataset.theme === 'dark' ? 'light' : 'dark'),
-);
-dark.addEventListener('change', () => theme(dark.matches ? 'dark' : 'light'));
-theme(dark.matches ? 'dark' : 'light');
+/** Null if the browser lets pages store nothing. */
+function storage() {
+  try {
+    return localStorage;
+  } catch {
+    return null;
+  }
+}
+byId('theme').addEventListener('click', () => {
+  theme(document.documentElement.dataset.theme === 'dark' ? 'light' : 'dark');
+  storage()?.setItem('theme', document.documentElement.dataset.theme);
+});
+const chooseTheme = () => theme(storage()?.getItem('theme') ?? (dark.matches ? 'dark' : 'light'));
+dark.addEventListener('change', chooseTheme);
+chooseTheme();

@@ -15,7 +15,7 @@ export const REASONS = {
   QUORUM: 'enough validators agree',
   POOLED: 'the pooled score of all votes decided',
   SPLIT: 'the members disagree or are unsure, and neither side has enough votes',
-  TIMEOUT: 'too few models were sure in time',
+  TIMEOUT: 'too few members voted in time',
   CLAIMED: 'another proposal was first, and only one of them can hold',
   MALFORMED: 'it makes no sense to the application',
   EPOCH: 'the committee changed',
@@ -23,6 +23,8 @@ export const REASONS = {
 const NUMBERS = ['No', 'One', 'Two', 'Three', 'Four', 'Five', 'Six', 'Seven', 'Eight', 'Nine', 'Ten'];
 
 export const numberWord = (number) => NUMBERS[number] ?? String(number);
+/** @param {string} text */
+export const capitalised = (text) => text.replace(/^./, (first) => first.toUpperCase());
 export const percent = (share) => `${Math.round(100 * share)} %`;
 export const listed = (names) =>
   names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
@@ -39,7 +41,7 @@ const TRANSFER = /^transfer (\d+) → (\w+)(?: from (.+))?$/;
 /** Describes a proposal in a few words. */
 export function sentence(summary) {
   const [, amount, to, origin] = TRANSFER.exec(summary) ?? [];
-  if (amount === undefined) return summary.replace(/^./, (first) => first.toUpperCase());
+  if (amount === undefined) return capitalised(summary);
   return `Pay ${amount} to ${to}${origin === undefined ? '' : `, asked for by ${origin}`}`;
 }
 

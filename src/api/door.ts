@@ -113,6 +113,11 @@ export class Door {
     response.writeHead(204, { 'set-cookie': isSecure ? `${cookie}; Secure` : cookie }).end();
   }
 
+  /** Deletes the page's cookie, which its scripts cannot do. It needs no token, and other pages cannot send its method. */
+  endSession(request: IncomingMessage, response: ServerResponse): void {
+    response.writeHead(204, { 'set-cookie': `${sessionNameOf(request)}=; Path=/; Max-Age=0` }).end();
+  }
+
   #callerOf(request: IncomingMessage): Caller {
     const caller = this.#access.atApi(hostOf(request.socket.remoteAddress ?? ''), secretsOf(request));
     if (caller?.isSuspended) throw suspendedToken();
@@ -127,6 +132,9 @@ export class Door {
     throw new PqError('API_ORIGIN', `Pages of ${origin} may not call: start the node with --api-origin ${origin}.`);
   }
 }
+
+export const hasSession = (request: IncomingMessage): boolean =>
+  secretsOf(request).some((secret) => 'cookie' in secret);
 
 function tokenOf({ headers }: IncomingMessage): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];

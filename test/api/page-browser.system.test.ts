@@ -209,7 +209,8 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
 
   it('tries a record, and says what is wrong with a bad one', async () => {
     const page = await open();
-    await page.getByRole('link', { name: 'Try a record' }).click();
+    await page.getByRole('navigation').getByRole('link', { name: 'Try a record' }).click();
+    await page.getByLabel('Kind').fill('order');
     for (const [data, shown] of [
       ['{"verdict": ', 'The data is no JSON'],
       ['[1]', 'is a JSON object'],

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { chromium } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { addClient } from '../../src/node/access/clients-file.ts';
@@ -10,13 +9,8 @@ import { FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
 import { ALL, LARGE, listing, screenedNetwork } from '../member/review/screened-network.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile } from '../records/policy-node.ts';
-import { findChromium } from '../verify/chromium.ts';
+import { browse, fits, reads, SHOTS, SOON } from './browser.ts';
 
-const CHROMIUM = findChromium();
-const ARGS = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
-const SOON = { timeout: 60_000 };
-/** A folder for screenshots. */
-const SHOTS = process.env.PQ_SCREENSHOTS;
 const REVIEW = { loan: {} };
 
 /** It approves an amount of 10, and is in doubt about 1000. */
@@ -24,24 +18,6 @@ function agent() {
   const made = new Agent();
   made.addModel(SimpleModel.of({ kind: 'loan', input: ['log1p(amount)'], weights: [1], bias: -7 }));
   return made;
-}
-
-async function browse(skip) {
-  if (CHROMIUM === undefined) skip('No Chromium was found: set CHROMIUM to its path.');
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ARGS });
-  onTestFinished(() => browser.close());
-  return browser.newPage({ viewport: { width: 1280, height: 900 } });
-}
-
-const reads = (page, selector, text) =>
-  expect.poll(() => page.locator(selector).allInnerTexts().then(String), SOON).toContain(text);
-
-async function fits(page, name) {
-  for (const width of [390, 1280]) {
-    await page.setViewportSize({ width, height: 900 });
-    expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
-    if (SHOTS) await page.screenshot({ path: join(SHOTS, `${name}-${width}.png`), fullPage: true });
-  }
 }
 
 test('an undecided record is found in the queue with its reasons, answered at three members, and its ruling is verified', async ({
@@ -103,7 +79,7 @@ test('an undecided record is found in the queue with its reasons, answered at th
   await fits(page, 'table');
   await page.goto(network.urls[2]);
   const counts = () => page.locator('#split button').evaluateAll((bars) => bars.map(({ title }) => title));
-  await expect.poll(counts, SOON).toEqual(['Approved: 2', 'Expired: 3']);
+  await expect.poll(counts, SOON).toEqual(['Approved: 2', 'Undecided by the vote: 3']);
 
   await page.goto(copy);
   await reads(page, '.head', 'Verified');

@@ -1,12 +1,23 @@
 // @ts-check
 // The page of one decision. It shows an answer of the node only after the browser has held it against its proof.
-import { ask, NodeError } from '../api.js';
+import { ask, NodeError, patiently, pause } from '../api.js';
 import { html, put } from '../markup.js';
-import { percent, REASONS, sentence, VERDICTS } from '../words.js';
+import { capitalised, listed, percent, REASONS, sentence, VERDICTS } from '../words.js';
 import { foldedTable, foldedText } from './folded.js';
 import { isMasked, modeOf, withoutBox } from './masks.js';
 import { summariesOf } from './names.js';
-import { actText, decisionTag, keyText, linkTo, one, RULING_KIND, timeText, visible } from './parts.js';
+import {
+  actText,
+  decisionTag,
+  keyText,
+  linkTo,
+  one,
+  RULING_KIND,
+  rulingIn,
+  timeText,
+  verdictLetter,
+  visible,
+} from './parts.js';
 import { drawReasons } from './reasons.js';
 import { drawReview } from './review.js';
 
@@ -14,8 +25,9 @@ import { drawReview } from './review.js';
  * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.
  * @typedef {object} Shown
  * @property {import('../api.js').Proposal} answer
- * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], signedVotes?: { validator: string, late?: true }[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
+ * @property {{ commit: { index: number, epoch: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], signedVotes?: { validator: string, late?: true }[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
  * @property {AbortSignal} signal
+ * @property {import('./routes.js').Visit['networkNow']} networkNow
  */
 
 /**
@@ -31,12 +43,21 @@ const SECTIONS = [
 ];
 /** Milliseconds between two questions about a proposal that is not final. */
 const POLL_MS = 500;
+/** A member that approves a rejecting ruling has rejected the record. */
+const ON_RULING = { A: 'for this ruling', R: 'against this ruling', '-': 'abstains' };
 const BACK = html`<a class="back" href="#/decisions">← All decisions</a>`;
 
 /** @param {import('./routes.js').Visit} visit */
-export async function drawDecision({ root, parts: [given = ''], signal, proofs }) {
+export async function drawDecision(visit) {
+  const {
+    root,
+    parts: [given = ''],
+    signal,
+    proofs,
+    networkNow,
+  } = visit;
   const id = given.toLowerCase();
-  const said = await finalAnswer(root, id, signal);
+  const said = await finalAnswer(id, visit);
   if (said === undefined) return;
   const unproved = said.decision === 'EXPIRED' && said.commit === undefined;
   // A proposal that no commit holds has no yes and no review, whatever the node says.
@@ -45,7 +66,7 @@ export async function drawDecision({ root, parts: [given = ''], signal, proofs }
   const answer = unproved ? { ...expired, act: 'NO', accepted: false } : said;
   const proof = unproved
     ? new Error('It expired before any commit held it, so there is no proof.')
-    : await proofs.verify(id, answer).catch((/** @type {Error} */ error) => error);
+    : await patiently(signal, () => proofs.verify(id, answer)).catch((/** @type {Error} */ error) => error);
   // Only errors of the verifier have a code.
   if (proof instanceof Error && 'code' in proof) {
     const advice = html`${proof.message} <code>${proof.code}</code>`;
@@ -54,12 +75,13 @@ export async function drawDecision({ root, parts: [given = ''], signal, proofs }
   const cards = SECTIONS.map(
     ({ name, title }) => html`<section class="card part" data-section="${name}"><h2>${title}</h2><div></div></section>`,
   );
-  put(root, html`${headOf(answer, proof)}${cards}`);
+  const shown = { answer, proof, signal, networkNow };
+  put(root, html`${headOf(shown)}${cards}`);
   await Promise.all(
     SECTIONS.map(async ({ name, draw }) => {
       const body = one(root, `[data-section="${name}"] > div`);
       try {
-        await draw(body, { answer, proof, signal });
+        await draw(body, shown);
       } catch (error) {
         put(body, html`<p>${/** @type {Error} */ (error).message}</p>`);
       }
@@ -69,17 +91,17 @@ export async function drawDecision({ root, parts: [given = ''], signal, proofs }
 
 /**
  * Asks until the proposal is final. Undefined if the node does not know it.
- * @param {HTMLElement} root @param {string} id @param {AbortSignal} signal
+ * @param {string} id @param {import('./routes.js').Visit} visit
  * @returns {Promise<import('../api.js').Proposal | undefined>}
  */
-async function finalAnswer(root, id, signal) {
+async function finalAnswer(id, { root, signal, networkNow }) {
   try {
     for (;;) {
       const answer = await ask('Get', { id, votes: true, proof: true }, signal);
       if (answer.state === 'FINAL') return answer;
-      const why = answer.problem && html`Nothing can be decided now: <code>${answer.problem}</code>`;
+      const why = answer.problem && problemText(answer.problem, networkNow());
       put(root, notice('Waiting for the decision…', why || 'The validators are judging it.'));
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      await pause(POLL_MS);
     }
   } catch (error) {
     if (!(error instanceof NodeError) || error.refusal !== 'PROPOSAL_UNKNOWN') throw error;
@@ -93,9 +115,40 @@ async function finalAnswer(root, id, signal) {
 const notice = (title, text) =>
   html`<header class="head" role="status">${BACK}<h1>${title}</h1><p>${text}</p></header>`;
 
-/** @param {import('../api.js').Proposal} answer @param {Shown['proof']} proof */
-function headOf(answer, proof) {
-  const { id, kind, reason = '', execution = 'OK', winner, copyOf, decideTime, proposer, client, review } = answer;
+/** The live view learns of a problem a moment later. @param {string} code @param {import('./routes.js').Overview} network */
+const problemText = (code, network) => (network.problem === code ? network.status : 'Nothing can be decided now.');
+
+/** Says why a proposal has ended as it has. @param {Shown} shown */
+function whyText({ answer, proof, networkNow }) {
+  const { reason = '', accepted, review, copyOf, votes = [] } = answer;
+  const ruling = rulingIn(answer);
+  if (ruling?.begin !== undefined)
+    return html`With this record, the members ${accepted ? 'began' : 'tried to begin'} the reviews of <bdi>${visible(ruling.begin)}</bdi>.`;
+  if (ruling?.of !== undefined) {
+    const what = ruling.answer === undefined ? 'on' : html`to <b>${ruling.answer}</b>`;
+    const text = accepted ? 'The members have ruled' : 'This attempt has ended no case. It proposed a ruling';
+    return html`${text} ${what} <a href="#/decisions/${ruling.of}">the record of this case</a>.`;
+  }
+  const isRuled = review?.state === 'RULED';
+  if (isRuled && accepted) return 'A ruling has approved it, and no model.';
+  if (isRuled && copyOf !== undefined)
+    return html`A review has approved this record. Act on it under <a href="#/decisions/${copyOf}">its new id</a>, and only there.`;
+  const why = `${capitalised(/** @type {Record<string, string>} */ (REASONS)[reason] ?? reason)}.${isRuled ? ' A review has answered it since.' : ''}`;
+  if (reason !== 'TIMEOUT') return why;
+  const network = networkNow();
+  if (answer.commit === undefined)
+    return `It expired before the network had ordered it. ${network.hasAll ? '' : `Now: ${network.status}`}`;
+  // The page knows only the members of the present epoch. A node may have deleted the votes.
+  const isKnown = votes.length > 0 && !(proof instanceof Error) && proof.commit.epoch === network.epoch;
+  const silent = network.names.filter((name) => !votes.some(({ validator }) => validator === name));
+  const missing = isKnown && silent.length > 0 && `No vote of ${listed(silent)} was counted.`;
+  return html`${why} ${missing}`;
+}
+
+/** @param {Shown} shown */
+function headOf(shown) {
+  const { answer, proof } = shown;
+  const { id, kind, execution = 'OK', winner, copyOf, decideTime, proposer, client, review } = answer;
   /** @param {string} field */
   const isOpen = (field) => (proof instanceof Error ? field === 'act' : proof.unchecked.includes(field));
   /** @param {string} field @param {unknown} value */
@@ -104,11 +157,18 @@ function headOf(answer, proof) {
   const key = isOpen('key') ? undefined : answer.key;
   const plainKey = isOpen('plainKey') ? undefined : answer.plainKey;
   const isClaim = answer.accepted && review?.state === 'RULED';
-  const rule = /** @type {Record<string, string>} */ (REASONS)[reason] ?? reason;
-  const why = isClaim ? 'a ruling has approved it, and no model' : rule;
+  const isMoved = review?.state === 'RULED' && copyOf !== undefined;
+  const tag = isMoved ? html`<span class="tag v-C">⇄ Approved under a new id</span>` : decisionTag(answer);
+  const title = kind === RULING_KIND || key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(plainKey ?? key);
   const facts = [
-    ['Act on it', kind !== RULING_KIND && marked('act', html`<b>${actText(answer)}</b>`)],
-    ['Confidence', answer.recordConfidence !== undefined && !isClaim && percent(answer.recordConfidence)],
+    [
+      'Act on it',
+      kind !== RULING_KIND && marked('act', html`<b>${isMoved ? 'Only under the new id' : actText(answer)}</b>`),
+    ],
+    [
+      'Confidence',
+      answer.recordConfidence !== undefined && !isClaim && kind !== RULING_KIND && percent(answer.recordConfidence),
+    ],
     ['Kind', marked('kind', kind)],
     ['Key at other members', plainKey && key],
     ['Decided', decideTime && `${timeText(decideTime)} UTC`],
@@ -120,8 +180,8 @@ function headOf(answer, proof) {
     ['Id', html`<span class="id">${id}</span>`],
   ].filter(([, value]) => value);
   return html`<header class="head">${BACK}
-    <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(plainKey ?? key)}</bdi> ${decisionTag(answer)}</h1>
-    <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${review?.state === 'RULED' && !isClaim && 'A review has answered it since.'} <b>${checkText(answer, proof)}</b></p>
+    <h1><bdi>${title}</bdi> ${tag}</h1>
+    <p>${whyText(shown)} <b>${checkText(answer, proof)}</b></p>
     <dl class="facts">${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></header>`;
 }
 
@@ -180,7 +240,8 @@ function fieldsIn(data, prefix) {
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
-function drawVotes(body, { answer: { votes = [], accepted, review }, proof }) {
+function drawVotes(body, { answer, proof }) {
+  const { votes = [], accepted, review } = answer;
   if (accepted && review?.case !== undefined)
     return put(
       body,
@@ -190,7 +251,8 @@ function drawVotes(body, { answer: { votes = [], accepted, review }, proof }) {
   const rows = votes.map(({ validator, model, verdict, confidence = 0 }) => {
     if (signed.some((vote) => vote.late && vote.validator === validator))
       return html`<tr><th>${validator}</th><td colspan="2">The node shows a vote from after the decision.</td></tr>`;
-    const letter = verdict === 'APPROVE' ? 'A' : verdict === 'REJECT' ? 'R' : '-';
+    const letter = verdictLetter(verdict);
+    if (rulingIn(answer) !== undefined) return html`<tr><th>${validator}</th><td>${ON_RULING[letter]}</td></tr>`;
     const sure = letter !== '-' && confidence > 0 && `, ${percent(confidence)} sure`;
     return html`<tr><th>${validator}</th><td><b class="v-${letter}">${VERDICTS[letter].join(' ')}</b>${sure}</td>
       <td class="id">${model && `models ${model.slice(0, 8)}`}</td></tr>`;

@@ -25,6 +25,19 @@ export const timeText = (time) => time?.slice(0, 19).replace('T', ' ');
 /** @param {string} id */
 export const linkTo = (id) => html`<a href="#/decisions/${id}">${id.slice(0, 12)}…</a>`;
 
+/** @param {string} verdict */
+export const verdictLetter = (verdict) => (verdict === 'APPROVE' ? 'A' : verdict === 'REJECT' ? 'R' : '-');
+
+/**
+ * The content of the validators' own record: a ruling on the case `of`, or the begin of a kind's reviews. Undefined for other records.
+ * @param {import('../api.js').Proposal} proposal @returns {{ of?: string, answer?: string, begin?: string } | undefined}
+ */
+export function rulingIn({ kind, key = '', record }) {
+  if (kind !== RULING_KIND) return undefined;
+  if (key.startsWith('begin/')) return { begin: key.slice('begin/'.length) };
+  return /^[0-9a-f]{64}$/.test(key) ? { ...record?.data, of: key } : undefined;
+}
+
 /** The answer of the ruling, as the node names it. @param {import('../api.js').Proposal} proposal */
 export const rulingOf = ({ review, evidence }) => review?.answer ?? evidence?.answer;
 

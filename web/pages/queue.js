@@ -1,6 +1,6 @@
 // @ts-check
 // The queue of reviews: the open cases at this node, the oldest first.
-import { ask } from '../api.js';
+import { ask, pause } from '../api.js';
 import { html, put } from '../markup.js';
 import { recordLink } from './names.js';
 import { timeText, visible } from './parts.js';
@@ -30,7 +30,7 @@ const END_OF_QUEUE = '999999999999999.0';
 export async function countCases(network, isShown, signal) {
   for (let isRefused = false; !isRefused && !signal.aborted; ) {
     if (isShown()) {
-      network.openCases = await ask('ListReviews', { after: END_OF_QUEUE }, signal).then(
+      network.openCases = await ask('ListReviews', { after: END_OF_QUEUE }).then(
         (/** @type {Queue} */ { open = 0 }) => open,
         ({ refusal }) => {
           isRefused = refusal === 'CLIENT_DENIED' || refusal === 'API_TOKEN';
@@ -38,7 +38,7 @@ export async function countCases(network, isShown, signal) {
         },
       );
     }
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await pause(POLL_MS);
   }
 }
 
@@ -46,9 +46,14 @@ export async function countCases(network, isShown, signal) {
 export async function drawQueue({ root, query, signal }) {
   const unanswered = !query.has('all');
   while (!signal.aborted) {
-    const queue = await ask('ListReviews', { unanswered, limit: PAGE_ROWS, after: query.get('after') ?? '' }, signal);
-    put(root, queueOf(queue, unanswered));
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await ask('ListReviews', { unanswered, limit: PAGE_ROWS, after: query.get('after') ?? '' }, signal).then(
+      (queue) => put(root, queueOf(queue, unanswered)),
+      (error) => {
+        if (error.refusal === 'CLIENT_DENIED') throw error;
+        put(root, html`<p class="card empty" role="alert">${error.message}</p>`);
+      },
+    );
+    await pause(POLL_MS);
   }
 }
 

@@ -1,13 +1,17 @@
 // @ts-check
 // The section of a decision's page with this validator's reasons. Only reviewers get them.
 import { html, put } from '../markup.js';
-import { timeText, visible } from './parts.js';
+import { VERDICTS } from '../words.js';
+import { rulingIn, timeText, verdictLetter, visible } from './parts.js';
 import { askAsReviewer } from './review.js';
 
 /**
  * `ExplainResponse` of the API's schema as JSON.
  * @typedef {{ field: string, value: string, effect: number, absent?: boolean, code?: string, text?: string }} Field
  * @typedef {object} Reasons
+ * @property {string} verdict
+ * @property {string} [vote]
+ * @property {boolean} [unrecorded]
  * @property {number} [p]
  * @property {number} approveBelow
  * @property {number} rejectAbove
@@ -28,7 +32,10 @@ const MAX_VALUE_LENGTH = 40;
 const scoreText = (p) => (p === undefined ? 'no score' : `a risk score of ${p.toPrecision(3)}`);
 
 /** @param {HTMLElement} body @param {import('./decision.js').Shown} shown */
-export async function drawReasons(body, { answer: { id, record }, signal }) {
+export async function drawReasons(body, { answer, signal }) {
+  const { id, record, accepted, review } = answer;
+  // No model has judged a ruling, or the id that a ruling has approved.
+  if (rulingIn(answer) !== undefined || (accepted && review?.state === 'RULED')) return;
   /** @type {Reasons | undefined} */
   const reasons = record && (await askAsReviewer('Explain', id, signal));
   if (reasons === undefined) return;
@@ -58,6 +65,7 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   put(
     body,
     html`${objection && html`<p><b>The ${objection.isCheck ? 'check' : 'rule'} "<bdi>${visible(objection.name)}</bdi>" objects, and no score outweighs that.</b></p>`}
+    <p>${verdictText(reasons)}</p>
     <p>${(p !== undefined || !forests) && `This validator ${p === undefined ? 'shows' : 'has'} ${scoreText(p)}.`} ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
     ${forests && forestsText(forests)}
     ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
@@ -65,6 +73,17 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
     <table class="pairs">${rows.map(([name = '', text = '']) => html`<tr><th><bdi>${visible(name)}</bdi></th><td><bdi>${visible(text)}</bdi></td></tr>`)}</table>
     <p>${notes.map(visible).join(' ')} These are the reasons of this validator alone. They are not certified.</p>`,
   );
+}
+
+/** @param {Reasons} reasons */
+function verdictText({ verdict, vote, unrecorded, changed }) {
+  const letter = verdictLetter(verdict);
+  const late =
+    vote === undefined &&
+    !unrecorded &&
+    ' The voting ended before its vote arrived, which is usual when the other votes are enough.';
+  const when = changed || unrecorded ? ' by its present policy' : '';
+  return html`This validator's verdict${when}: <b class="v-${letter}">${VERDICTS[letter].join(' ')}</b>.${late}`;
 }
 
 /** @param {number} rarity */

@@ -8,6 +8,21 @@ import { drawTable } from './table.js';
 import { drawTry } from './try.js';
 
 /**
+ * The network as the live view knows it.
+ * @typedef {object} Overview
+ * @property {boolean} isDevelopment
+ * @property {boolean} hasQuorum
+ * @property {boolean} hasAll True if every member is connected.
+ * @property {string[]} names
+ * @property {number} epoch
+ * @property {string} [problem] The code of this node's problem.
+ * @property {string} status The sentences of the headline.
+ * @property {string} approvals The stake that approves, in words. The next two are in words too.
+ * @property {string} rejections
+ * @property {string} quorum
+ */
+
+/**
  * The arguments of a route. `root` is new for each visit, and `signal` aborts when the reader leaves.
  * @typedef {object} Visit
  * @property {HTMLElement} root
@@ -15,7 +30,7 @@ import { drawTry } from './try.js';
  * @property {URLSearchParams} query
  * @property {AbortSignal} signal
  * @property {import('../panels/proof.js').Proofs} proofs
- * @property {boolean} isDevelopment
+ * @property {() => Overview} networkNow
  */
 
 /** @type {{ path: RegExp, title: string, draw: (visit: Visit) => Promise<void> }[]} */
@@ -30,7 +45,7 @@ let visit = new AbortController();
 
 /**
  * Shows the route of the current address. Returns its title, or undefined for the live view.
- * @param {Pick<Visit, 'proofs' | 'isDevelopment'>} shared
+ * @param {Pick<Visit, 'proofs' | 'networkNow'>} shared
  */
 export function showRoute(shared) {
   visit.abort();
@@ -54,6 +69,6 @@ export function showRoute(shared) {
 
 /** The address of a search for an id or a key. @param {string} text */
 export function searchAddress(text) {
-  if (/^[0-9a-f]{64}$/i.test(text)) return `#/decisions/${text.toLowerCase()}`;
+  if (/^[0-9a-f]{64}$/i.test(text.trim())) return `#/decisions/${text.trim().toLowerCase()}`;
   return text === '' ? '#/decisions' : `#/decisions?${new URLSearchParams({ key: text })}`;
 }

@@ -24,7 +24,7 @@ const EXACT_KEY = 'A key must match exactly, and an id needs all its 64 digits.'
 
 /** @param {import('./routes.js').Visit} visit */
 export async function drawTable({ root, query, signal }) {
-  const kinds = (await kindsOfNode()).map(({ kind }) => kind).filter((kind) => kind !== '*');
+  const kinds = (await kindsOfNode(signal)).map(({ kind }) => kind).filter((kind) => kind !== '*');
   put(
     root,
     html`<header class="head"><h1>Decisions</h1><p>The final decisions that this node keeps and you may see, without steps of learning. Open one, and your browser checks its proof.</p></header>
@@ -64,10 +64,9 @@ export async function drawTable({ root, query, signal }) {
     return nextPageToken;
   };
   let pageToken = '';
-  const load = async () => {
+  const load = async (wanted = rows.size + PAGE_ROWS) => {
     more.hidden = true;
     status.textContent = 'Searching…';
-    const wanted = rows.size + PAGE_ROWS;
     try {
       const filter = filterOf(query);
       // Only kind and key together have an index. It gives the likely rows at once, while the search of all kinds goes on.
@@ -77,6 +76,12 @@ export async function drawTable({ root, query, signal }) {
       let calls = 0;
       do pageToken = await addPage({ ...filter, pageToken });
       while (pageToken !== '' && rows.size < wanted && ++calls < MAX_CALLS);
+      const key = query.get('key') ?? '';
+      // A key may end with a blank, but mostly the blank was copied by mistake.
+      if (rows.size === 0 && pageToken === '' && key !== key.trim())
+        return location.replace(
+          `#/decisions?${new URLSearchParams({ ...Object.fromEntries(query), key: key.trim() })}`,
+        );
       const count = countText(rows.size, pageToken === '', query.size > 0);
       const note = warning || (rows.size === 0 && query.get('key') ? EXACT_KEY : '');
       status.textContent = note === '' ? count : `${count.replace(/\.$/, '')}. ${note}`;
@@ -88,8 +93,12 @@ export async function drawTable({ root, query, signal }) {
       more.hidden = false;
     }
   };
-  more.addEventListener('click', load);
-  await load();
+  more.addEventListener('click', () => load());
+  // After Back, as many rows are fetched again, because reviews may have changed them.
+  one(root, 'tbody').addEventListener('click', () => history.replaceState({ rows: rows.size, scrollY }, ''));
+  const left = history.state;
+  await load(Math.max(left?.rows ?? 0, PAGE_ROWS));
+  if (left !== null && !signal.aborted) scrollTo(0, left.scrollY);
 }
 
 /** @param {URLSearchParams} query @param {string[]} kinds */

@@ -1,17 +1,22 @@
 // @ts-check
 // A form that proposes one record to a development network. It is filled with the fields that the node's model reads.
-import { fromNode, jsonOf, kindsOfNode } from '../api.js';
+import { kindsOfNode } from '../api.js';
 import { parseJson } from '../json.js';
 import { html, put } from '../markup.js';
 import { filledIn, one } from './parts.js';
+import { sendForm, TOKEN_FIELD } from './token-form.js';
 
-/** The kind that is offered for a model of every kind. */
+/** The kind that is offered if the node names none. */
 const ANY_KIND = 'order';
 
 /** @param {import('./routes.js').Visit} visit */
-export async function drawTry({ root, signal, isDevelopment }) {
-  if (!isDevelopment) throw new Error('Records can be tried only on a development network: run pq testnet start.');
-  const kinds = (await kindsOfNode()).map(({ kind, fields }) => ({ kind: kind === '*' ? ANY_KIND : kind, fields }));
+export async function drawTry({ root, signal, networkNow }) {
+  if (!networkNow().isDevelopment)
+    throw new Error('Records can be tried only on a development network: run pq testnet start.');
+  const all = await kindsOfNode(signal);
+  const named = all.filter(({ kind }) => kind !== '*');
+  const offered = named.length > 0 ? named : all.map((each) => ({ ...each, kind: ANY_KIND }));
+  const kinds = offered.map(({ kind, fields, rules = [] }) => ({ kind, fields: [...rules, ...fields] }));
   /** @param {string} kind */
   const textFor = (kind) => JSON.stringify(dataOf(kinds.find((each) => each.kind === kind)?.fields ?? []), null, 2);
   const first = kinds[0]?.kind ?? ANY_KIND;
@@ -23,6 +28,7 @@ export async function drawTry({ root, signal, isDevelopment }) {
       <label>Kind<input name="kind" value="${first}" list="kinds" required autocapitalize="off"></label>
       <label>Key, if you want one<input name="key" autocapitalize="off" spellcheck="false"></label>
       <label class="wide">Data, as JSON<textarea name="data" rows="12" required spellcheck="false">${prefilled}</textarea></label>
+      ${TOKEN_FIELD}
       <div class="actions wide"><button type="submit" class="primary">Decide</button><p role="alert"></p></div>
       <datalist id="kinds">${kinds.map(({ kind }) => html`<option value="${kind}"></option>`)}</datalist>
     </form>`,
@@ -44,9 +50,8 @@ export async function drawTry({ root, signal, isDevelopment }) {
       parseJson(data);
       // The text is sent as it is, so that the node refuses a field that is there twice.
       const body = `{"record":{"kind":${JSON.stringify(kind)},"key":${JSON.stringify(key)},"data":${data}}}`;
-      const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body, signal };
-      const { id } = await jsonOf(await fromNode('pq.v1.Decisions/Propose', init));
-      location.hash = `#/decisions/${id}`;
+      const { id } = await sendForm(form, { method: 'Propose', role: 'propose', body });
+      if (!signal.aborted) location.hash = `#/decisions/${id}`;
     } catch (error) {
       const { message } = /** @type {Error} */ (error);
       problem.textContent = error instanceof SyntaxError ? `The data is no JSON: ${message}` : message;
@@ -58,7 +63,7 @@ export async function drawTry({ root, signal, isDevelopment }) {
 /** A record with a value of the right type in each field. @param {import('../api.js').Kind['fields']} fields */
 function dataOf(fields) {
   const data = Object.create(null);
-  for (const { path, wants, categories } of fields) {
+  for (const { path, wants, categories, isBoolean } of fields) {
     const names = path.split('.');
     const last = names.pop() ?? '';
     let group = data;
@@ -66,7 +71,8 @@ function dataOf(fields) {
       if (typeof group[name] !== 'object') group[name] = Object.create(null);
       group = group[name];
     }
-    group[last] = categories?.[0] ?? (wants === 'number' ? 0 : '');
+    // An empty text counts as a missing one.
+    group[last] = isBoolean ? false : (categories?.[0] ?? (wants === 'number' ? 0 : 'example'));
   }
   return data;
 }

@@ -1,6 +1,6 @@
 // The decisions that this page knows of: their numbers, and a list that shows some of them, slowly enough to read.
 import { byId, html, isInUse, put } from '../markup.js';
-import { DECISION_COLOURS, DECISIONS, shortSentence, tag, VERDICTS } from '../words.js';
+import { DECISION_COLOURS, DECISIONS, shortSentence, VERDICTS } from '../words.js';
 
 /** At most two new rows a second. */
 const ROW_MS = 500;
@@ -11,7 +11,8 @@ const MAX_MARKS = 7;
 const LEAST_SHARE = 0.085;
 
 export class Decisions {
-  constructor(titles) {
+  constructor(titles, endings) {
+    this.endings = endings;
     this.titles = titles;
     this.list = byId('stream');
     this.isReading = false;
@@ -42,7 +43,11 @@ export class Decisions {
       this.rows = [...next, ...this.rows].slice(0, room);
       this.shownMs = network.now;
     }
-    const rows = this.rows.map((proposal) => rowOf(network, proposal, this.titles.of(proposal)));
+    // A review approves a record under a new id, whose row replaces that of the case.
+    const ids = new Set(this.rows.map(({ id }) => id));
+    const rows = this.rows
+      .filter((proposal) => !ids.has(this.endings.answerOf(proposal)?.copyOf))
+      .map((proposal) => rowOf(network, proposal, this.titles.of(proposal), this.endings.tagOf(proposal)));
     put(this.list, rows.length === 0 ? html`<li class="none">The next decisions appear here.</li>` : html`${rows}`);
     this.#note();
   }
@@ -57,7 +62,7 @@ export class Decisions {
     const parts = Object.entries(totals).filter(([, count]) => count > 0);
     const bars = parts.map(([decision, count]) => {
       const [sign, word] = DECISIONS[decision];
-      const text = `${word}: ${count}`;
+      const text = `${decision === 'E' ? 'Undecided by the vote' : word}: ${count}`;
       const css = `flex:${count};background:var(--${DECISION_COLOURS[decision]})`;
       const label = count / all > LEAST_SHARE && `${sign} ${count}`;
       return html`<button type="button" data-explain="stream" data-css="${css}" title="${text}" aria-label="${text}">${label}</button>`;
@@ -70,9 +75,9 @@ function rarest(proposals) {
   return proposals.findLast(({ decision }) => decision.decision === 'C') ?? proposals.at(-1);
 }
 
-function rowOf(network, { number, decision, summary, votes }, title) {
+function rowOf(network, { number, summary, votes }, title, tag) {
   const text = title ?? shortSentence(summary);
-  return html`<li><button type="button" data-proposal="${number}">${tag(decision.decision)}<span class="what">${text}</span><span class="marks">${marksOf(network, votes)}</span></button></li>`;
+  return html`<li><button type="button" data-proposal="${number}">${tag}<span class="what">${text}</span><span class="marks">${marksOf(network, votes)}</span></button></li>`;
 }
 
 /** One mark for the vote of each validator, or the number of votes of each kind in a large committee. */

@@ -61,7 +61,7 @@ export const EXPLANATIONS = {
       return html`<table><tr><th><b class="v-A">✓ Approved</b></th><td>${A}: enough said yes</td></tr>
       <tr><th><b class="v-R">✕ Rejected</b></th><td>${R}: enough said no</td></tr>
       <tr><th><b class="v-C">⇄ Conflict</b></th><td>${C}: approved, but another one was first</td></tr>
-      <tr><th><b class="v-E">– Expired</b></th><td>${E}: the models disagree, or are not sure</td></tr></table>
+      <tr><th><b class="v-E">– Undecided</b></th><td>${E}: the models disagree, or are not sure. Such a record expires, or goes to review</td></tr></table>
       <p>The bar counts all decisions that this page knows of. The list is a sample, at most two a second, so that it can be read. It pauses while your pointer or the keyboard is in it.</p>
       <p>The small marks are the votes, one for each validator.</p>`;
     },

@@ -1,5 +1,5 @@
 // The head of the page: the state of the network, one sentence about its work, and three figures.
-import { statusOf } from '../known/status.js';
+import { SILENT_MS, statusOf } from '../known/status.js';
 import { byId, html, put } from '../markup.js';
 import { duration, numberWord } from '../words.js';
 
@@ -20,7 +20,10 @@ export function drawHeadline(network, silentMs) {
   put(byId('f-final'), html`${value} ${unit && html`<small>${unit}</small>`}`);
   const here = network.up.filter(Boolean).length;
   byId('f-here').classList.toggle('short', !network.hasQuorum);
-  put(byId('f-here'), html`${here} <small>of ${network.size}, ${network.amount(network.hello.quorum)} needed</small>`);
+  const isOld = silentMs > SILENT_MS;
+  byId('live').classList.toggle('old', isOld);
+  const note = isOld ? 'old figure' : `${network.amount(network.hello.quorum)} needed`;
+  put(byId('f-here'), html`${here} <small>of ${network.size}, ${note}</small>`);
 }
 
 function claimOf(network) {

@@ -2,7 +2,7 @@
 import { Graph } from '../drawn/graph.js';
 import { SHOWN_MS, TOTAL_MS, tell } from '../known/story.js';
 import { byId, html, put } from '../markup.js';
-import { duration, percent, sentence, tag, VERDICTS } from '../words.js';
+import { duration, percent, sentence, VERDICTS } from '../words.js';
 
 const HOLD_MS = 3000;
 const FRAME_MS = 50;
@@ -23,7 +23,8 @@ export class Lens {
   #drawn = {};
 
   /** `isStill`: the reader wants no motion. `onStory` is called with each decision that is shown. */
-  constructor(isStill, onStory, titles) {
+  constructor(isStill, onStory, titles, endings) {
+    this.endings = endings;
     this.titles = titles;
     this.isStill = isStill;
     this.onStory = onStory;
@@ -125,11 +126,21 @@ export class Lens {
   #title() {
     const { beginMs, ends, proposal } = this.#story;
     const isLast = this.#network.slots.recent(3).perSecond === 0 && proposal === this.#network.final.at(-1);
-    const times = Math.max(1, Math.round(TOTAL_MS / (ends[4] - beginMs)));
-    put(byId('lens-what'), html`${isLast ? 'The last decision' : 'One decision'}, slowed down ${times} times`);
+    const times = Math.round(TOTAL_MS / (ends[4] - beginMs));
+    put(
+      byId('lens-what'),
+      html`${isLast ? 'The last decision' : 'One decision'}${times > 1 && `, slowed down ${times} times`}`,
+    );
     const text = this.titles.of(proposal) ?? sentence(proposal.summary);
     put(byId('subject-text'), html`${text}`);
     byId('subject-text').title = text;
+    this.#outcome(this.#drawn.phase);
+  }
+
+  #outcome(phase) {
+    const { proposal } = this.#story;
+    const isDecided = phase >= (proposal.decision.decision === 'C' ? 3 : 2);
+    put(byId('outcome'), isDecided ? this.endings.tagOf(proposal) : html``);
   }
 
   #play(isPlaying) {
@@ -165,8 +176,7 @@ export class Lens {
     if (this.#drawn.phase !== phase) {
       byId('ballots').dataset.phase = phase;
       byId('steps').dataset.now = steps[phase][2];
-      const isDecided = phase >= (proposal.decision.decision === 'C' ? 3 : 2);
-      put(byId('outcome'), isDecided ? tag(proposal.decision.decision) : html``);
+      this.#outcome(phase);
     }
     const share = Math.round(part * 10) / 10;
     if (this.#drawn.share !== share || this.#drawn.phase !== phase) {

@@ -65,7 +65,7 @@ export class Proofs {
     const answer = await ask('Get', { id, proof: true, votes: withRecord });
     const said = { decision: DECISION_NAMES[decision.decision], reason: decision.reason, commit: decision.index };
     const shown = await this.verify(id, { ...answer, ...said }, isForged);
-    return { ...shown, recordConfidence: answer.recordConfidence };
+    return { ...shown, recordConfidence: answer.recordConfidence, isReviewed: answer.review !== undefined };
   }
 
   /** Checks an answer of `Get` about proposal `id`. Returns and throws as {@link check}. */
@@ -104,13 +104,17 @@ export class Proofs {
   }
 }
 
-function resultOf({ names }, { decision, accepted, signers, stake, totalStake, tookMs, chainId, archived }) {
+function resultOf(
+  { names },
+  { decision, accepted, signers, stake, totalStake, tookMs, chainId, archived, isReviewed },
+) {
   const signed = new Set(signers.map(({ name }) => name));
   const marks = names.map(
     (name) => html`<li class="${signed.has(name) && 'yes'}">${signed.has(name) && '✓ '}${name}</li>`,
   );
   const share = html`<div class="tally" data-css="--part:${(100 * stake) / totalStake}%"></div>`;
-  const [, word] = DECISIONS[decision.decision === 'EXPIRED' ? 'E' : decision.decision[0]];
+  const word =
+    isReviewed && decision.decision === 'EXPIRED' ? 'Undecided by the vote' : DECISIONS[decision.decision[0]][1];
   return html`<b>✓ “${word}” is proved${failure({ decision, accepted })}</b>
     ${names.length > MAX_NAMES ? share : html`<ul aria-label="Signed by">${marks}</ul>`}
     <p>${signers.length} of ${names.length} validators signed it${archived && ' in their archive'}. Your browser checked their post-quantum signatures in ${duration(tookMs)}. It trusts only the keys of the network ${chainId.slice(0, 8)}…</p>`;

@@ -5,12 +5,13 @@ import { tell } from '../known/story.js';
 import { byId, html, put } from '../markup.js';
 import { foldedText } from '../pages/folded.js';
 import { isMasked, readableOf } from '../pages/masks.js';
-import { duration, percent, REASONS, sentence, tag, VERDICTS } from '../words.js';
+import { capitalised, duration, percent, REASONS, sentence, VERDICTS } from '../words.js';
 import { EXPLANATIONS } from './explain.js';
 import { provedText, refusedText } from './proof.js';
 
 export class Sheet {
-  constructor(proofs) {
+  constructor(proofs, endings) {
+    this.endings = endings;
     this.proofs = proofs;
     this.dialog = byId('sheet');
     this.dialog.addEventListener('click', ({ target }) => {
@@ -41,7 +42,7 @@ export class Sheet {
     const canReplay = tell(network, proposal) !== null;
     this.#open(
       sentence(summary),
-      html`<p>${tag(decision.decision)} ${REASONS[decision.reason]}. <span id="confidence"></span></p><table>${voteRows}</table>
+      html`<p>${this.endings.tagOf(proposal)} ${capitalised(REASONS[decision.reason])}. <span id="confidence"></span></p><table>${voteRows}</table>
       <table>${facts.filter(Boolean).map(([name, value]) => html`<tr><th>${name}</th><td>${value}</td></tr>`)}</table>
       <div id="record"></div>
       <div class="actions"><a href="#/decisions/${id}">Open its page</a>${canReplay && html`<button type="button" data-replay="${proposal.number}">Watch it, slowed down</button>`}</div>`,

@@ -14,6 +14,7 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { RECONNECT_MS } from '../../client/limits.ts';
 import { hasKind } from '../../node/access/scope.ts';
+import { hasSession } from '../door.ts';
 import type { PageContext } from '../pages.ts';
 import { View, viewOf } from './view.ts';
 
@@ -23,9 +24,9 @@ const MAX_SUMMARIES = 50;
 export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => void | Promise<void>>> = {
   '/v1/view': serveView,
   /** Shows the page why it may not read the view. An event stream does not tell the reason. */
-  '/v1/session': ({ serviceNow, response }) => {
+  '/v1/session': ({ serviceNow, request, response }) => {
     serviceNow();
-    response.writeHead(204).end();
+    response.writeHead(204, hasSession(request) ? { 'pq-signed-in': 'true' } : {}).end();
   },
   '/v1/genesis': ({ serviceNow, response }) => sendJson(response, serviceNow().genesis),
   '/v1/kinds': ({ serviceNow, caller, request, response }) => {

@@ -15,6 +15,8 @@ test.skipIf(CHROMIUM === undefined)(
     agent.addModule('all', () => ({ verdict: 'approve', weight: 1 }));
     const node = await startNode({ agent, api: { port: 0, origins: [web.origin] } });
     onTestFinished(() => node.stop());
+    const stopped = await startNode({ agent: new Agent(), api: 0, log: () => {} });
+    await stopped.stop();
     const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
     const browser = await chromium.launch({ executablePath: CHROMIUM!, args });
     onTestFinished(() => browser.close());
@@ -22,7 +24,7 @@ test.skipIf(CHROMIUM === undefined)(
     await page.goto(web.origin);
     const program = `(async () => {
       const { connect } = await import('/package/connect.js');
-      const network = await connect(['http://127.0.0.1:9', '${node.api}'], { genesis: ${JSON.stringify(node.genesis)} });
+      const network = await connect(['${stopped.api}', '${node.api}'], { failover: true, genesis: ${JSON.stringify(node.genesis)} });
       let event = null;
       network.watch(['prism']).next().then(({ value }) => { event = value.type; });
       let outcome;
