@@ -191,7 +191,8 @@ def test_a_ratio_and_an_hour_are_saved_as_computed_fields(save, pq, tmp_path):
     (tmp_path / "fields.json").write_text(json.dumps({"kind": "pay", "fields": fields}))
     RAW.assign(python_p=model.predict_proba(features)[:, 1]).to_csv(tmp_path / "raw.csv", index=False)
     printed = pq("model", "features", "raw.csv", "--windows", "fields.json").stdout
-    records = pd.read_csv(io.StringIO(printed), float_precision="round_trip")
+    is_exact = tuple(map(int, pd.__version__.split(".")[:2])) >= (3, 1)
+    records = pd.read_csv(io.StringIO(printed), **({} if is_exact else {"float_precision": "round_trip"}))
     assert records.signal.equals(features.signal)
     save(model, records, features)
     pq("model", "score", "model", "raw.csv", "--windows", "fields.json", "--expect", "python_p")

@@ -82,7 +82,7 @@ def test_a_second_call_keeps_the_entries_of_the_user(table, save, tmp_path, pq):
     card = save(XGBClassifier(n_estimators=5).fit(X, y), raw, X, thresholds=(0.1, 0.6))
     own = {"notes": "für uns", "output": {"rejectClasses": [0]}}
     (tmp_path / "model.json").write_text(json.dumps(card | own | {"sha256": "0" * 64}))
-    card = save(trees(raw[["age"]], y), raw, raw[["age"]])
+    card = save(trees(raw[["age"]], y), raw, raw[["age"]], thresholds="keep")
     assert card == own | {
         "kind": "loan",
         "_classes": {"labels": [0, 1]},

@@ -1,7 +1,6 @@
 """Runs an ONNX file as a validator does, and finds the ways to read a probability from it."""
 
 import math
-import mmap
 from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
@@ -14,6 +13,7 @@ from .._errors import PqError
 from .export import Export
 from .features import Array
 from .lists import ListInput
+from .session import mentions, open_session
 
 TYPES = {
     "tensor(float)": np.float32,
@@ -146,9 +146,8 @@ def _probabilities(values: Array, scale: str) -> Array:
 
 def _mixes_rows(path: Path) -> bool:
     """Dynamic quantisation scales a batch by its largest value, and an `If` takes one branch for a whole batch."""
-    # The file has the names of its operators as text. A short name needs the tag and the length of its field.
-    with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
-        return any(content.find(name) >= 0 for name in (b"DynamicQuantize", b"\x22\x02If"))
+    # A short name needs the tag and the length of its field.
+    return mentions(path, b"DynamicQuantize", b"\x22\x02If")
 
 
 def _first_size(shape: list[Any]) -> int | None:
@@ -177,10 +176,9 @@ def _session(path: Path, is_plain: bool) -> Any:
     except ImportError as error:
         raise PqError("MODEL_LIBRARY", f"save_card runs the export: pip install onnxruntime. {error}") from error
     options = onnxruntime.SessionOptions()
-    options.log_severity_level = 4
     options.add_session_config_entry("session.x64quantprecision", "0" if is_plain else "1")
     try:
-        return onnxruntime.InferenceSession(str(path), options, providers=["CPUExecutionProvider"])
+        return open_session(path, options)
     except Exception as error:
         raise PqError("MODEL_ARGUMENT", f"Export the model to {path} as ONNX first: {str(error)[:500]}") from error
 

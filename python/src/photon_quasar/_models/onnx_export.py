@@ -8,15 +8,20 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
+import pandas as pd
 
 from .._errors import PqError
 from .export import Export, library_of
 from .features import Array
 from .pipelines import final_step, parts
+from .session import open_session
 from .sklearn_trees import trees_as_onnx
 
 OPSETS = {"": 18, "ai.onnx.ml": 3}
 MAX_GRAPH_BYTES = 64 * 2**20
+# The default token pattern of scikit-learn, and the same for the runtime, whose \w knows only ASCII.
+PYTHON_WORDS = r"(?u)\b\w\w+\b"
+RUNTIME_WORDS = r"[\pL\pN_]{2,}"
 ADVICE = {
     "CalibratedClassifierCV": "train it with ensemble=False, or save the plain model and run pq model calibrate",
     "VotingClassifier": "save each of its models, and name all files in the setting models, which joins their scores",
@@ -29,12 +34,10 @@ def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator
         try:
             import onnxruntime
 
-            options = onnxruntime.SessionOptions()
-            options.log_severity_level = 4
             proto = _catboost(model) if library_of(model) == "catboost" else trees_as_onnx(model, OPSETS)
             proto = proto or _sklearn(model, names, columns, precision)
             content = proto.SerializeToString()
-            session = onnxruntime.InferenceSession(content, options, providers=["CPUExecutionProvider"])
+            session = open_session(content, onnxruntime.SessionOptions())
             _scores(session, [column[:1] for column in columns])
         except ImportError as error:
             advice = "Run pip install onnxruntime skl2onnx 'scikit-learn<1.10', and train again."
@@ -80,6 +83,9 @@ def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type
         # A text of ONNX cannot be NaN.
         if any(isinstance(fill, str) for fill in getattr(part, "statistics_", [])):
             part.missing_values = ""
+        for categories in getattr(part, "categories_", []):
+            if any(isinstance(each, str) for each in categories):
+                categories[pd.isna(categories)] = ""
         # skl2onnx refuses this default of VotingClassifier, which changes no score.
         if hasattr(part, "flatten_transform"):
             part.flatten_transform = False
@@ -87,7 +93,10 @@ def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type
         if type(part).__name__ in ("LinearDiscriminantAnalysis", "LinearSVC"):
             part.__class__ = LogisticRegression
             vars(part).update(vars(LogisticRegression()))
-    options = {id(final_step(model)): {"zipmap": False}} | _stacked_margins(final_step(model))
+    options: dict[int, Any] = {id(final_step(model)): {"zipmap": False}} | _stacked_margins(final_step(model))
+    for part in parts(model):
+        if getattr(part, "token_pattern", None) == PYTHON_WORDS and part.analyzer == "word":
+            options[id(part)] = {"tokenexp": RUNTIME_WORDS}
     return convert_sklearn(model, "model", inputs, options=options, target_opset=OPSETS)
 
 

@@ -229,7 +229,11 @@ def _converted(model: Any, features: Any, fields: list[Field], scores: Array, su
             return convert(rest, table, names, fields, scores, suffix)
         except PqError as refusal:
             refusals.append(refusal)
-    raise refusals[0]
+    first, last = refusals[0], refusals[-1]
+    if first.code != "MODEL_COLUMN" or last.message == first.message:
+        raise first
+    message = f"The whole pipeline cannot be exported: {last.message}\nNor can a card take its first steps: "
+    raise PqError(first.code, message + first.message)
 
 
 def _warnings(found: Conversion) -> Iterator[str]:
