@@ -8,6 +8,7 @@ import { DayOrder, readingsOf } from '../../tables/times.ts';
 import { isNoTime } from '../../tables/zoned-rows.ts';
 
 const DIGITS = /^\d+$/;
+const DATE = /^\d{4}-\d\d-\d\d$/;
 
 /** The values that one field has had. The empty path stands for the record. Each recursion ends at the depth that a record may have. */
 export class FieldShape {
@@ -27,6 +28,7 @@ export class FieldShape {
     fraction: false,
     digits: false,
     clock: false,
+    noDate: false,
     noZone: false,
     otherText: false,
     emptyText: false,
@@ -68,6 +70,8 @@ export class FieldShape {
     const types = isRequired ? own : [...own, 'null'];
     const schema = { type: types.length === 1 ? types[0]! : types };
     if (this.#isTime) {
+      // A table's reader rewrites other spellings only for the format date-time.
+      if (!this.#has.noDate && this.#counts.filled > 0) return { ...schema, format: 'date' };
       if (this.#has.noZone) zoneless.push(this.#path);
       return { ...schema, format: 'date-time' };
     }
@@ -116,6 +120,7 @@ export class FieldShape {
     const has = this.#has;
     has.digits ||= DIGITS.test(text);
     has.leadingZero ||= /^0\d+$/.test(text);
+    has.noDate ||= !DATE.test(text);
     if (has.otherText) return;
     if (isNoTime(text)) {
       this.#counts.noTimes++;
