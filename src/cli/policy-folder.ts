@@ -31,14 +31,20 @@ export async function withPolicyFolder<Result>(
   work: (policy: OpenPolicy) => Promise<Result>,
   { willVote = true } = {},
 ): Promise<Result> {
-  refuseTestNode(folder);
-  const settings = readPolicyFolder(folder);
+  const settings = checkedSettingsOf(folder);
   const genesis = genesisFile === undefined ? undefined : await readGenesis(genesisFile);
-  printRemarks(unreadCopies(folder, settings).map(({ note }) => note));
   return withPolicy(
     { settings, genesis, terms: genesis && knownTerms(genesis, folder), opensReviews: true, willVote },
     work,
   );
+}
+
+/** Prints a remark on each of {@link unreadCopies}. Throws `HOME_MISSING` and `CONFIG_…`. */
+export function checkedSettingsOf(folder: string): Settings {
+  refuseTestNode(folder);
+  const settings = readPolicyFolder(folder);
+  printRemarks(unreadCopies(folder, settings).map(({ note }) => note));
+  return settings;
 }
 
 /** Somebody who copies a folder and edits a file in it expects that file to count. */

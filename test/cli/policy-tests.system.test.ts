@@ -34,7 +34,9 @@ test('pq policy test needs only a config.yaml, changes nothing, and tells failur
   expect(readdirSync(folder)).toEqual(files);
   const { code, stdout } = await run(tested.replace('C-4711', 'C-4712'));
   expect(code).toBe(1);
-  expect(stdout).toMatch(/^tests.csv, line 4: expected veto, got approve \(model.txt: p = .*\n4 of 5 tests/);
+  expect(stdout).toMatch(
+    /^tests.csv, line 4: expected veto, got approve \(model.txt: p = .*\nNo test reaches.*\n4 of 5 tests/,
+  );
   expect(await run(tested, '--tests', '{masked.card: none.csv}')).toMatchObject({ code: 2 });
   expect(await run(tested, '--windows', join(EXAMPLES, 'none.json'))).toMatchObject({ code: 2 });
   folderWith({ 'empty.json': '{"type": "nothing"}' }, folder);

@@ -26,12 +26,15 @@ export interface TestResult {
   /** The kind and the line. */
   readonly key: string;
   readonly kind: string;
+  readonly line: number;
   readonly word: TestRow['word'];
   readonly state: TestState;
   /** A sentence for the operator, without the record's values. */
   readonly text: string;
   /** Changes whenever a list changes something for this row. */
   readonly byLists: string;
+  /** The names of the rules that fire on it. */
+  readonly fired: readonly string[];
 }
 
 export interface RunOptions {
@@ -42,7 +45,7 @@ export interface RunOptions {
 }
 
 /** A row after the member's own door: refused there, or ready for the vote. */
-type Played = { readonly answer: RowAnswer } | { readonly item: ProposalData };
+type Played = { readonly answer: RowAnswer; readonly vetoes?: readonly string[] } | { readonly item: ProposalData };
 
 /** One result for each test. `agent`: see `Agent.twin`. `files`: the table of each kind. Throws `CONFIG_TESTS`. */
 export async function runTests(
@@ -80,15 +83,18 @@ async function runTable(agent: Agent, { kind, path, rows }: Table, options: RunO
     for (const { row, key, played } of tests) {
       const answer = 'item' in played ? votes.get(played.item)! : played.answer;
       const text = `${path}, line ${row.line}: ${answerText(row, answer)}`;
-      const ruled = 'item' in played && [readers.policy.rulebook.judge(played.item), set?.lists && played.item.text];
+      const outcome = 'item' in played ? readers.policy.rulebook.judge(played.item) : { fired: played.vetoes };
+      const ruled = 'item' in played && [outcome, set?.lists && played.item.text];
       results.push({
         key,
         kind,
+        line: row.line,
         word: row.word,
         // The other members can approve any record that gets to the vote.
         state: 'item' in played && isRefusal(row.word) ? 'approved' : stateOf(row, answer),
         text,
         byLists: JSON.stringify(ruled || answer),
+        fired: outcome?.fired ?? [],
       });
     }
   }
@@ -102,11 +108,14 @@ function play(row: TestRow, readers: KindReaders, windows: PlayedWindows): Playe
   if ('possible' in record) return { answer: record };
   if (problem) return { answer: { possible: ['unreadable'], cause: `${problem.code} in column ${problem.column}` } };
   const seen = windows.see(record);
-  const veto = meets.length > 0 && readers.policy.rulebook.vetoOn(seen.addTo(readers.plainOf(record) ?? record));
+  const { rulebook } = readers.policy;
+  const plain = meets.length > 0 && seen.addTo(readers.plainOf(record) ?? record);
+  const veto = plain && rulebook.vetoOn(plain);
   if (word === 'approve' || (!isRefusal(word) && !veto)) seen.count(outcome, word === 'reported');
   if (!veto) return meets.length > 0 ? { item: seen.addTo(record) } : undefined;
   const cause = `the veto ${veto.rule.name}`;
-  if (veto.problem === undefined) return { answer: { possible: ['veto'], cause } };
+  if (veto.problem === undefined)
+    return { answer: { possible: ['veto'], cause }, vetoes: rulebook.firedVetoesOn(plain) };
   return { answer: { possible: ['an error'], cause: `${cause} cannot be computed: ${veto.problem}` } };
 }
 
