@@ -104,7 +104,7 @@ test('a start, a reload, the tests, a rehearsal, a diff and a test network get t
     '',
   );
   folderWith({ 'alice/config.yaml': ofHome + yamlOf(settings) }, members.folder);
-  expect((await members.pq('policy diff alice alice alice/table.csv --kind loan --time time')).stderr).toContain(
+  expect((await members.pq('policy diff alice alice alice/table.csv --kind loan --time time')).stdout).toContain(
     'has last voted by another policy',
   );
   expect(await members.pq('model reload --home alice')).toMatchObject({ code: 0 });
@@ -113,7 +113,7 @@ test('a start, a reload, the tests, a rehearsal, a diff and a test network get t
   members.start('alice');
   await members.ready('alice');
   expect(await idAt(members.pq, 'alice')).toBe(id);
-  expect((await members.pq('policy diff alice alice alice/table.csv --kind loan --time time')).stderr).not.toContain(
+  expect((await members.pq('policy diff alice alice alice/table.csv --kind loan --time time')).stdout).not.toContain(
     'has last voted',
   );
 

@@ -2,30 +2,29 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { csvText } from '../csv.ts';
+import type { RowRecord } from '../model/records.ts';
 import { plural } from '../ui/format.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
+import type { Row } from './shown-row.ts';
 import type { Result } from './side.ts';
 import { isNewlyApproved } from './unseen.ts';
 
 const MAX_SHOWN_ROWS = 5;
 const MAX_SHOWN_LENGTH = 200;
-const COLUMNS = ['line', 'key', 'old', 'new', 'oldCause', 'newCause', 'data'];
+/** A long text must not push the other fields out of a shown row. */
+const MAX_SHOWN_TEXT = 60;
+const COLUMNS = ['line', 'key', 'old', 'new', 'oldCause', 'newCause', 'data', 'label'];
 /** Rows of `--out` are kept packed, in pieces of so many characters, because their records may be large. */
 const PIECE_LENGTH = 2 ** 16;
 
 type Cause = Pick<Result, 'cause' | 'detail'>;
 
-export interface Row {
-  readonly line: number;
-  /** Only in an export of decisions. */
-  readonly key: string | undefined;
-  readonly data: object;
-}
-
 export class Changes {
   /** Sentences on all that the comparison cannot know beside single rows. */
   readonly problems: string[] = [];
   #rows = 0;
+  /** Of the newly approved rows. */
+  readonly #labels = { bad: 0, good: 0 };
   readonly #ways = new Map<string, { readonly old: string; readonly new: string; rows: number }>();
   readonly #stoppedBy = new Map<string, { readonly cause: string; rows: number }>();
   readonly #unknownBy = new Map<string, Cause & { readonly firstLine: number; rows: number }>();
@@ -39,19 +38,20 @@ export class Changes {
   }
 
   /** `rowOf` is called only for a row that is shown or written. `unseen`: see `Unseen`. */
-  add(before: Result, after: Result, unseen: Cause | undefined, rowOf: () => Row): void {
+  add(before: Result, after: Result, unseen: Cause | undefined, { line, label }: RowRecord, rowOf: () => Row): void {
     this.#rows += 1;
-    if (unseen !== undefined) this.addUnknown(unseen, rowOf().line);
+    if (unseen !== undefined) this.addUnknown(unseen, line);
     if (before.verdict === after.verdict) return;
     count(this.#ways, `${before.verdict} ${after.verdict}`, { old: before.verdict, new: after.verdict });
     if (isNewlyApproved(before, after)) {
       count(this.#stoppedBy, before.cause, { cause: before.cause });
+      if (label !== null) this.#labels[label ? 'bad' : 'good'] += 1;
       if (this.#firstRows.length < MAX_SHOWN_ROWS) this.#firstRows.push({ ...rowOf(), cause: causeText(before) });
     }
     if (this.#out === undefined) return;
-    const { line, key, data } = rowOf();
-    const cells = [line, key, before.verdict, after.verdict, causeText(before), causeText(after), JSON.stringify(data)];
-    this.#piece += csvText([cells], COLUMNS);
+    const row = rowOf();
+    const results = [before.verdict, after.verdict, causeText(before), causeText(after)];
+    this.#piece += csvText([[line, row.key, ...results, JSON.stringify(row.data), row.label]], COLUMNS);
     if (this.#piece.length < PIECE_LENGTH) return;
     this.#pieces.push(deflateRawSync(this.#piece, { level: 1 }));
     this.#piece = '';
@@ -81,6 +81,7 @@ export class Changes {
     return {
       rows: this.#rows,
       ...counts,
+      labels: this.#labels,
       changes,
       stoppedBy,
       firstRows: this.#firstRows,
@@ -98,14 +99,16 @@ export class Changes {
     if (changed > 0) terminal.table(['old → new', 'rows'], ways);
     if (changed > 0) terminal.line();
     if (newlyApproved > 0) {
-      terminal.line(terminal.paint('red', `${are(newlyApproved)}.\n`));
+      terminal.line(terminal.paint('red', `${are(newlyApproved)}${labelsText(this.#labels, newlyApproved)}.\n`));
       const causes = stoppedBy.map((each) => [harmless(each.cause), String(each.rows)]);
       terminal.table(['was stopped by', 'rows'], causes);
       terminal.line();
     }
-    for (const { line, key, cause, data } of firstRows) {
-      terminal.line(harmless(`line ${line}${key === undefined ? '' : `, key ${key}`}: ${cause}`));
-      terminal.unwrapped(`  ${harmless(shorten(JSON.stringify(data), MAX_SHOWN_LENGTH))}`);
+    const short = (_: string, value: unknown) => (typeof value === 'string' ? shorten(value, MAX_SHOWN_TEXT) : value);
+    for (const { line, key, label, cause, data } of firstRows) {
+      const place = [`line ${line}`, key && `key ${shorten(key, MAX_SHOWN_LENGTH)}`, label && `labelled ${label}`];
+      terminal.line(harmless(`${place.filter(Boolean).join(', ')}: ${cause}`));
+      terminal.unwrapped(`  ${harmless(shorten(JSON.stringify(data, short), MAX_SHOWN_LENGTH))}`);
     }
     if (newlyApproved > firstRows.length && this.#out === undefined)
       terminal.line('--out FILE writes all changed rows.');
@@ -117,6 +120,12 @@ export class Changes {
     for (const { cause, detail = '', rows, firstLine } of unknownBy)
       terminal.line(harmless(`${plural(rows, 'row')}, first in line ${firstLine}: ${cause}. ${detail}`).trimEnd());
   }
+}
+
+function labelsText({ bad, good }: Record<'bad' | 'good', number>, rows: number): string {
+  if (bad + good === 0) return '';
+  const lacking = bad + good < rows ? `. The label is not known for ${plural(rows - bad - good, 'row')}` : '';
+  return `, and ${bad} of them ${bad === 1 ? 'is' : 'are'} bad${lacking}`;
 }
 
 function causeText({ cause, detail }: Cause): string {

@@ -6,8 +6,6 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { lastPolicyIn } from '../../member/policies/periods.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
-import { addedNamesOf } from '../../records/windows/window-set.ts';
-import { keyOf, type TableRow, without } from '../../tables/row.ts';
 import { openSource, type Source } from '../../tables/source.ts';
 import type { OpenPolicy } from '../../validator/policy/equip.ts';
 import { changeAtStart } from '../../validator/policy/tests.ts';
@@ -15,16 +13,20 @@ import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { requireOutput } from '../files.ts';
 import { type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { clearStatus, printRemarks } from '../model/output.ts';
-import { DEFAULT_KIND } from '../model/records.ts';
+import { DEFAULT_KIND, type RowRecord } from '../model/records.ts';
 import { filesOfPolicy, genesisFileFor, unreadCopies, withPolicyFolder } from '../policy-folder.ts';
 import { LIMITS } from '../rehearsal/answers.ts';
 import { forTable, kindFor } from '../rehearsal/policy.ts';
-import { plural } from '../ui/format.ts';
-import { Changes, type Row } from './changes.ts';
+import { plural, shellWord } from '../ui/format.ts';
+import { Changes } from './changes.ts';
 import { differencesOf } from './differences.ts';
+import { Effects } from './effects.ts';
 import { DiffProgress } from './progress.ts';
+import { shownRow } from './shown-row.ts';
 import { type Result, Side, type SideOptions } from './side.ts';
 import { unseenBetween } from './unseen.ts';
+
+const VOTED_ON = 'Some rows that were refused now get to the vote. It is not known whether other members approve them.';
 
 export interface DiffOptions extends Omit<SideOptions, 'pooling' | 'countsBreaches' | 'remark'> {
   readonly kind?: string;
@@ -60,8 +62,8 @@ export async function diff(
         const known = new Set(old.warnings.map(({ message }) => message));
         const warnings = next.warnings.filter(({ message }) => !known.has(message));
         printRemarks(warnings.map(({ code, message }) => `warn ${code}: ${message}`));
-        printRemarks(staleHomeNotes(oldFolder, old));
         const changes = new Changes(options.out);
+        changes.problems.push(...staleHomeProblems(oldFolder, old));
         for (const { path, copy } of [
           ...unreadCopies(oldFolder, old.settings),
           ...unreadCopies(newFolder, next.settings),
@@ -87,7 +89,7 @@ async function compare(
   const kind = kindFor([old, next], options.kind) ?? DEFAULT_KIND;
   const differences = differencesOf(old, next, kind);
   const { isSame, isStricter, refusing, unjudged } = differences;
-  printRemarks(changeNotes(old, next, unjudged));
+  changes.problems.push(...unjudged.map((change) => `The comparison cannot judge this change: ${change}.`));
   const told = new Set<string>();
   const shared: SideOptions = {
     ...options,
@@ -110,28 +112,31 @@ async function compare(
   progress.begin(table.count, paid, isSame('set') && isSame('schema') ? distinct : paid.length);
   for await (const batch of before.judge(oldTable)) progress.add(batch.length);
   const unseenIn = unseenBetween(before, after, table, differences);
-  const added = after.set === undefined ? [] : addedNamesOf(after.set);
+  const effects = new Effects(before, after, differences);
   let place = 0;
   let leftOut = 0;
   let releasedLine: number | undefined;
   let isAnyLocked = false;
-  const noteRejections = ({ verdict: was }: Result, { verdict }: Result, row: TableRow): void => {
-    if (was === 'rejected' && verdict !== 'rejected') releasedLine ??= row.line;
-    if (was !== 'approved' && verdict !== 'approved') isAnyLocked ||= after.seesRejections(row);
+  let isVotedOn = false;
+  const add = (record: RowRecord, earlier: Result, result: Result): void => {
+    const { verdict: was } = earlier;
+    const { verdict } = result;
+    const unseen = unseenIn(earlier, result);
+    changes.add(earlier, result, unseen, record, () =>
+      shownRow(record, [before, earlier], [after, result], options.key),
+    );
+    if (unseen !== undefined || was !== verdict) effects.add(earlier, result, unseen === undefined);
+    isVotedOn ||= was === 'refused' && (verdict === 'rejected' || verdict === 'undecided');
+    if (was === 'rejected' && verdict !== 'rejected') releasedLine ??= record.line;
+    if (was !== 'approved' && verdict !== 'approved') isAnyLocked ||= after.seesRejections(record.row);
   };
   for await (const batch of after.judge(table)) {
     progress.add(batch.length);
-    for (const [{ line, row, item }, result] of batch) {
+    for (const [record, result] of batch) {
+      const { line, item } = record;
       const earlier = before.results[place++];
-      const rowOf = (): Row => ({
-        line,
-        key: keyOf(row.envelope?.key) || undefined,
-        data: [after.label, ...added].reduce(without, row.data),
-      });
-      if (earlier && result) {
-        changes.add(earlier, result, unseenIn(earlier, result), rowOf);
-        noteRejections(earlier, result, row);
-      } else if (options.kind !== undefined || !next.agent.judges(item.kind)) leftOut += 1;
+      if (earlier && result) add(record, earlier, result);
+      else if (options.kind !== undefined || !next.agent.judges(item.kind)) leftOut += 1;
       else changes.addUnknown({ cause: 'another kind', detail: `Compare it with --kind ${item.kind}.` }, line);
     }
   }
@@ -142,32 +147,33 @@ async function compare(
   else changes.problems.push(...released);
   if (refusing.length > 0 && ['decision', 'cursor'].every((name) => table.envelopeNames.includes(name)))
     changes.problems.push(exportText(refusing));
+  if (isVotedOn && !unjudged.some((change) => change.includes('former veto'))) changes.problems.push(VOTED_ON);
   const figures = changes.figures();
   if (figures.rows === 0)
     throw new UsageError('RECORD_NONE', `${table.name} has no record of kind ${kind}: check --kind.`);
   if (leftOut > 0) printRemarks([`Left out: ${plural(leftOut, 'row')} of another kind than ${kind}.`]);
   changes.write();
-  changes.show(terminalBeside(options.json), kind);
-  writeJson(options.json, { kind, policies: { old: old.id, new: next.id }, ...figures });
+  const terminal = terminalBeside(options.json);
+  effects.show(terminal);
+  changes.show(terminal, kind);
+  const policies = { old: old.id, new: next.id };
+  writeJson(options.json, { kind, policies, differences: effects.differences, ...figures });
   if (figures.newlyApproved > 0) return EXIT.NEGATIVE;
   return figures.unknown + figures.problems.length > 0 ? EXIT.USAGE : EXIT.OK;
 }
 
-function staleHomeNotes(home: string, { agent: { policy }, settings: { masks = {} } }: OpenPolicy): string[] {
+function staleHomeProblems(home: string, { agent: { policy }, settings: { masks = {} } }: OpenPolicy): string[] {
   const last = lastPolicyIn(homePaths(home).policies);
   // The schemas of masked kinds may depend on a secret.
   const masked = Object.entries(last?.schemas ?? {}).filter(([kind]) => Object.hasOwn(masks, kind));
-  const own =
-    masked.length === 0 ? policy : { ...policy, schemas: { ...policy.schemas, ...Object.fromEntries(masked) } };
+  const schemas = masked.length > 0 && { schemas: { ...policy.schemas, ...Object.fromEntries(masked) } };
+  // A node of `pq node` adds these itself, and they judge no client's record.
+  const builtIn = last?.modules.filter(({ name }) => name.startsWith('devnet-')) ?? [];
+  const own = { ...policy, ...schemas, modules: [...policy.modules, ...builtIn] };
   if (last === undefined || changeAtStart(home, { policy: own }) === 'none') return [];
   return [
-    `The validator of ${home} has last voted by another policy than that of its config.yaml. The comparison knows neither its options nor the earlier state of its files.`,
+    `The validator of ${home} has last voted by another policy than that of its config.yaml. The comparison knows neither its options nor the earlier state of its files. To see the effect of edited files, run pq model reload --dry-run --home ${shellWord(home)}.`,
   ];
-}
-
-function changeNotes(old: OpenPolicy, next: OpenPolicy, unjudged: readonly string[]): string[] {
-  if (unjudged.length > 0) return [`The comparison cannot judge these changes: ${unjudged.join('; ')}.`];
-  return old.id !== undefined && old.id === next.id ? ['Both folders have the same policy id.'] : [];
 }
 
 function releaseText(line: number): string {

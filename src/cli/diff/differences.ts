@@ -40,12 +40,18 @@ export function differencesOf(oldPolicy: OpenPolicy, newPolicy: OpenPolicy, kind
         rule.numbers.some((path) => newTexts.has(path))),
   );
   const isLooser = old.schema !== undefined && !isSame('schema') && !isNarrower(next.document, old.document);
-  const softened = vetoes.filter(({ when }) => added.some((rule) => rule.when === when && rule.verdict !== 'veto'));
+  // Only a rule without a name has a point in its name, and its number may have moved.
+  const softened = vetoes.filter(({ name, when }) =>
+    added.some(
+      (rule) => (rule.when === when || (rule.name === name && !name.includes('.'))) && rule.verdict !== 'veto',
+    ),
+  );
   const narrowed = next.set?.windows.filter(
     ({ name, isOwn }) => isOwn && old.set?.windows.some((window) => window.name === name && !window.isOwn),
   );
   return {
     isSame,
+    spelledOut: (text: string): string => `${old.names.spelledOut(text)} ${next.names.spelledOut(text)}`,
     newRules: next.rules,
     /** True if the new policy has only gained rules that stop records. Its schema may differ. */
     isStricter: isSame('scoring') && !approvesMore && gone.every(({ verdict }) => verdict === 'approve'),
@@ -56,8 +62,8 @@ export function differencesOf(oldPolicy: OpenPolicy, newPolicy: OpenPolicy, kind
     ],
     /** The changes whose effect no row shows. */
     unjudged: [
-      ...(next.lateMs > old.lateMs ? ['late'] : []),
-      ...(['review', 'timeoutPhase'] as const).filter((part) => !isSame(part)),
+      ...(next.lateMs > old.lateMs ? ['"late", which admits older records'] : []),
+      ...(['review', 'timeoutPhase'] as const).flatMap((part) => (isSame(part) ? [] : `the setting ${part}`)),
       ...(narrowed ?? []).map(({ name }) => `"from" of the window ${name}`),
       ...softened.map(({ name }) => `the former veto ${name}, which other members can outvote`),
     ],

@@ -119,6 +119,5 @@ function isPartOf(part: EntryList, whole: EntryList): boolean {
   if ((['match', 'holds', 'remark'] as const).some((key) => part[key] !== whole[key])) return false;
   if (part.size > 0 && part.packed.hasIds !== whole.packed.hasIds) return false;
   const entries = new TextIndex(whole.packed.texts.entries);
-  const lines = Buffer.from(part.lines).toString().split('\n').slice(0, -1);
-  return lines.every((entry) => entries.has(entry));
+  return part.entries().every((entry) => entries.has(entry));
 }

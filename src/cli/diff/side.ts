@@ -14,6 +14,7 @@ import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Field } from '../../records/fields.ts';
 import { judgedFieldsOf } from '../../records/kind-readers.ts';
 import { judgesOf, type ProposalData } from '../../records/proposals.ts';
+import type { RuleOutcome } from '../../records/rules/rulebook.ts';
 import { emptyValueOf, type Outcome, withSources } from '../../records/windows/window-set.ts';
 import type { WindowValue } from '../../records/windows/window-values.ts';
 import { readingFor } from '../../tables/field-reading.ts';
@@ -50,9 +51,13 @@ export interface Result {
   readonly isRuled?: boolean;
   /** The names of the rules that stop it. */
   readonly rules?: readonly string[];
+  /** The rules that fire or fail on it. Absent if it does not get to the rules. */
+  readonly fired?: readonly { readonly name: string; readonly verdict: string }[];
 }
 
 export interface SideOptions extends TableFlags, WindowFlags, Pick<ColumnOptions, 'allowMissing'> {
+  /** The column with the keys. */
+  readonly key?: string;
   /** The members that pool their scores, if this kind is decided so. */
   readonly pooling: Committee | undefined;
   /** True if the two policies have different schemas. A row that breaks one of them may still count in windows. */
@@ -60,7 +65,6 @@ export interface SideOptions extends TableFlags, WindowFlags, Pick<ColumnOptions
   readonly remark: (lines: readonly string[]) => void;
 }
 
-const APPROVED: Result = { verdict: 'approved', cause: '' };
 const NO_SCHEMA: Result = { verdict: 'refused', cause: 'the masks, which need a schema for each kind', isRuled: true };
 const MASKED: Result = {
   verdict: 'unreadable',
@@ -82,7 +86,10 @@ export class Side extends MembersView {
   readonly #old: Side | undefined;
   readonly #options: SideOptions;
   readonly #fields: readonly Field[];
+  readonly #ofModels: readonly Field[];
   readonly #needs: (column: string) => boolean;
+  /** Rows on which the same rules fire share their result, because a table may have millions. */
+  readonly #approvals = new Map<string, Result>();
 
   constructor(whole: OpenPolicy, own: TablePolicy, options: SideOptions, old?: Side) {
     super(own.policy, async (item, _, place) => {
@@ -96,8 +103,8 @@ export class Side extends MembersView {
     this.#options = options;
     const models = judgesOf(own.agent.models(), this.kind);
     this.paid = languageModelsIn(models);
-    const ofModels = models.flatMap(({ reader }) => reader?.fields ?? []);
-    this.#fields = [...judgedFieldsOf(own.policy.readers.policy, this.kind), ...ofModels];
+    this.#ofModels = models.flatMap(({ reader }) => reader?.fields ?? []);
+    this.#fields = [...judgedFieldsOf(own.policy.readers.policy, this.kind), ...this.#ofModels];
     // Nobody knows the fields that a module or a check reads.
     this.#needs = own.agent.functionsFor(this.kind).length > 0 ? () => true : readingFor(this.#fields).needs;
     this.countsBreaches = options.countsBreaches;
@@ -119,13 +126,12 @@ export class Side extends MembersView {
     const { agent, policy, windows } = this.#own;
     const { history, labelDelay, ...flags } = this.#options;
     const counting = this.set?.windows.length ? this.#options : flags;
-    const table = await openRehearsed(
-      source,
-      this,
-      agent.models(),
-      { ...counting, ...(windows && { windows }) },
-      policy,
-    );
+    const { key, text = [] } = flags;
+    // A key keeps its spelling, such as 1.10, unless that could change a verdict.
+    const texts = key === undefined || this.#needs(key) ? text : [...text, key];
+    const reading = { ...counting, text: texts, ...(windows && { windows }) };
+    const table = await openRehearsed(source, this, agent.models(), reading, policy);
+    if (key !== undefined) table.require(key);
     const isRead = (name = DEFAULT_LABEL): boolean => this.#fields.some(({ path }) => path === name);
     const usual = labelColumnOf(table, flags.label);
     this.label = flags.label ?? (usual === undefined || isRead(usual) ? DEFAULT_LABEL : usual);
@@ -145,7 +151,8 @@ export class Side extends MembersView {
   /** Yields every row, in the order of the file. A row of another kind has no result. */
   async *judge(table: Table): AsyncGenerator<[RowRecord, Result | undefined][]> {
     // The limit for the size of records is a term of the network, and no part of a policy.
-    const reading = { label: this.label, kind: this.kind, needs: this.#needs, maxRecordBytes: Infinity };
+    const { label, kind } = this;
+    const reading = { ...this.#options, label, kind, needs: this.#needs, maxRecordBytes: Infinity };
     let from = 0;
     for await (const batch of batchesOf(recordsOf(table, reading))) {
       const isOwn = ({ row }: RowRecord): boolean => (kindIn(row) ?? this.kind) === this.kind;
@@ -172,6 +179,19 @@ export class Side extends MembersView {
     );
   }
 
+  /** The fields and windows that these rules read, and those of the models unless a rule has decided. */
+  fieldsBehind({ isRuled, fired }: Result, names = fired?.map(({ name }) => name)): Field[] {
+    const { rulebook } = this.#own.agent.parts;
+    const ofRules = rulebook.rules.flatMap((rule) => (names?.includes(rule.name) ? rulebook.fieldsOf(rule) : []));
+    return isRuled ? ofRules : [...ofRules, ...this.#ofModels];
+  }
+
+  #firedOf({ fired, failed = [] }: RuleOutcome = { fired: [] }): NonNullable<Result['fired']> {
+    const { rules } = this.#own.agent.parts.rulebook;
+    const failures = failed.map(({ name }) => ({ name, verdict: `a failure of ${name}` }));
+    return [...fired.flatMap((name) => rules.find((rule) => rule.name === name) ?? []), ...failures];
+  }
+
   #problemOf(row: TableRow, problems: readonly RowProblem[] = row.problems): Result | undefined {
     if (this.#own.needsSchema) return NO_SCHEMA;
     if (this.hasMask && valueIn(row, MASK_FIELD) !== undefined) return MASKED;
@@ -183,10 +203,13 @@ export class Side extends MembersView {
   }
 
   #vetoOn(item: ProposalData): Result | undefined {
-    const veto = this.#own.agent.parts.rulebook.vetoOn(item);
+    const { rulebook } = this.#own.agent.parts;
+    const veto = rulebook.vetoOn(item);
     if (veto === undefined) return undefined;
     const { name } = veto.rule;
-    return { verdict: 'refused', cause: `the veto ${name}`, detail: veto.problem, isRuled: true, rules: [name] };
+    // A rule that cannot be computed may refuse a row too.
+    const fired = [{ name, verdict: 'veto' }, ...this.#firedOf(rulebook.judge(item))];
+    return { verdict: 'refused', cause: `the veto ${name}`, detail: veto.problem, isRuled: true, rules: [name], fired };
   }
 
   async #vote(items: readonly ProposalData[]): Promise<Result[]> {
@@ -210,30 +233,34 @@ export class Side extends MembersView {
 
   #resultOf({ models, sum }: Answer, vote: Verdict): Result {
     const { rules } = sum;
+    const fired = this.#firedOf(rules);
     const isRuled = (rules?.verdict ?? 'approve') !== 'approve' || rules?.failed !== undefined;
     const scoring = [...new Set(models.voices.map(({ model }) => `the model ${basename(model.name)}`))];
     if (!isRuled && (models.gap === GAP.FAILED || sum.hasFailed)) {
       const detail = sum.failed?.[0]?.problem ?? this.#own.agent.modelFailures()[0];
-      return { verdict: 'unjudged', cause: 'a model, module or check that gave no answer', detail };
+      return { verdict: 'unjudged', cause: 'a model, module or check that gave no answer', detail, fired };
     }
-    if (vote === VERDICT.APPROVE) return APPROVED;
+    if (vote === VERDICT.APPROVE) {
+      const names = rules?.fired.join() ?? '';
+      if (!this.#approvals.has(names)) this.#approvals.set(names, { verdict: 'approved', cause: '', fired });
+      return this.#approvals.get(names)!;
+    }
     const verdict = VERDICTS[vote];
     if (!isRuled) {
       const modules =
         sum.fired?.flatMap(({ name, verdict }) => (verdict === 'reject' ? `the module ${name}` : [])) ?? [];
       const cause = [...scoring, ...modules].join(' and ') || 'the lack of any approval';
-      return { verdict, cause, detail: Number.isNaN(models.score) ? undefined : models.score };
+      return { verdict, cause, detail: Number.isNaN(models.score) ? undefined : models.score, fired };
     }
-    const { fired, checks = [], asking = [], failed = [] } = rules!;
-    const approving = this.#own.agent.parts.rulebook.rules.filter((rule) => rule.verdict === 'approve');
-    const stopping = fired.filter((name) => !approving.some((rule) => rule.name === name));
+    const { checks = [], asking = [], failed = [] } = rules!;
+    const stopping = fired.flatMap((rule) => (['veto', 'reject', 'review'].includes(rule.verdict) ? rule.name : []));
     const parts = [
       ...stopping.map((name) => `the rule ${name}`),
       ...[...checks, ...asking].map((name) => `the check ${name}`),
       ...failed.map(({ name }) => `a failure of the rule ${name}`),
     ];
     const names = [...stopping, ...failed.map(({ name }) => name)];
-    return { verdict, cause: parts.join(' and '), detail: failed[0]?.problem, isRuled, rules: names };
+    return { verdict, cause: parts.join(' and '), detail: failed[0]?.problem, isRuled, rules: names, fired };
   }
 }
 

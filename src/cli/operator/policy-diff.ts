@@ -12,7 +12,7 @@ import { addHistoryOptions, TIME_HELP } from '../windows/options.ts';
 export function addPolicyDiffCommand(policy: Command): void {
   const command = policy
     .command('diff')
-    .description('judge a table by two policies, and show the rows that the new one newly approves')
+    .description('name what differs between two policies, and show the rows of a table that are newly approved')
     .argument('<old>', 'home, or any folder with a config.yaml')
     .argument('<new>', 'such a folder with the changed policy')
     .argument('<table>', `past records, or the output of pq decisions --records: ${TABLE_HELP}`)
@@ -20,7 +20,8 @@ export function addPolicyDiffCommand(policy: Command): void {
     .option('--genesis <file>', 'genesis document, which names pooled kinds and shared models; default: that of a home')
     .option('--out <file>', 'write all changed rows as CSV')
     .option(...JSON_OPTION)
-    .option('--label <name>', 'column with labels, which only windows of reported records need; default: by its name')
+    .option('--key <column>', 'column that identifies a row; default: key, ref or id')
+    .option('--label <name>', 'column with labels; default: by its name')
     .option('--time <column>', TIME_HELP)
     .addOption(allowMissingOption());
   addTableOptions(addLabelOptions(addHistoryOptions(command)))

@@ -57,7 +57,9 @@ test('a window by the wrong field is found, with its rule and its rows', async (
   expect(stdout).toMatch(
     /changes on 1 of 4 rows.*refused → approved +1\n.*1 row is newly approved.*the veto limit +1\n/s,
   );
-  expect(stdout).toContain('line 3: the veto limit\n  {"ref":"P-2",');
+  expect(stdout).toContain(
+    'line 3, key P-2: the veto limit\n  {"amount":600,"time":"2026-03-02T09:00:00Z","card":"A",',
+  );
   const [row, other] = rowsOf(readFileSync(join(folder, 'changed.csv')));
   expect(row).toMatchObject({ line: '3', old: 'refused', new: 'approved', oldCause: 'the veto limit' });
   expect(JSON.parse(row.data)).toEqual({
@@ -383,17 +385,16 @@ const windowed = (file) => ({ ...limited(), windows: [`home:../${file}`] });
 const reviewed = (card) => ({ ...ruled(), review: { card } });
 
 test.for([
-  ['late', windowed('soon.json'), limited()],
+  ['"late"', windowed('soon.json'), limited()],
   ['"from" of the window spent', limited(), windowed('own.json')],
   ['the former veto large', ruled(over(500, 'veto')), ruled(over(500))],
-  ['review', reviewed({ sender: true }), reviewed({})],
-])('a remark names a change that no row shows: %s', async ([name, old, next]) => {
+  ['the setting review', reviewed({ sender: true }), reviewed({})],
+])('a change that no row can show is a problem: %s', async ([name, old, next]) => {
   const set = windowsBy('card');
   const own = { ...set, windows: { spent: { ...set.windows.spent, from: 'own' } } };
-  const { code, stderr } = await diffOf(old, next, { 'soon.json': { ...set, late: '10min' }, 'own.json': own });
-  expect(stderr).toContain(`cannot judge these changes: ${name}`);
-  expect(stderr).not.toContain('same policy id');
-  expect(code).toBe(0);
+  const { code, problems } = await diffOf(old, next, { 'soon.json': { ...set, late: '10min' }, 'own.json': own });
+  expect(problems).toEqual([expect.stringContaining(`cannot judge this change: ${name}`)]);
+  expect(code).toBe(2);
 });
 
 test('a node of a test network points to the folder of its policy', async () => {

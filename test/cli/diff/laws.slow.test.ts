@@ -13,6 +13,7 @@ const WINDOWS = {
   fields: { twice: 'amount * 2' },
   windows: {
     spent: { by: 'card', over: '1d', value: 'sum(amount)', only: 'approved' },
+    spentExact: { by: 'card', over: '1d', value: 'sum(amount)', only: 'approved' },
     rejected: { by: 'card', over: '1d', value: 'count', only: 'rejected' },
     tried: { by: 'card', over: '1h', value: 'count' },
     own: { by: 'card', over: '1h', value: 'count', from: 'own' },
@@ -22,7 +23,7 @@ const CONDITIONS = [
   (n) => `amount > ${10 * n}`,
   (n) => `twice < ${10 * n}`,
   (n) => `spent + amount > ${40 * n}`,
-  (n) => `spent < ${10 * n}`,
+  (n) => `spentExact < ${10 * n}`,
   (n) => `rejected > ${n % 3}`,
   (n) => `tried > ${n}`,
   (n) => `own == ${n}`,
