@@ -133,6 +133,8 @@ export const HOME_PARTS: readonly HomePart[] = [
       AT.status,
       AT.reloadRequest,
       AT.reloadAnswer,
+      AT.dryRunRequest,
+      AT.dryRunAnswer,
       AT.clockRequest,
       AT.clockAnswer,
       AT.diskCheck,

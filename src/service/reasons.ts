@@ -17,8 +17,10 @@ import { type ArchiveReader, cursorBehind } from '../node/archive/reader.ts';
 import { explainedOf, recordData } from '../node/drive/described.ts';
 import type { Freshness } from '../node/freshness.ts';
 import { largeRecordQuota } from '../protocol/record-weight.ts';
+import type { KindReaders } from '../records/kind-readers.ts';
 import type { ProposalData } from '../records/proposals.ts';
 import { Unusable } from '../records/values.ts';
+import { withWindows } from '../records/windows/window-values.ts';
 import { parseId, unknownProposal } from './lookup.ts';
 
 /** Number of the newest decisions among which records of a kind are looked for. */
@@ -119,10 +121,15 @@ export class ReasonFinder {
     return this.#recent(count, 'models').map(({ record }) => record);
   }
 
-  /** As {@link recentRecords}, without the network's own kinds. Each call of the result gives them the windows of their votes, under the policy of that moment. */
-  recentAsJudged(count: number): () => ProposalData[] {
+  /** As {@link recentRecords}, without the network's own kinds. The result gives them those windows of their votes that a policy still has. */
+  recentAsJudged(count: number): (readers: KindReaders) => ProposalData[] {
     const recent = this.#recent(count, 'all').filter(({ record }) => !record.kind.startsWith('pq.'));
-    return () => recent.map(({ found, record }) => this.#parts.asJudged(found, recordData(record)));
+    return (readers) =>
+      recent.map(({ found, record }) => {
+        const set = readers.policy.windows.find(({ kind }) => kind === record.kind);
+        const values = set && this.#parts.policies?.windowsAtVote(found, set);
+        return withWindows(readers.one(recordData(record)), set, values ?? []);
+      });
   }
 
   #recent(

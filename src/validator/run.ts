@@ -28,6 +28,8 @@ export interface Run {
   readonly started: Promise<Validator>;
   /** Waits for the start, and for earlier reloads. */
   reload(actor: Actor, isForced?: boolean): Promise<Omit<ReloadResult, 'isReplaced'> & { readonly warnings: string[] }>;
+  /** Tells the effect of a reload. It changes nothing, and neither log gets a line. */
+  tryReload(isForced: boolean): Promise<ReloadResult>;
   /** Call it once the start is announced, because a long table takes time. Throws `RECORD_…`. */
   teach(): Promise<void>;
 }
@@ -65,10 +67,10 @@ export function runValidator(
   const plugged = new PluggedValidator({ ...config, problems: () => files.problems, onAgreed: onNewKeys && onAgreed });
   const started = plugged.start();
   let hadFile = existsSync(file);
-  const readWhole = (): Settings => {
+  const readWhole = (isDry = false): Settings => {
     if (hadFile && !existsSync(file))
       throw new PqError('CONFIG_GONE', `${file} is gone. Put it back, or make it empty to use the defaults.`, { file });
-    hadFile = existsSync(file);
+    if (!isDry) hadFile = existsSync(file);
     return readSettings();
   };
   const audit = auditOf(home, log);
@@ -78,7 +80,7 @@ export function runValidator(
     const validator = await started;
     const turn = reloading.then(async () => {
       const stamps = files.stamps();
-      const result = await plugged.reload(readWhole, validator, isForced);
+      const result = await plugged.reload(readWhole, validator, { isForced, isDry: false });
       if (result.isReplaced) files.reloaded(stamps);
       else files.refused(stamps);
       return result;
@@ -97,6 +99,12 @@ export function runValidator(
     });
     return { ...result, warnings: advice.map((message) => `warn POLICY_DOUBTFUL: ${message}`) };
   };
+  const tryReload: Run['tryReload'] = async (isForced) => {
+    const validator = await started;
+    const turn = reloading.then(() => plugged.reload(() => readWhole(true), validator, { isForced, isDry: true }));
+    reloading = turn;
+    return turn;
+  };
   const watch = ({ node }: Validator): void => {
     const problems = new ProblemLog(log);
     const looking = setInterval(() => {
@@ -108,5 +116,5 @@ export function runValidator(
   };
   // The command reports a failed start.
   void started.then(watch, () => undefined);
-  return { started, reload, teach };
+  return { started, reload, tryReload, teach };
 }

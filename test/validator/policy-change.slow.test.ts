@@ -31,7 +31,7 @@ function workspace() {
       windows: validator.node.service.windows,
       pay: async (terminal) => (await node.propose({ kind: 'card', data: { terminal } })).act,
       reload: (changes = {}, isForced = false) =>
-        reload(config, () => ({ ...settings, ...changes }), validator, isForced),
+        reload(config, () => ({ ...settings, ...changes }), validator, { isForced, isDry: false }),
     };
   };
   return { folder, write, start };

@@ -10,6 +10,7 @@ import { allowMissingOption } from '../model/columns.ts';
 import { printFeatures } from '../model/features.ts';
 import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';
+import type { ReloadOptions } from '../operator/reload.ts';
 import { collect } from '../options.ts';
 import { ASSUMED_RECORD_BYTES_OPTION } from '../record-bytes-option.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
@@ -68,11 +69,10 @@ export function addModelCommand(program: Command): void {
     .description(
       'let a running validator read its models, thresholds, rules, lists, schemas and windows again; SIGHUP does the same',
     )
-    .requiredOption('--home <folder>', 'home of the validator')
+    .option('--home <folder>', 'home of the validator; default: all nodes of pq testnet in this folder')
+    .option('--dry-run', 'show what differs and which recent votes would change, and change nothing')
     .option('--force', 'take the policy even if a card or most of a list is gone, or it fits no recent record')
-    .action(async ({ home, force }: { readonly home: string; readonly force?: boolean }) =>
-      (await import('../operator/reload.ts')).askToReload(home, force),
-    );
+    .action(withExitCode(async (options: ReloadOptions) => (await import('../operator/reload.ts')).reloadAll(options)));
   addReading('features')
     .description('print the numbers that a model gets for each record, as CSV: train on them')
     .argument(...RECORDS)

@@ -65,7 +65,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     example: 'history.csv --windows windows.json',
     usual: ['--input', '--model', '--label', '--label-delay'],
   },
-  'model reload': { example: '--home alice' },
+  'model reload': { example: '--home alice --dry-run' },
   schema: {
     isRare: true,
     summary: 'write a first JSON Schema for a table',
@@ -73,7 +73,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     usual: ['--label', '--windows', '--text'],
   },
   policy: { summary: 'test a policy, or show what a change lets through' },
-  'policy test': { example: '--home alice', usual: ['--tests', '--models', '--rules', '--windows'] },
+  'policy test': { example: 'alice', usual: ['--json', '--tests', '--models', '--rules', '--windows'] },
   'policy diff': { example: 'alice next last-week.csv', usual: ['--kind', '--history', '--out', '--json'] },
   'policy show': { example: '3f9a51c07be2d684 --home alice', usual: ['--out', '--json'] },
   rehearse: {

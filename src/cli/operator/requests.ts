@@ -25,6 +25,8 @@ export interface RequestResult {
   readonly message: string;
   /** Further lines for the user. */
   readonly warnings?: readonly string[];
+  /** Lines that come before those. */
+  readonly lines?: readonly string[];
 }
 
 interface Answer {

@@ -8,6 +8,7 @@ import { knownTerms } from '../../home/known-terms.ts';
 import type { Problem } from '../../node/problem.ts';
 import { attachedNode } from '../attached-node.ts';
 import { type ReloadResult, reload } from '../policy/reload.ts';
+import type { ReloadMode } from '../policy/review-models.ts';
 import type { Settings } from '../settings.ts';
 import { requireShared } from '../shared-models.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../start.ts';
@@ -80,14 +81,20 @@ export class PluggedValidator {
     this.#hasChanged = this.#plugins.differFrom(this.#paths);
   }
 
-  async reload(readSettings: () => Settings, validator: Validator, isForced: boolean): Promise<ReloadResult> {
+  async reload(readSettings: () => Settings, validator: Validator, mode: ReloadMode): Promise<ReloadResult> {
+    let paths = this.#paths;
     const read = (): Settings => {
       const settings = readSettings();
-      this.#paths = settings.plugins;
+      paths = settings.plugins;
       return settings;
     };
     const own = this.#models().difference(this.#ofSettings);
-    const result = await reload(this.#config, read, validator, isForced, own);
+    const result = await reload(this.#config, read, validator, mode, own);
+    if (mode.isDry)
+      return this.#plugins.differFrom(paths)
+        ? { ...result, code: 'MODEL_KEPT', message: `${CHANGED} ${result.message}` }
+        : result;
+    this.#paths = paths;
     this.#ofSettings = this.#models().difference(own);
     this.look();
     if (result.isReplaced && this.#hasChanged)

@@ -4,7 +4,7 @@ import { singleModelsOf } from '../../agent/policy.ts';
 import type { Explanation } from '../../agent/reasons/explanation.ts';
 import { errorText } from '../../records/budget.ts';
 import { fieldValue } from '../../records/fields.ts';
-import { judgedFieldsOf } from '../../records/kind-readers.ts';
+import { judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts';
 import { judgesOf, type ProposalData } from '../../records/proposals.ts';
 import { Unusable } from '../../records/values.ts';
 
@@ -24,17 +24,20 @@ const OBSTACLES = {
 } as const;
 
 /**
- * Call it before a change of the policy, and its result afterwards. That gives sentences for the operator. `recent` gives the same records
+ * Call it before a change of the policy, and its result afterwards, or with a twin that has the new policy. That gives sentences for the operator. `recent` gives the same records
  * each time. A failure costs only the comparison, never the reload.
  */
-export async function compareVotes(agent: Agent, recent: () => ProposalData[]): Promise<() => Promise<string[]>> {
+export async function compareVotes(
+  agent: Agent,
+  recent: (readers: KindReaders) => ProposalData[],
+): Promise<(next?: Agent) => Promise<string[]>> {
   const { id } = agent.policy;
-  const votes = async (): Promise<TrialVote[]> => trialVotes(agent, recent());
-  const before = votes();
+  const votes = async (voter: Agent): Promise<TrialVote[]> => trialVotes(voter, recent(voter.readers));
+  const before = votes(agent);
   await Promise.allSettled([before]);
-  return async () => {
+  return async (next = agent) => {
     try {
-      return agent.policy.id === id ? [] : voteChangesText(await before, await votes());
+      return next.policy.id === id ? [] : voteChangesText(await before, await votes(next));
     } catch (error) {
       return [`The votes on recent records were not compared. ${errorText(error)}`];
     }

@@ -43,7 +43,7 @@ function workspace(rows = ['T-1,stop', 'T-2,approve']) {
       problems: () => validator.node.status().problems.filter(({ code }) => code === 'TESTS_FAILED'),
       pay: async (terminal) => (await node.propose({ kind: 'card', data: { terminal } })).act,
       reload: (changes = {}, isForced = false, kept = undefined) =>
-        reload(config, () => ({ ...settings, ...changes }), validator, isForced, kept),
+        reload(config, () => ({ ...settings, ...changes }), validator, { isForced, isDry: false }, kept),
     };
   };
   return { home, usual, write, writeTests, start };
