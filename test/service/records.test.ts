@@ -24,6 +24,7 @@ function nodeOf(secret = 1) {
   const node = { pending, taken: new Set<string>(), answers: [], doubted: [], isOverloaded: false };
   let salts = 0;
   const records = new RecordService({
+    screening: { scan: () => undefined },
     kindGate: { refusalOf: () => undefined },
     ...{ kernels, archivist, pending, rules: {}, clock: new ManualClock(), saltKey: new Uint8Array(32).fill(secret) },
     timeWatch: { inBlockTime: (expiryMs) => expiryMs },
