@@ -1,6 +1,7 @@
 /**
  * Measures validators with trees, windows, rules and reviews: `npm run bench -- network`.
  * Each figure is the median of three runs, and each run has a network of its own. After a warm-up of 30 seconds, each load lasts 15 seconds.
+ * The rows "one ONNX model" follow, also for another build and for CometBFT: see `network/one-model.ts`.
  */
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -12,6 +13,7 @@ import { SIGNERS } from '../src/validator/signer.ts';
 import { RecordsClient, type RecordsLoad } from './consensus/records/load.ts';
 import { type NetworkOptions, RecordsNetwork } from './consensus/records/network.ts';
 import { spreadOf } from './figures/spread.ts';
+import { ONE_MODEL, oneModelLines } from './network/one-model.ts';
 import { THIS_BUILD, wholePolicy } from './pace/setup.ts';
 
 const LIGHT_RATE = 10;
@@ -22,6 +24,9 @@ interface Options {
   readonly validators: number;
   readonly signer?: string;
   readonly filter: string;
+  readonly against?: string;
+  readonly cometbft?: string;
+  readonly port?: number;
   readonly json?: string;
   readonly quick?: boolean;
 }
@@ -32,6 +37,9 @@ const command = new Command('npm run bench -- network')
   .option('--validators <n>', 'size of the committee', integer('validators', 4, 31), 4)
   .addOption(new Option('--signer <name>', 'as for pq start').choices(SIGNERS))
   .option('--filter <text>', 'only loads that have this in their name', '')
+  .option('--against <folder>', `another built package, for "${ONE_MODEL}"`)
+  .option('--cometbft <file>', `the program of CometBFT 0.38, for "${ONE_MODEL}"`)
+  .option('--port <n>', 'take the ports from this one on, in place of free ones', integer('port', 1024, 65_000))
   .option('--json <file>', 'write every run to this file')
   .option('--quick', 'one short run, whose figures say little')
   .showHelpAfterError();
@@ -47,7 +55,9 @@ const allCases = [
   { name: 'loaded, one down', perSecond: rate, running: validators - 1 },
 ];
 const cases = allCases.filter(({ name }) => name.includes(options.filter));
-if (cases.length === 0) command.error(`The filter fits none of: ${allCases.map(({ name }) => name).join('; ')}.`);
+const hasOneModel = ONE_MODEL.includes(options.filter);
+if (cases.length === 0 && !hasOneModel)
+  command.error(`The filter fits none of: ${[...allCases.map(({ name }) => name), ONE_MODEL].join('; ')}.`);
 
 interface Figure {
   readonly name: string;
@@ -74,6 +84,7 @@ function setup(): NetworkOptions {
   const { settings = [], ...policy } = wholePolicy(THIS_BUILD, validators);
   return {
     ...policy,
+    firstPort: options.port,
     settings: options.signer === undefined ? settings : [...settings, '--signer', options.signer],
     ...(roundTrip !== undefined && { roundTripMs: roundTrip }),
   };
@@ -98,7 +109,8 @@ async function measure(network: RecordsNetwork): Promise<RecordsLoad[]> {
 }
 
 const runs: RecordsLoad[][] = [];
-for (let run = 0; run < (options.quick ? 1 : 3); run++) runs.push(await RecordsNetwork.run(setup(), measure));
+for (let run = 0; cases.length > 0 && run < (options.quick ? 1 : 3); run++)
+  runs.push(await RecordsNetwork.run(setup(), measure));
 
 const rows = cases.map((each, i) => ({ ...each, loads: runs.map((loads) => loads[i]!) }));
 const lines = FIGURES.map(({ name, digits, of }) => {
@@ -107,8 +119,11 @@ const lines = FIGURES.map(({ name, digits, of }) => {
 });
 const result = { ...report([]), options, rows };
 const offered = ['offered a second', ...cases.map(({ perSecond }) => String(perSecond))];
-console.log(`${validators} validators, with ${roundTrip ?? 0} ms added to each round trip`);
-console.log(table(['', ...cases.map(({ name }) => name)], [offered, ...lines]).join('\n'));
-console.log("Both CPU rows divide all of one validator's time. At light load, nearly all of it goes to rounds.");
+if (cases.length > 0) {
+  console.log(`${validators} validators, with ${roundTrip ?? 0} ms added to each round trip`);
+  console.log(table(['', ...cases.map(({ name }) => name)], [offered, ...lines]).join('\n'));
+  console.log("Both CPU rows divide all of one validator's time. At light load, nearly all of it goes to rounds.");
+}
+if (hasOneModel) console.log((await oneModelLines(options)).join('\n'));
 console.log(headline(result));
 if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);

@@ -36,12 +36,23 @@ export interface RecordsLoad extends Outcome {
   readonly others: number | null;
 }
 
+/** The result of a call for one record: its id, or the code of its refusal. */
+type Taken = { readonly id?: string; readonly code?: string };
+
+/** A network as the client needs it. Another product can stand in. */
+export interface Loaded extends Pick<RecordsNetwork, 'ports' | 'meters' | 'round' | 'anonymousMb'> {
+  /** Takes the place of `ProposeMany`. */
+  call?(port: number, records: readonly string[]): Promise<Taken[]>;
+  /** Takes the place of the event stream. */
+  follow?(onFinal: (id: string, decision: string) => void): Promise<void>;
+}
+
 export class RecordsClient {
   /** Tells the builds apart in the output. */
   readonly name: string;
   /** Is told of each id, and of the port that has acknowledged it. */
   onAcknowledged: ((id: string, port: number) => void) | undefined;
-  readonly #network: RecordsNetwork;
+  readonly #network: Loaded;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 1024, timeout: 4000 });
   /** The awaited decisions, keyed by id. A decision can come before the answer with its id. */
   readonly #awaited = new Map<string, (decision: string) => void>();
@@ -49,14 +60,18 @@ export class RecordsClient {
   readonly #recordOf: typeof recordJson;
   #made = 0;
 
-  private constructor(network: RecordsNetwork, name: string, recordOf: typeof recordJson) {
+  private constructor(network: Loaded, name: string, recordOf: typeof recordJson) {
     this.name = name;
     this.#recordOf = recordOf;
     this.#network = network;
   }
 
-  static async connect(network: RecordsNetwork, name: string, recordOf = recordJson): Promise<RecordsClient> {
+  static async connect(network: Loaded, name: string, recordOf = recordJson): Promise<RecordsClient> {
     const client = new RecordsClient(network, name, recordOf);
+    if (network.follow !== undefined) {
+      await network.follow((id, decision) => client.#final(id, decision));
+      return client;
+    }
     const url = `http://127.0.0.1:${network.ports[0]}/events?topics=prism,horizon`;
     const [events] = (await once(get(url, { agent: false }), 'response')) as [IncomingMessage];
     const uncertified: Extract<NodeEvent, { type: 'prism' }>[] = [];
@@ -139,8 +154,9 @@ export class RecordsClient {
   }
 
   async #send(port: number, dueMs: readonly number[], hasKeys: boolean, tally: Tally): Promise<void> {
-    const body = `{"records":[${dueMs.map(() => this.#recordOf(this.#made++, hasKeys)).join(',')}]}`;
-    const results = await this.#call(port, body).catch(() => 'NO_ANSWER');
+    const records = dueMs.map(() => this.#recordOf(this.#made++, hasKeys));
+    const calling = this.#network.call?.(port, records) ?? this.#call(port, `{"records":[${records.join(',')}]}`);
+    const results = await calling.catch(() => 'NO_ANSWER');
     for (const [i, atMs] of dueMs.entries()) {
       const { id, code } = typeof results === 'string' ? { id: undefined, code: results } : results[i]!;
       if (id !== undefined) this.onAcknowledged?.(id, port);
@@ -150,7 +166,7 @@ export class RecordsClient {
   }
 
   /** One result for each record, or the code with which the whole call was refused. */
-  async #call(port: number, body: string): Promise<string | { readonly id?: string; readonly code?: string }[]> {
+  async #call(port: number, body: string): Promise<string | Taken[]> {
     const headers = { 'content-type': 'application/json' };
     const call = request(`http://127.0.0.1:${port}/pq.v1.Decisions/ProposeMany`, {
       method: 'POST',
