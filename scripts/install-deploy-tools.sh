@@ -153,13 +153,13 @@ install_llama() {
 install_traces() {
   debian curl jq openssl
   python_with traces "$(dirname "$0")/../python" opentelemetry-sdk opentelemetry-exporter-otlp-proto-http
-  [ -e "$folder/bin/jaeger-all-in-one" ] && return
-  local go=go jaeger=github.com/jaegertracing/jaeger/cmd/all-in-one
+  [ -e "$folder/bin/jaeger" ] && return
+  local go=go jaeger=github.com/jaegertracing/jaeger/cmd/jaeger
   command -v go > /dev/null || { conda_forge go-nocgo && go=$folder/conda/bin/go; }
   rm -rf "$folder/jaeger-source" && mkdir "$folder/jaeger-source"
-  # `go install` refuses Jaeger's module, because it has `replace` lines.
+  # `go install` refuses Jaeger's module, because it has `replace` lines. Its version 1.75 also contains Jaeger 2.
   (cd "$folder/jaeger-source" && "$go" mod init traces && "$go" get "$jaeger@v1.75.0" &&
-    "$go" build -o "$folder/bin/jaeger-all-in-one" "$jaeger")
+    "$go" build -o "$folder/bin/jaeger" "$jaeger")
 }
 
 # The official MCP client of Python, for the test of examples/mcp-gate. It is installed only when it is named.

@@ -45,11 +45,9 @@ with connect(sys.argv[1], propagate=inject) as network, provider.get_tracer("sho
 
 /** Starts Jaeger on free ports of the loopback. Returns the function that stops it, and one that gets a trace's spans. */
 async function startJaeger(program) {
-  const listeners = ['collector.otlp.http', 'query.http-server', 'collector.otlp.grpc', 'query.grpc-server'];
-  listeners.push('collector.grpc-server', 'collector.http-server', 'admin.http');
-  const hosts = (await freePorts(listeners.length)).map((port) => `127.0.0.1:${port}`);
-  const flags = listeners.map((name, i) => `--${name}.host-port=${hosts[i]}`);
-  const jaeger = spawn(program, flags, { stdio: 'ignore', env: { OTEL_TRACES_SAMPLER: 'always_off' } });
+  const hosts = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const env = { OTLP: hosts[0], PAGE: hosts[1], OTEL_TRACES_SAMPLER: 'always_off' };
+  const jaeger = spawn(program, ['--config', join(ROOT, 'examples/monitor/jaeger.yaml')], { stdio: 'ignore', env });
   onTestFinished(() => void jaeger.kill('SIGKILL'));
   vi.stubEnv('OTEL_EXPORTER_OTLP_ENDPOINT', `http://${hosts[0]}`);
   const ask = async (path) => (await (await fetch(`http://${hosts[1]}/api/${path}`)).json()).data;
@@ -59,7 +57,7 @@ async function startJaeger(program) {
 
 test("with one member down and another slow, a program's trace in Jaeger names the slow one", async (context) => {
   const python = installed(context, 'python-traces', 'traces');
-  const { jaeger, spansOf } = await startJaeger(installed(context, 'jaeger-all-in-one', 'traces'));
+  const { jaeger, spansOf } = await startJaeger(installed(context, 'jaeger', 'traces'));
   const configOf = (name, folder) => {
     writeFileSync(join(folder, 'slow.mjs'), SLOW_PLUGIN);
     const own = { alice: 'traces: true', carol: `plugins: [${join(folder, 'slow.mjs')}]` }[name] ?? '';
