@@ -194,9 +194,16 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'law 3: trees without a sample approve a gap',
     file: 'agent/tree-model.ts',
-    from: 'if (!model.sample) model.#usual',
-    to: 'if (model.sample) model.#usual',
-    tests: ['laws/records'],
+    from: 'else if (!sample && !isAbsentEmpty)',
+    to: 'else if (sample && !isAbsentEmpty)',
+    tests: ['laws/records', 'agent/gaps-and-spellings'],
+  },
+  {
+    name: 'law 3: LightGBM approves a new category',
+    file: 'agent/tree-model.ts',
+    from: 'categories.length <= FEW_CATEGORIES',
+    to: 'categories.length > FEW_CATEGORIES',
+    tests: ['agent/gaps-and-spellings'],
   },
   {
     name: 'law 3: a learned model approves a gap that its table lacked',

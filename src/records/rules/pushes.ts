@@ -37,12 +37,6 @@ export function pushesIn(expr: Expr, sign = 1, comparison?: Expr, junctions: Pus
   return childrenOf(expr).flatMap((part, i) => pushesIn(part, sign * (signs[i] || 0), around, inner));
 }
 
-/** The push as it is in the opposite condition for -1, and with an unknown direction for 0. */
-export function turned(push: Push, direction: number): Push {
-  const junctions = push.junctions.map(({ expr, sign }) => ({ expr, sign: sign * direction }));
-  return { ...push, sign: push.sign * direction, junctions };
-}
-
 /** True if each of two places of one condition can make it true without the other. */
 export function areAlternatives(one: Push, other: Push): boolean {
   const common = one.junctions.findLast(({ expr }, i) => other.junctions[i]?.expr === expr);
