@@ -9,6 +9,7 @@ interface Benchmark {
 
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   approvals: { measures: 'the good records that the examples approve, and the CPU time of a vote' },
+  audit: { measures: 'the CPU time and memory of exporting and verifying a period, and of many proofs' },
   blocks: { measures: 'the latency, CPU time and memory of large records, and small ones beside them' },
   consensus: { measures: 'the rate, latency and CPU time of whole networks' },
   features: { measures: 'windows over a table, against DuckDB' },

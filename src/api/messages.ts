@@ -1,10 +1,14 @@
 /** Converts between the messages of the schema and the types of the service, for all calls that carry decisions. */
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
 import { type Timestamp, timestampFromMs } from '@bufbuild/protobuf/wkt';
+import { LAST_TIME_MS } from '../client/limits.ts';
 import type { DecisionQuery, Evidence, Outcome, OutcomeDecision } from '../client/outcome.ts';
+import type { Times } from '../client/period/lines.ts';
 import type { Review, ReviewAnswer, RulingEvidence } from '../client/review.ts';
+import { PqError } from '../errors.ts';
 import {
   type ListRequest,
+  type PeriodRequest,
   Proposal_Act,
   Proposal_Decision,
   Proposal_DecisionSchema,
@@ -91,6 +95,14 @@ export function queryOf(request: ListRequest | WatchRequest): DecisionQuery {
     attempts: attempts ?? (proof && !rulings),
     rulings,
   };
+}
+
+/** Throws `LIST_FILTER`. */
+export function timesOf({ startTime, endTime }: PeriodRequest): Times {
+  const sinceMs = boundOf(startTime) ?? Number.NaN;
+  const untilMs = boundOf(endTime) ?? Number.NaN;
+  if (sinceMs >= 0 && sinceMs < untilMs && untilMs <= LAST_TIME_MS) return { sinceMs, untilMs };
+  throw new PqError('LIST_FILTER', 'A period needs a startTime from 1970 on, and a later endTime.');
 }
 
 /** Commit times are whole milliseconds, so a bound between two of them is the later one. */

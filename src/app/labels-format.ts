@@ -5,10 +5,9 @@ import { DIGEST_BYTES } from '../protocol/blocks/header.ts';
 import { statedKind } from '../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../protocol/constants.ts';
 import type { Proposal } from '../protocol/types.ts';
-import { type JsonRecord, saltIn } from './record-format.ts';
+import { type JsonRecord, LABELS_KIND, saltIn } from './record-format.ts';
 
-/** Only validators propose records of this kind, and no model judges them. */
-export const LABELS_KIND = 'pq.labels';
+export { LABELS_KIND };
 /** The kind in which `pq client` gives the labels of its samples to a development network. No model is meant for it. */
 export const SAMPLE_LABELS_KIND = 'devnet.samples';
 /** So many ids fit into one record beside the signature. */

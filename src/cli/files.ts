@@ -8,6 +8,8 @@ import { requireNoFolder } from '../disk/input-file.ts';
 import { decodeText } from '../text.ts';
 import { UsageError } from './exit.ts';
 
+const SMALL_FILE_BYTES = 256 * 1024;
+
 export type Paths = readonly (string | readonly string[] | undefined)[];
 
 /**
@@ -50,9 +52,37 @@ export function requireNewFolder(path: string): void {
 
 /** The whole of a file, or of standard input for `-`. Throws `FILE_BIG`, and the system's errors. */
 export async function readBounded(path: string, maxBytes: number): Promise<Uint8Array> {
-  if (path === '-') return collect(process.stdin, 'standard input', maxBytes);
+  return collect(openInput(path), path, maxBytes);
+}
+
+/** The bytes of a file, or of standard input for `-`. */
+function openInput(path: string): Readable {
+  if (path === '-') return process.stdin;
   requireNoFolder(path);
-  return collect(createReadStream(path), path, maxBytes);
+  return createReadStream(path);
+}
+
+/** The first piece of an input, and all its pieces with that one. A small file is read at once, because a stream costs more than its check. */
+export async function peek(
+  path: string,
+): Promise<{ readonly head: Uint8Array; readonly chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array> }> {
+  const stat = path === '-' ? undefined : statSync(path);
+  if (stat?.isFile() && stat.size <= SMALL_FILE_BYTES) {
+    const head = readFileSync(path);
+    return { head, chunks: [head] };
+  }
+  const stream = openInput(path);
+  const rest = stream.iterator();
+  const { value: head = Buffer.alloc(0) } = await rest.next();
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    try {
+      yield head;
+      yield* rest;
+    } finally {
+      stream.destroy();
+    }
+  }
+  return { head, chunks: chunks() };
 }
 
 /** As {@link readBounded}, for text. Throws `FILE_TEXT` for other bytes. */
@@ -65,7 +95,13 @@ export function readTextSync(path: string): string {
   return decodeText(readFileSync(path), path);
 }
 
-async function collect(stream: Readable, name: string, maxBytes: number): Promise<Uint8Array> {
+/** Reads the rest of the input `path`. Throws `FILE_BIG`. */
+export async function collect(
+  stream: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  path: string,
+  maxBytes: number,
+): Promise<Uint8Array> {
+  const name = path === '-' ? 'standard input' : path;
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of stream) {

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { SAMPLES } from '../../src/cli/devnet/records.ts';
 import { TransferDesk } from '../../src/cli/devnet/transfers.ts';
 import { networkWith } from '../../src/cli/network.ts';
 import { connectQzmq } from '../../src/client.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { filesOf } from '../compatibility/release.ts';
+import { verifyWithGenesis } from '../support/verify-file.ts';
 import { findChromium } from '../verify/chromium.ts';
 
 const CHROMIUM = findChromium();

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { toHex } from '../../src/bytes.ts';
-import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { AnswerVerifier } from '../../src/client/http/answer-verifier.ts';
 import { connect } from '../../src/connect.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { isArchiveProof } from '../../src/protocol/proofs/seal.ts';
+import { verifyWithGenesis } from '../support/verify-file.ts';
 import { call as post, SOON, testApi } from './calls.ts';
 import { judged, recordsNetwork } from './records-network.ts';
 

@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { type Connection, connect } from '../../src/connect.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { mainFile } from '../cli/program.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { verifyWithGenesis } from '../support/verify-file.ts';
 
 const SOON = { timeout: 60_000, interval: 100 };
 let network: TestNetwork;

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { toHex } from '../../src/bytes.ts';
-import { verifyEvidenceWithGenesis } from '../../src/cli/commands/verify.ts';
 import { Client } from '../../src/client/client.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
 import { linkTo } from '../../src/client/qzmq-link.ts';
@@ -19,6 +18,7 @@ import { openStore } from '../../src/store/store.ts';
 import { makeNetwork } from '../node/network.ts';
 import { seedOf } from '../node/test-validator.ts';
 import { makeBlock } from '../support/chain.ts';
+import { verifyEvidenceWithGenesis } from '../support/verify-file.ts';
 
 const proposal = (body: readonly number[]): Uint8Array =>
   encodeProposal({

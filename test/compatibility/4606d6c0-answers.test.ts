@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { openVerifier } from '../../src/verify.ts';
+import { verifyWithGenesis } from '../support/verify-file.ts';
 import { ANSWERS, files, provedBy } from './4606d6c0.ts';
 
 async function verifierWith(options = {}) {

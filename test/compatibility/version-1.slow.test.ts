@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeEach, expect, test } from 'vitest';
 import { exportStore } from '../../src/cli/commands/store-export.ts';
-import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { enterNetwork, initHome, initKeys, readGenesis } from '../../src/home/home.ts';
 import { parseGenesisToRead } from '../../src/protocol/version-1.ts';
 import { readKeystore } from '../../src/store/keystore.ts';
 import { devnetSeed } from '../../src/validator/devnet.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { verifyWithGenesis } from '../support/verify-file.ts';
 import { releasedJson } from './release.ts';
 
 const pathOf = (name: string) => fileURLToPath(new URL(`fixtures/03e62a6/${name}`, import.meta.url));

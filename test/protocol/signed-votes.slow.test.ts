@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { isPqError, openVerifier } from '../../src/verify.ts';
 import { seeded } from '../support/random.ts';
+import { verifyWithGenesis } from '../support/verify-file.ts';
 
 const vectors = JSON.parse(readFileSync(new URL('signed-votes-vectors.json', import.meta.url), 'utf8'));
 const { answer, genesis } = vectors;

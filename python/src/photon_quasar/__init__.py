@@ -6,8 +6,19 @@ from typing import TYPE_CHECKING
 from ._answers import Answer, Verifier
 from ._client import Connection, connect
 from ._errors import PqError
+from ._period import Period
 
-__all__ = ["Answer", "Connection", "PqError", "Verifier", "connect", "save_card", "save_model", "save_served_model"]
+__all__ = [
+    "Answer",
+    "Connection",
+    "Period",
+    "PqError",
+    "Verifier",
+    "connect",
+    "save_card",
+    "save_model",
+    "save_served_model",
+]
 
 if TYPE_CHECKING:
     from ._models.card import save_card

@@ -1,15 +1,23 @@
-"""Checks an answer of the API offline. Exits with 0 only if its proofs show `act`, which may be NO."""
+"""Checks answers of the API, or a period, offline. Exits with 0 only if all pass. A proved `act` may be NO."""
 
 import json
+import re
 import sys
 from argparse import ArgumentParser
+from contextlib import nullcontext
 from pathlib import Path
+from typing import Any
 
-from ._answers import Verifier
+from ._answers import Answer, Verifier
 from ._errors import PqError, reading
+from ._period import Period
 from ._records import DEFAULT_RECORD_BYTES, Json, canonical
 
 SHOWN_CHARACTERS = 200
+HEAD_BYTES = 64 * 1024
+UNREADABLE = "A file cannot be read. Answers must be JSON: for binary proofs, use pq verify."
+# The first line of a period, or any JSON lines: an answer has only one object.
+PERIOD = re.compile(rb'(?:\xef\xbb\xbf)?\s*\{(?:"format":"pq-period"|[^\n]*\}\r?\n\{)')
 
 
 def shown(record: Json) -> str:
@@ -20,38 +28,99 @@ def shown(record: Json) -> str:
     return f"{start}... ({size} bytes: the answer's file has the whole record)"
 
 
+def check(name: str) -> Answer | Period:
+    with reading("FILE_JSON", UNREADABLE):
+        file: Any
+        with nullcontext(sys.stdin.buffer) if name == "-" else Path(name).open("rb", HEAD_BYTES) as file:
+            if options.since or options.until or PERIOD.match(file.peek()):
+                if options.id or options.record:
+                    raise PqError("USAGE_VERIFY", "A period takes neither --id nor --record: leave them out.")
+                return verifier.verify_period(file, since=options.since, until=options.until)
+            raw = json.loads(file.read())
+        record = dict(json.loads(options.record.read_bytes())) if options.record else None
+    return verifier.verify(raw, id=options.id, record=record)
+
+
+def check_all(names: list[str]) -> bool:
+    """Names each file that fails, and prints the total."""
+    failed = 0
+    for name in names:
+        try:
+            result = check(name)
+            fault = None if isinstance(result, Period) or result.verified else f"INCOMPLETE {name!r}"
+        except PqError as error:
+            fault = f"REFUSED {name!r}: {error}"
+        if fault:
+            failed += 1
+            print(fault)
+    total = f"{len(names)} file{'' if len(names) == 1 else 's'}"
+    print(f"FAILED {failed} of {total}" if failed else f"VERIFIED {total}")
+    return not failed
+
+
+def files_in(path: str) -> list[str]:
+    """A folder stands for its entries, except hidden ones."""
+    if not Path(path).is_dir():
+        return [path]
+    if names := sorted(str(each) for each in Path(path).iterdir() if not each.name.startswith(".")):
+        return names
+    raise PqError("FILE_EMPTY", f"{path} has no files: name a folder with proofs.")
+
+
+def print_period(period: Period) -> None:
+    print(f"VERIFIED {period.count} decision{'' if period.count == 1 else 's'}, and none is missing")
+    print(f"from {period.since} until {period.until}")
+    if period.ends_early:
+        print(f"The file ends early, with commit {period.last_commit}. It proves nothing about later decisions.")
+    if times := period.without_record_times:
+        print(f"No record: {period.without_record} of them, from {times[0]} to {times[1]}: deleted or withheld")
+
+
+def print_answer(answer: Answer) -> None:
+    print("VERIFIED" if answer.verified else "INCOMPLETE", answer.act, answer.id)
+    print(shown(answer.record or {"kind": answer.kind, "key": answer.key}))
+    if answer.plain:
+        print(shown(answer.plain))
+    for vote in answer.signed_votes or []:
+        print(json.dumps(vote.validator), vote.verdict, vote.policy + (" late: not counted" if vote.late else ""))
+    unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", "recordConfidence"]
+    if not answer.kind:
+        unproved.append("kind")
+    if unchecked := [name for name in unproved if name in answer.raw]:
+        print("Not checked, except as far as they give act:", ", ".join(unchecked), file=sys.stderr)
+
+
 parser = ArgumentParser(prog="python -m photon_quasar", description=__doc__)
 parser.add_argument("command", choices=["verify"])
-parser.add_argument("answer", help="file with an answer and its proof, or - for standard input")
+parser.add_argument("files", nargs="+", help="files or folders with answers or periods, or - for standard input")
 parser.add_argument("--genesis", required=True, help="genesis document, from a source that you trust")
 parser.add_argument("--epochs", type=Path, help="file of pq committee chain")
 parser.add_argument("--id", help="id that the answer must be about")
 parser.add_argument("--record", type=Path, help="file with the record that the answer must be about")
+parser.add_argument("--since", help="refuse a period that begins later than this")
+parser.add_argument("--until", help="refuse a period that ends earlier than this")
 parser.add_argument("--checkpoint", help="not supported: use pq verify")
 options = parser.parse_args()
+is_many = len(options.files) > 1 or Path(options.files[0]).is_dir()
+if is_many and (options.id or options.record or options.since or options.until):
+    parser.error("--id, --record, --since and --until are about one file: name only that file")
 
 try:
     if options.checkpoint:
         raise PqError("PROOF_UNSUPPORTED", "This package cannot check a checkpoint: use pq verify.")
     verifier = Verifier(options.genesis)
-    with reading("FILE_JSON", "A file cannot be read. Answers must be JSON: for binary proofs, use pq verify."):
+    with reading("FILE_JSON", UNREADABLE):
         if options.epochs:
             verifier.follow(options.epochs.read_bytes())
-        raw = json.loads(sys.stdin.buffer.read() if options.answer == "-" else Path(options.answer).read_bytes())
-        record = dict(json.loads(options.record.read_bytes())) if options.record else None
-    answer = verifier.verify(raw, id=options.id, record=record)
+        names = [name for path in options.files for name in files_in(path)]
+    if is_many:
+        sys.exit(0 if check_all(names) else 1)
+    result = check(names[0])
 except PqError as error:
     print("REFUSED", error)
     sys.exit(1)
-print("VERIFIED" if answer.verified else "INCOMPLETE", answer.act, answer.id)
-print(shown(answer.record or {"kind": answer.kind, "key": answer.key}))
-if answer.plain:
-    print(shown(answer.plain))
-for vote in answer.signed_votes or []:
-    print(json.dumps(vote.validator), vote.verdict, vote.policy + (" late: not counted" if vote.late else ""))
-unproved = ["votes", "proposer", "execution", "winner", "copyOf", "review", "recordConfidence"]
-if not answer.kind:
-    unproved.append("kind")
-if unchecked := [name for name in unproved if name in raw]:
-    print("Not checked, except as far as they give act:", ", ".join(unchecked), file=sys.stderr)
-sys.exit(0 if answer.verified else 1)
+if isinstance(result, Period):
+    print_period(result)
+else:
+    print_answer(result)
+    sys.exit(0 if result.verified else 1)

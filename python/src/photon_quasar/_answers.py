@@ -1,26 +1,35 @@
 """Answers of the API, and what their proofs show. See docs/protocol.md, section 13."""
 
 import json
-import re
 import struct
 from base64 import b64decode
+from collections import deque
+from collections.abc import Iterator
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
-from ._errors import reading
+from ._errors import PqError, reading
 from ._masks import is_plain_of, needs_mask
-from ._proofs import Chain, Decision, require, sha3
+from ._period import Period, PeriodReader, time_ms
+from ._proofs import (
+    DECISIONS,
+    POOLED_RECORD,
+    QUORUM_RECORD,
+    REASONS,
+    RULING_KEY,
+    RULING_KIND,
+    Chain,
+    Decision,
+    require,
+    sha3,
+)
 from ._records import Json, canonical, plain_record
 from ._votes import SignedVote, agree, signed_votes
 
-DECISIONS = {1: "APPROVED", 2: "REJECTED", 3: "CONFLICT", 4: "EXPIRED"}
-REASONS = ["QUORUM", "MALFORMED", "CLAIMED", "TIMEOUT", "SPLIT", "EPOCH", "POOLED"]
 SHOWN = ("decision", "reason", "kind", "key", "cursor", "record")
-RULING_KIND = "pq.ruling"
-QUORUM_RECORD = 64
-POOLED_RECORD = 65
 HEAD = struct.Struct("<BHQIII")
 
 
@@ -78,7 +87,7 @@ def key_hash(kind: str, key: str | None) -> bytes:
     match("\0" not in kind, "kind")
     if key is None:
         return b""
-    if kind == RULING_KIND and re.fullmatch("[0-9a-f]{64}|begin/.*", key):
+    if kind == RULING_KIND and RULING_KEY.fullmatch(key):
         return sha3(b"pq/ruling/key/1", key.encode())
     return sha3(b"pq/record/key/1", kind.encode(), b"\0", key.encode())
 
@@ -178,6 +187,40 @@ class Verifier:
             match(agree(answer.get("votes") or [], votes), "votes")
         verified = act == proved and is_whole
         return Answer(shown["id"], act, verified, raw=answer, signed_votes=votes, **shown_in(shown))
+
+    def verify_period(
+        self, file: str | Path | IO[bytes], *, since: str | datetime | None = None, until: str | datetime | None = None
+    ) -> Period:
+        """Checks the file of `pq proof --since`, or raises PqError. It must cover any `since` and `until`.
+
+        `decisions()` of the result reads and checks the file again, and yields a dict for each decision on a record.
+        """
+
+        def rows(reader: PeriodReader, is_again: bool) -> Iterator[Json]:
+            with (
+                reading("PERIOD_FORMAT", "The file cannot be read."),
+                Path(file).open("rb") if isinstance(file, str | Path) else nullcontext(file) as lines,
+            ):
+                if is_again:
+                    lines.seek(0)
+                yield from reader.read(lines)
+
+        def decisions() -> Iterator[Json]:
+            again = PeriodReader(self._chain, self.record_id)
+            yield from map(first.with_ruling, rows(again, True))
+            if again.result(decisions) != period:
+                raise PqError("PERIOD_CHANGED", "The file has changed since its check: check it again.")
+
+        first = PeriodReader(self._chain, self.record_id)
+        deque(rows(first, False), maxlen=0)
+        period = first.result(decisions)
+        with reading("USAGE_TIME", "Give a time such as 2026-01-31 (UTC) or 2026-01-31T12:00+01:00."):
+            begins_late = since is not None and time_ms(since) < time_ms(period.since)
+            ends_early = until is not None and time_ms(until) > time_ms(period.until)
+        if begins_late or ends_early:
+            proved = f"from {period.since} until {period.until}"
+            raise PqError("PERIOD_SHORT", f"The file proves only the time {proved}: ask for the whole period.")
+        return period
 
     def _act(self, answer: Json, decision: Decision, sender: bytes | None) -> tuple[str | None, Decision | None]:
         """The act that the proofs show, and the ruling that gave a YES."""

@@ -1,8 +1,10 @@
 """Certificates, seals, epochs and Merkle paths, as docs/protocol.md defines them in sections 1, 6, 9 and 12."""
 
 import hashlib
+import re
 import struct
 import threading
+from bisect import bisect_right
 from collections import namedtuple
 from collections.abc import Sequence
 from functools import lru_cache
@@ -23,11 +25,18 @@ REMEMBERED_NODES = 4096
 PROOF_FIXED_BYTES = 56
 ARCHIVE_PROOF_FIXED_BYTES = 32
 BALLOTS_AT = 104
+DECISIONS = {1: "APPROVED", 2: "REJECTED", 3: "CONFLICT", 4: "EXPIRED"}
+REASONS = ["QUORUM", "MALFORMED", "CLAIMED", "TIMEOUT", "SPLIT", "EPOCH", "POOLED"]
+RULING_KIND = "pq.ruling"
+RULING_KEY = re.compile("[0-9a-f]{64}|begin/.*", re.DOTALL)
+QUORUM_RECORD = 64
+POOLED_RECORD = 65
 UNSUPPORTED = {28: "a proof for a checkpoint", 24: "the proof of a shared model", 8: "a bare certificate"}
 LEAF = struct.Struct("<32sBBHI")
 COMMIT = struct.Struct("<Q32sI34xQ32x32s64xI32s32s32s")
 
 Commit = namedtuple("Commit", "number previous round time_ms decisions_root epoch committee next_committee chain")
+SealHead = namedtuple("SealHead", "chain signing_epoch epoch first last time_ms entries digest root")
 Committee = namedtuple("Committee", "first_commit stakes keys names required")
 # Only an archive proof shows the ballots and the sender, which is the hash of the record's key. It lacks the round.
 Decision = namedtuple(
@@ -95,6 +104,16 @@ def root_above(node: bytes, position: int, count: int, path: bytes) -> bytes:
     return sha3(b"\2", struct.pack("<I", count), node)
 
 
+def root_of(leaves: Sequence[bytes]) -> bytes:
+    """The root of a whole tree."""
+    nodes = [sha3(b"\0", leaf) for leaf in leaves]
+    while len(nodes) > 1:
+        # A last node without a partner moves up unchanged.
+        pairs = [sha3(b"\1", left, right) for left, right in zip(nodes[::2], nodes[1::2], strict=False)]
+        nodes = pairs + nodes[2 * len(pairs) :]
+    return sha3(b"\2", struct.pack("<I", len(leaves)), nodes[0] if nodes else bytes(32))
+
+
 def quorum_of(stakes: Sequence[int]) -> int:
     return sum(stakes) - (sum(stakes) - 1) // 3
 
@@ -121,7 +140,7 @@ class Chain:
     def follow(self, chain: bytes) -> None:
         for link in variable_items(container(chain, "*")[0]):
             certificate, members = container(link, "* *")
-            commit, *later = self._commits(certificate)
+            commit, *later = self.commits(certificate)
             require(not later and commit.next_committee != commit.committee, "CLOSING_NOT_LAST", "No epoch ends here")
             require(sha3(members) == commit.next_committee, "CLOSING_COMMITTEE", "The commit names other members")
             encoded, _, per_mille, _ = container(members, "* H H 16s")
@@ -142,30 +161,39 @@ class Chain:
         if form == ARCHIVE_PROOF_FIXED_BYTES:
             return self._archived(proof)
         certificate, leaf, position, count, path = container(proof, "* 40s I I *")
-        commit = self._commits(certificate)[0]
+        commit = self.commits(certificate)[0]
         root = merkle_root(leaf, position, count, path)
         require(root == commit.decisions_root, "PROOF_ROOT", "The commit does not have this decision")
         return Decision._make(
             (*LEAF.unpack(leaf), commit.number, position, commit.time_ms, None, commit.epoch, commit.round, None)
         )
 
+    def epoch_at(self, commit: int) -> int:
+        """The known epoch that has a commit."""
+        return max(0, bisect_right(self.committees, commit, key=lambda each: each.first_commit) - 1)
+
+    def sealed(self, seal: bytes) -> SealHead:
+        data, signatures = container(seal, "136s *")
+        head = SealHead(*struct.unpack("<32sIIQQQQ32s32s", data))
+        require(head.chain == self.id, "PROOF_SEAL_CHAIN", "The seal belongs to another network")
+        require(head.epoch <= head.signing_epoch, "PROOF_SEAL_RANGE", "The seal has another range")
+        signed = [(author, signature, sha3(data)) for author, signature in struct.iter_unpack("<H3309s", signatures)]
+        self._check_quorum(head.signing_epoch, signed, b"photon-quasar/archive/1", "PROOF_SEAL")
+        self._check_range(head.epoch, head.first, head.last)
+        return head
+
     def _archived(self, proof: bytes) -> Decision:
         seal, entry, *paths = container(proof, "* * I I * I I *")
-        head, signatures = container(seal, "136s *")
-        chain, signing_epoch, epoch, first, last, root = struct.unpack("<32sIIQQ48x32s", head)
+        head = self.sealed(seal)
         leaf, commit, position, time_ms, key_hash = struct.unpack_from("<40sQIQ8x32s", entry)
-        require(chain == self.id, "PROOF_SEAL_CHAIN", "The seal belongs to another network")
-        require(epoch <= signing_epoch and first <= commit <= last, "PROOF_SEAL_RANGE", "The seal has another range")
-        signed = [(author, signature, sha3(head)) for author, signature in struct.iter_unpack("<H3309s", signatures)]
-        self._check_quorum(signing_epoch, signed, b"photon-quasar/archive/1", "PROOF_SEAL")
-        self._check_range(epoch, first, last)
+        require(head.first <= commit <= head.last, "PROOF_SEAL_RANGE", "The seal has another range")
         page = merkle_root(entry, *paths[:3])
-        require(merkle_root(page, *paths[3:]) == root, "PROOF_ROOT", "The segment does not have this decision")
+        require(merkle_root(page, *paths[3:]) == head.root, "PROOF_ROOT", "The segment does not have this decision")
         sender = key_hash if any(key_hash) else b""
         ballots = [ballot for (ballot,) in struct.iter_unpack("<H", entry[BALLOTS_AT:])]
-        return Decision._make((*LEAF.unpack(leaf), commit, position, time_ms, sender, epoch, None, ballots))
+        return Decision._make((*LEAF.unpack(leaf), commit, position, time_ms, sender, head.epoch, None, ballots))
 
-    def _commits(self, certificate: bytes) -> list[Commit]:
+    def commits(self, certificate: bytes) -> list[Commit]:
         commits = self._certified(certificate)
         # This check is not remembered, because the end of the epoch may become known later.
         self._check_range(commits[0].epoch, commits[0].number, commits[-1].number)

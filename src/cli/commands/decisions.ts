@@ -6,12 +6,12 @@ import { Connection } from '../../client/http/connection.ts';
 import type { FinalOutcome, OutcomeDecision } from '../../client/outcome.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
-import { duration } from '../../validator/setting-values.ts';
 import { answerCells } from '../answer-cells.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget, reachTarget, type TargetOptions } from '../propose/target.ts';
+import { timeOf } from '../time-options.ts';
 
 const DECISIONS = ['approved', 'rejected', 'conflict', 'expired'];
 const COLUMNS = [
@@ -23,9 +23,6 @@ const ANSWER_COLUMNS = ['act', 'review', 'ruling', 'copyOf', 'unchecked'];
 const NOT_FOR_LAPSED = ['kind', 'key', 'decision', 'proposer', 'since', 'until', 'last', 'records', 'attempts'];
 /** `--last` holds its decisions in memory. */
 const MAX_LAST = 10_000;
-const MAX_AGO_MS = 100 * 365 * 86_400_000;
-/** A day, or a time with its zone. A time without a zone would mean something else on each machine. */
-const MOMENT = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d))?$/;
 
 interface DecisionsOptions extends TargetOptions {
   readonly kind?: string;
@@ -158,17 +155,4 @@ function requireCursor(text: string): void {
   } catch (error) {
     throw new UsageError('CURSOR_INVALID', (error as Error).message);
   }
-}
-
-/** A parser of a moment, or of a time before now. It gives milliseconds since 1970, and throws `USAGE_TIME`. */
-function timeOf(name: string): (text: string) => number {
-  return (text) => {
-    if (/^[\d.]+(?:s|m|min|h|d)$/.test(text)) return Date.now() - duration(1, MAX_AGO_MS)(text, `--${name}`);
-    const [, day] = MOMENT.exec(text) ?? [];
-    const ms = Date.parse(text.replace(' ', 'T'));
-    // Date.parse reads 30 February as a day in March.
-    if (day !== undefined && !Number.isNaN(ms) && new Date(day).toISOString().startsWith(day)) return ms;
-    const message = `--${name} takes a time before now (90min, 1d), a day (2026-01-31), or a time with its zone (2026-01-31T12:00Z), not ${JSON.stringify(text)}.`;
-    throw new UsageError('USAGE_TIME', message, { name });
-  };
 }

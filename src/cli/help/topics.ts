@@ -176,8 +176,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   'recover apply': { example: 'plan.json --home bob' },
   'recover cancel': { example: '--home bob' },
 
-  verify: { summary: 'check an answer or a proof offline', example: 'answer.json --genesis genesis.json' },
-  proof: { isRare: true, summary: 'write a decision with its proof', example: 'ID --home alice --out answer.json' },
+  verify: { summary: 'check answers, proofs or a period offline', example: 'answer.json --genesis genesis.json' },
+  proof: {
+    isRare: true,
+    summary: 'write a decision or a period with its proof',
+    example: 'ID --home alice --out answer.json',
+  },
   checkpoint: {
     isRare: true,
     summary: 'write a file that fixes all sealed decisions',

@@ -12,7 +12,7 @@ import {
   spansOf,
 } from '../../protocol/proofs/checkpoint.ts';
 import { merklePath } from '../../protocol/proofs/merkle-path.ts';
-import { decodeArchiveProof, encodeArchiveProof, isArchiveProof } from '../../protocol/proofs/seal.ts';
+import { decodeArchiveProof, encodeArchiveProof, isArchiveProof, type PagedPaths } from '../../protocol/proofs/seal.ts';
 import type { ArchiveContext } from './context.ts';
 import { AT, sealedSegments } from './leaves.ts';
 import { joined, type Range } from './ranges.ts';
@@ -55,9 +55,17 @@ export class Checkpoints {
    * `PROOF_UNCOVERED`, and as {@link of}.
    */
   async cover(proof: Uint8Array, commit: number, range: string): Promise<Uint8Array> {
+    const inCheckpoint = await this.pathsOf(commit, range);
+    if (inCheckpoint === undefined) return proof;
+    if (!isArchiveProof(proof)) throw stillToCome(range);
+    return encodeArchiveProof({ ...decodeArchiveProof(proof), inCheckpoint });
+  }
+
+  /** The paths from the segment of a commit to the checkpoint of a range. Undefined for a later commit. Throws as {@link cover}. */
+  async pathsOf(commit: number, range: string): Promise<PagedPaths | undefined> {
     const { kernels } = this.#context;
     const spans = spansOf(range);
-    if (commit > spans.at(-1)!.last) return proof;
+    if (commit > spans.at(-1)!.last) return undefined;
     if (!hasCommit(spans, commit)) {
       const message = `The decision is in commit ${commit}, which the range ${range} leaves out. No proof of it passes this checkpoint.`;
       throw new PqError('PROOF_UNCOVERED', message, { commit, range });
@@ -65,12 +73,10 @@ export class Checkpoints {
     const { firsts, leaves, pageRoots } = await this.#tree(range).catch((error: unknown) => {
       throw isPqError(error, 'CHECKPOINT_RANGE') && this.#isToCome(spans) ? stillToCome(range) : error;
     });
-    if (!isArchiveProof(proof)) throw stillToCome(range);
-    const archived = decodeArchiveProof(proof);
-    const position = firsts.indexOf(archived.seal.head.first);
+    const position = firsts.findLastIndex((first) => first <= commit);
     const page = Math.floor(position / CHECKPOINT_PAGE_SEGMENTS);
     const inPage = merklePath(kernels, pageOf(leaves, page), position % CHECKPOINT_PAGE_SEGMENTS);
-    return encodeArchiveProof({ ...archived, inCheckpoint: { inPage, ofPage: merklePath(kernels, pageRoots, page) } });
+    return { inPage, ofPage: merklePath(kernels, pageRoots, page) };
   }
 
   async #tree(range: string): Promise<Tree> {

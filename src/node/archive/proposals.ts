@@ -27,6 +27,7 @@ export interface ProposalSources {
   readonly clock: Clock;
 }
 
+type Payload = ReturnType<typeof decodeOldBlock>['payload'];
 type BlockSources = Pick<ProposalSources, 'kernels' | 'store'>;
 
 /** Finds the proposals of archived decisions. The archive has those of records. Others, such as payments, are only in their blocks. */
@@ -84,6 +85,12 @@ export function withBodies(sources: BlockSources, rows: DecidedRows): DecidedRow
     return byId.get(digestKey(decisions.leaves.subarray(decisions.idAt(i), decisions.idAt(i) + DIGEST_BYTES))) ?? each;
   });
   return { ...rows, proposals };
+}
+
+/** The payloads that may have the proposal of a decision. */
+export function payloadsOf(sources: BlockSources, { epoch, note, entry }: ArchivedDecision): Payload[] {
+  const blocks = blocksAt(sources, epoch, note.round, entry.proposer);
+  return Array.from(blocks, (bytes) => decodeOldBlock(sources.kernels, bytes).payload);
 }
 
 /** The stored blocks of one author in one round. Only a liar has several. */

@@ -3,10 +3,10 @@ import { equalBytes, toHex } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
+import { PageRoots } from '../../protocol/proofs/page-roots.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Footer } from './footer.ts';
 import { cursorIn, readRows, rowBytes, SEGMENT_FORMAT } from './segment.ts';
-import { PageRoots } from './segment-writer.ts';
 
 /** Rows at the start of a file from which the length of a row is guessed, and rows that are read at once. */
 const PROBED_ROWS = 64;

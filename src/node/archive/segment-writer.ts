@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
 import { bytesIn, concatBytes, toHex } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
-import { ENTRY_AT, entryBytes } from '../../protocol/proofs/archive-entry.ts';
+import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
+import { PageRoots } from '../../protocol/proofs/page-roots.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import { encodeFooters, type Footer } from './footer.ts';
 import { CRC_BYTES, cursorIn, NOTE_AT, type Note, rowBytes, SEGMENT_FORMAT, type Segment } from './segment.ts';
@@ -12,41 +12,6 @@ import { CRC_BYTES, cursorIn, NOTE_AT, type Note, rowBytes, SEGMENT_FORMAT, type
 const MAX_NAMES = 2 ** 16;
 /** Bytes of bodies that are written at once. The longest body fits. */
 const BODY_BUFFER_BYTES = 64 * 1024;
-
-/** The Merkle roots of the pages of a list of entries that grows. */
-export class PageRoots {
-  readonly #kernels: Kernels;
-  readonly #entryBytes: number;
-  readonly #page: Uint8Array;
-  readonly #roots: Uint8Array[] = [];
-  #end = 0;
-
-  constructor(kernels: Kernels, validators: number) {
-    this.#kernels = kernels;
-    this.#entryBytes = entryBytes(validators);
-    this.#page = new Uint8Array(ARCHIVE_PAGE_ENTRIES * this.#entryBytes);
-  }
-
-  /** Takes an entry, or a row that begins with one. */
-  add(entry: Uint8Array): void {
-    this.#page.set(entry.length > this.#entryBytes ? entry.subarray(0, this.#entryBytes) : entry, this.#end);
-    this.#end += this.#entryBytes;
-    if (this.#end === this.#page.length) this.#endPage();
-  }
-
-  /** Ends the list. Returns the roots of its pages, and the root over them. */
-  finish(): { readonly pages: Uint8Array; readonly root: Uint8Array } {
-    if (this.#end > 0) this.#endPage();
-    const pages = new Uint8Array(this.#roots.length * DIGEST_BYTES);
-    for (const [i, root] of this.#roots.entries()) pages.set(root, i * DIGEST_BYTES);
-    return { pages, root: this.#kernels.merkleRootOfRecords(pages, DIGEST_BYTES) };
-  }
-
-  #endPage(): void {
-    this.#roots.push(this.#kernels.merkleRootOfRecords(this.#page.subarray(0, this.#end), this.#entryBytes));
-    this.#end = 0;
-  }
-}
 
 /** Writes the rows and bodies of one file of the archive. `segment.ts` has the format. */
 export class SegmentWriter {

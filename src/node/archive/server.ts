@@ -5,6 +5,7 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { MAX_CHANNEL_BODY_BYTES } from '../../protocol/channel-messages.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
+import { PageRoots } from '../../protocol/proofs/page-roots.ts';
 import { encodeSeal } from '../../protocol/proofs/seal.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { HashIndex } from '../../store/hash-index.ts';
@@ -24,7 +25,6 @@ import {
 import { joined, type Range, without } from './ranges.ts';
 import type { Seals } from './seals.ts';
 import type { Cursor } from './segment.ts';
-import { PageRoots } from './segment-writer.ts';
 
 /** An answer with rows ends after this many bytes, if it has {@link MIN_ANSWER_ROWS}. */
 const ANSWER_BYTES = 128 * 1024;

@@ -1,5 +1,5 @@
 /** Encodes and decodes proposals, and computes their ids. Records may have lost their bodies. */
-import { bytesIn, concatBytes } from '../../bytes.ts';
+import { bytesIn, concatBytes, equalBytes } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { isRecordKind, MAX_PROPOSAL_SIGNATURE_BYTES, MAX_RECORD_BODY_BYTES, MAX_SENDER_BYTES } from '../constants.ts';
@@ -172,6 +172,16 @@ export function attachIds(
     bytes: list[i]!,
     proposal,
   }));
+}
+
+/** head ‖ H(body): the bytes that give the id of a proposal, and show its kind. */
+export function provingHeadOf({ bytes, proposal, bodyHash }: IdentifiedProposal): Uint8Array {
+  return leavesOf([bytes], [proposal], [bodyHash])[0]!;
+}
+
+/** The kind in the result of {@link provingHeadOf}. Undefined unless these bytes give the id. */
+export function provedKindOf(kernels: Kernels, head: Uint8Array, id: Uint8Array): number | undefined {
+  return equalBytes(kernels.sha3_256(LEAF_PREFIX, head), id) ? head[KIND_AT]! + 256 * head[KIND_AT + 1]! : undefined;
 }
 
 /** head ‖ H(body) of each proposal, as views of one buffer: an allocation for each would cost more than hashing it. */

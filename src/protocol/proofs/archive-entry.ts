@@ -89,6 +89,13 @@ export function decodeEntry(bytes: Uint8Array, validators: number): ArchiveEntry
   return { decided, commit, position, timeMs, expiryMs, keyHash, proposalKind, proposer, ballots };
 }
 
+/** The commit of an entry of any committee. Throws `SSZ_…`. */
+export function commitOfEntry(bytes: Uint8Array): number {
+  const reader = new SszReader(bytes.subarray(ENTRY_AT.commit, ENTRY_AT.position));
+  reader.enterFixed(0, reader.length, ENTRY_AT.position - ENTRY_AT.commit);
+  return reader.u64();
+}
+
 /** True if the entry is that of a record with a key. */
 export function hasKey(entry: Uint8Array): boolean {
   for (let at: number = ENTRY_AT.keyHash; at < ENTRY_AT.proposalKind; at++) if (entry[at] !== 0) return true;

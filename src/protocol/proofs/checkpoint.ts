@@ -8,7 +8,7 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import { MAX_EPOCH_LINKS } from '../constants.ts';
 import type { Commit } from '../types.ts';
 import { rootOfPath } from './merkle-path.ts';
-import { type ArchiveProof, type SealHead, sealDigest } from './seal.ts';
+import { type PagedPaths, type Seal, type SealHead, sealDigest } from './seal.ts';
 
 export const CHECKPOINT_VERSION = 1;
 /** Segments in one page of the tree. */
@@ -39,6 +39,12 @@ export interface Checkpoint {
   readonly epochs: readonly { readonly lastCommit: number; readonly lastDigest: string }[];
   /** The hash of the committee of the epoch after these. */
   readonly committee: string;
+}
+
+/** A seal with its paths to a checkpoint, if it has them. */
+export interface CoveredSeal {
+  readonly seal: Seal;
+  readonly inCheckpoint?: PagedPaths | undefined;
 }
 
 /** Commits `first` … `last`. */
@@ -110,7 +116,7 @@ export class TrustedCheckpoint {
   }
 
   /** True if the paths of a proof lead from its segment to this checkpoint's root. */
-  covers({ seal, inCheckpoint }: ArchiveProof): boolean {
+  covers({ seal, inCheckpoint }: CoveredSeal): boolean {
     if (inCheckpoint === undefined) return false;
     const page = rootOfPath(this.#kernels, leafOf(this.#kernels, seal.head), inCheckpoint.inPage);
     return equalBytes(rootOfPath(this.#kernels, page, inCheckpoint.ofPage), fromHex(this.document.root));

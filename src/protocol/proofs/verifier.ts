@@ -11,26 +11,28 @@ import { type Committee, committeeOf } from '../committee/committee.ts';
 import { MAX_VALIDATORS } from '../constants.ts';
 import type { Certificate, DecisionName, ReasonName } from '../types.ts';
 import { parseGenesisToRead } from '../version-1.ts';
-import { type BallotVerdict, decodeEntry, verdictOfBallot } from './archive-entry.ts';
+import { type ArchiveEntry, type BallotVerdict, decodeEntry, verdictOfBallot } from './archive-entry.ts';
 import { type Certified, decodeCertificate, type VerifySignature, verifyCertificate } from './certificate.ts';
-import { hasCommit, TrustedCheckpoint } from './checkpoint.ts';
+import { type CoveredSeal, hasCommit, TrustedCheckpoint } from './checkpoint.ts';
 import { decodeEpochChain, verifyEpochLink } from './epoch-chain.ts';
 import { decodeEvidence, verifyEvidence } from './evidence.ts';
 import { checkModelProof, decodeModelProof } from './model-proof.ts';
 import { type Hallucination, hallucinationOf, type ModelState, stateHash } from './model-state.ts';
 import { certificateIn, checkPath, decodePath, decodeProof } from './proof.ts';
 import {
-  type ArchiveProof,
   checkArchivePaths,
   decodeArchiveProof,
   isArchiveProof,
+  type PagedPaths,
+  type Seal,
   type SealHead,
   verifySeal,
 } from './seal.ts';
 import { type CheckedVote, decodeSignedVotes, verifySignedVotes } from './signed-votes.ts';
 
-/** The decisions of a commit share its certificate, so a verifier remembers the checks of so many. */
+/** The decisions of a commit share its certificate, so a verifier remembers the checks of so many, or of more if they are small. */
 const REMEMBERED_CERTIFICATES = 16;
+const REMEMBERED_BYTES = 4 * 1024 * 1024;
 
 interface CertificateCheck {
   readonly committee: Committee;
@@ -207,6 +209,23 @@ export class Verifier {
     return { committee, votes: await verifySignedVotes(this.#kernels, committee, decodeSignedVotes(bytes), asked) };
   }
 
+  /** The known committee that has made a commit. @internal */
+  committeeAt(commit: number): Committee {
+    return this.#committees.findLast(({ origin }) => origin.index < commit) ?? this.#committees[0]!;
+  }
+
+  /** Checks the seal of a whole segment. Throws `PROOF_SEAL_…`, `CERTIFICATE_EPOCH` and `PROOF_UNCOVERED`. @internal */
+  async verifySegment(seal: Seal, inCheckpoint: PagedPaths | undefined): Promise<void> {
+    await verifySeal(this.#kernels, this.#committees[seal.head.signingEpoch] ?? this.#newest, seal, this.#check);
+    this.#requireRange(seal.head, seal.head.first);
+    this.#againstCheckpoint(seal.head.first, { seal, inCheckpoint });
+  }
+
+  /** Throws `PROOF_UNCOVERED` for a commit that only a seal can prove. @internal */
+  requireAfterCheckpoint(commit: number): void {
+    this.#againstCheckpoint(commit);
+  }
+
   get #newest(): Committee {
     return this.#committees[this.epoch]!;
   }
@@ -270,7 +289,8 @@ export class Verifier {
     // The caller may use its array for something else afterwards.
     const bytes = new Uint8Array(encoded);
     const result = verifyCertificate(this.#kernels, committee, decodeCertificate(bytes), this.#check);
-    if (this.#checked.unshift({ committee, bytes, result }) > REMEMBERED_CERTIFICATES) this.#checked.pop();
+    this.#checked.unshift({ committee, bytes, result });
+    this.#checked.splice(Math.max(REMEMBERED_CERTIFICATES, REMEMBERED_BYTES / bytes.length));
     return result;
   }
 
@@ -281,15 +301,10 @@ export class Verifier {
     checkArchivePaths(this.#kernels, proof);
     const stake = await verifySeal(this.#kernels, signing, proof.seal, this.#check);
     const { validators } = this.#committees[head.epoch]!;
-    const { decided, commit, position, timeMs, expiryMs, keyHash, proposer, ballots } = decodeEntry(
-      proof.entry,
-      validators.length,
-    );
+    const entry = decodeEntry(proof.entry, validators.length);
+    const { decided, commit, position, timeMs, expiryMs, keyHash } = entry;
     const decision = decisionOf(decided, id);
     this.#requireRange(head, commit);
-    const votes = ballots.flatMap((ballot, author) => {
-      return ballot === 0 ? [] : { validator: validators[author]!.name, verdict: verdictOfBallot(ballot) };
-    });
     return {
       decision,
       position,
@@ -308,8 +323,7 @@ export class Verifier {
         position,
         expiryMs,
         ...(keyHash && { keyHash: toHex(keyHash) }),
-        proposer: validators[proposer]?.name ?? '',
-        votes,
+        ...votersOf(entry, validators),
         segment: { first: head.first, last: head.last, lastDigest: toHex(head.lastDigest), root: toHex(head.root) },
         signingEpoch: head.signingEpoch,
       },
@@ -335,7 +349,7 @@ export class Verifier {
   }
 
   /** Throws `PROOF_UNCOVERED` for a commit up to the end of the checkpoint, unless `proof` leads to the checkpoint. */
-  #againstCheckpoint(commit: number, proof?: ArchiveProof): Pick<VerifiedCommit, 'checkpoint'> {
+  #againstCheckpoint(commit: number, proof?: CoveredSeal): Pick<VerifiedCommit, 'checkpoint'> {
     const checkpoint = this.#checkpoint;
     if (checkpoint === undefined) return {};
     const { range } = checkpoint.document;
@@ -346,7 +360,7 @@ export class Verifier {
     const why = hasCommit(checkpoint.spans, commit)
       ? 'this proof does not lead to the checkpoint'
       : 'the checkpoint has no segment with this commit';
-    const message = `Old keys could have forged commit ${commit}, and ${why}. Fetch the archive proof of a decision with pq proof ID --checkpoint FILE, or call Get with "checkpoint": "${range}". For a certificate or a model, ask for a commit after ${checkpoint.lastCommit}.`;
+    const message = `Old keys could have forged commit ${commit}, and ${why}. Fetch the archive proof of a decision with pq proof ID --checkpoint FILE, and a period with the same option. Or call Get with "checkpoint": "${range}". For a certificate or a model, ask for a commit after ${checkpoint.lastCommit}.`;
     throw new PqError('PROOF_UNCOVERED', message, { commit, range });
   }
 
@@ -398,6 +412,17 @@ function equalWords(a: Uint8Array, b: Uint8Array): boolean {
   const right = new DataView(b.buffer, b.byteOffset, end);
   for (let at = 0; at < end; at += 4) if (left.getInt32(at, true) !== right.getInt32(at, true)) return false;
   return equalBytes(a.subarray(end), b.subarray(end));
+}
+
+/** The names in an entry. @internal */
+export function votersOf(
+  { proposer, ballots }: ArchiveEntry,
+  validators: Committee['validators'],
+): Pick<VerifiedEntry, 'proposer' | 'votes'> {
+  const votes = ballots.flatMap((ballot, author) => {
+    return ballot === 0 ? [] : { validator: validators[author]!.name, verdict: verdictOfBallot(ballot) };
+  });
+  return { proposer: validators[proposer]?.name ?? '', votes };
 }
 
 function signersOf(

@@ -3,7 +3,6 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { copyArchive } from '../../../src/node/archive/stored-archive.ts';
 import { Database } from '../../../src/store/database.ts';
@@ -11,6 +10,7 @@ import * as keys from '../../../src/store/keys.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { testGenesis } from '../../node/test-validator.ts';
 import { copyOf, genesis, newHome, sealedHome, startHome, work } from '../../node/worked-home.ts';
+import { verifyWithGenesis } from '../../support/verify-file.ts';
 import { mainFile } from '../program.ts';
 
 const MAIN = mainFile();

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
-import { verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
 import { encodeCertificate } from '../../../src/protocol/proofs/certificate.ts';
 import { encodeProof } from '../../../src/protocol/proofs/proof.ts';
 import type { Certificate } from '../../../src/protocol/types.ts';
 import { makeGenesis } from '../../support/chain.ts';
 import { certify, signedGenesis as genesis, publicKeys, signedProof } from '../../support/signed.ts';
+import { verifyWithGenesis } from '../../support/verify-file.ts';
 
 describe('pq verify', () => {
   let certificate: Certificate;

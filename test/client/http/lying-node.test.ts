@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { concatBytes, fromHex, toHex } from '../../../src/bytes.ts';
-import { printReport, verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
+import { printReport } from '../../../src/cli/commands/verify.ts';
 import { Terminal } from '../../../src/cli/ui/terminal.ts';
 import { encodeNodeMessage } from '../../../src/client/answers.ts';
 import { Client } from '../../../src/client/client.ts';
@@ -18,6 +18,7 @@ import { merklePath } from '../../../src/protocol/proofs/merkle-path.ts';
 import { encodeProof } from '../../../src/protocol/proofs/proof.ts';
 import { openVerifier } from '../../../src/verify.ts';
 import { certify, signedGenesis as genesis } from '../../support/signed.ts';
+import { verifyWithGenesis } from '../../support/verify-file.ts';
 
 const kernels = loadKernels();
 const verifier = await openVerifier(genesis);

@@ -4,7 +4,6 @@ import { parse } from 'csv-parse/sync';
 import { chromium } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { runPropose } from '../../../src/cli/commands/propose.ts';
-import { verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
 import { showCase } from '../../../src/cli/ui/cases.ts';
 import { Terminal } from '../../../src/cli/ui/terminal.ts';
 import { connectQzmq, encodeRecord } from '../../../src/client.ts';
@@ -12,6 +11,7 @@ import { connect, type Outcome } from '../../../src/connect.ts';
 import { SOON } from '../../api/calls.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { CARD_MASK, CARD_SCHEMA, KIND, payment, startMaskedNetwork } from '../../support/masked-network.ts';
+import { verifyWithGenesis } from '../../support/verify-file.ts';
 import { findChromium } from '../../verify/chromium.ts';
 
 const YES = { act: 'YES', verified: true };

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
 import { cursorBehind } from '../../../src/node/archive/reader.ts';
+import { encodeEpochChain } from '../../../src/protocol/proofs/epoch-chain.ts';
 import { seeded } from '../../support/random.ts';
 import { Archives, COMMIT_MS, idsOf, KEY_LIMIT, keyOf, proposalOf } from './archives.ts';
 
@@ -96,6 +97,15 @@ test('keepDecisions deletes whole old segments, and keeps their approved keys', 
     false,
     true,
   ]);
+});
+
+test('a period with deleted decisions is an error that names their commits and the members', async () => {
+  const { member } = await alone(45, { keepDecisions: 20 * COMMIT_MS });
+  const request = { sinceMs: 15 * COMMIT_MS, untilMs: 30 * COMMIT_MS, checkpoint: '', pageToken: '' };
+  await expect(member.archivist.period(request, { chainFrom: () => encodeEpochChain([]) })).rejects.toMatchObject({
+    code: 'PERIOD_HOLE',
+    message: expect.stringMatching(/commits 1 to 20.*another member.*validator-1/),
+  });
 });
 
 test('a validator objects to a key that the state has forgotten or is about to forget', async () => {

@@ -1,0 +1,52 @@
+/** `pq verify` for several files, or a folder. */
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
+import { plural } from '../ui/format.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
+
+type Report =
+  | { readonly verified: true }
+  | { readonly verified: false; readonly code: string; readonly reason: string };
+
+export function isFolder(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+}
+
+/** A folder stands for its entries, except hidden ones. Throws `FILE_EMPTY`, because nothing to check must not count as a success. */
+function filesIn(path: string): string[] {
+  if (!isFolder(path)) return [path];
+  const names = readdirSync(path).filter((name) => !name.startsWith('.'));
+  if (names.length === 0)
+    throw new UsageError('FILE_EMPTY', `${path} has no files: name a folder with proofs.`, { path });
+  return names.sort().map((name) => join(path, name));
+}
+
+/** Names each file that fails, and prints the total. A file that cannot be read fails too. */
+export async function checkAll(
+  paths: readonly string[],
+  check: (file: string) => Promise<Report>,
+  isJson: boolean,
+): Promise<ExitCode> {
+  const terminal = new Terminal(process.stdout, process.env);
+  const files = paths.flatMap(filesIn);
+  const failed: object[] = [];
+  // The reader of the output may close it before the end.
+  process.exitCode = EXIT.NEGATIVE;
+  for (const file of files) {
+    const report = await check(file).catch(
+      (error): Report => ({ verified: false, code: 'FILE_UNREAD', reason: errorLine(error) }),
+    );
+    if (report.verified) continue;
+    const { code, reason } = report;
+    failed.push({ file, code, reason });
+    const word = 'unproved' in report ? terminal.paint('yellow', 'INCOMPLETE') : terminal.paint('red', 'REFUSED');
+    if (!isJson) terminal.line(`${word}  ${harmless(`${file}: ${code}: ${reason}`)}`);
+  }
+  const verified = failed.length === 0;
+  const total = plural(files.length, 'file');
+  if (isJson) process.stdout.write(`${JSON.stringify({ verified, files: files.length, failed }, null, 2)}\n`);
+  else if (verified) terminal.line(`${terminal.paint('green', 'VERIFIED')}  ${total}`);
+  else terminal.line(`${terminal.paint('red', 'FAILED')}  ${failed.length} of ${total}`);
+  return verified ? EXIT.OK : EXIT.NEGATIVE;
+}

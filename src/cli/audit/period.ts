@@ -1,0 +1,101 @@
+/** `pq verify` for the file of a period: its report, and the table of its decisions. */
+import { escapeControls } from '../../api/escape.ts';
+import type { AnswerVerifier } from '../../client/http/answer-verifier.ts';
+import { linesOf, PERIOD_FORMAT, timeText } from '../../client/period/lines.ts';
+import type { PeriodDecision, VerifiedPeriod } from '../../client/period/totals.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
+import { Spool } from '../../disk/spool.ts';
+import { parseJson } from '../../json.ts';
+import { csvCell } from '../csv.ts';
+import { plural } from '../ui/format.ts';
+import type { Terminal } from '../ui/terminal.ts';
+
+/** The first line of a period, or any JSON lines: an answer has only one object. */
+const BEGINNING = new RegExp(`^\\s*\\{(?:"format":"${PERIOD_FORMAT}"|[^\\n]*\\}\\r?\\n\\{)`);
+const COLUMNS = 'time,kind,key,decision,accepted,reason,confidence,execution,proposer,id,cursor,data,act,ruling,votes';
+/** An undecided record in the spool. It waits for the rulings there, and no finished row begins with a brace. */
+const UNDECIDED = /(?<=^|\n)\{[^\n]*/g;
+
+export interface PeriodFlags {
+  readonly since?: number;
+  readonly until?: number;
+  readonly out?: string;
+  readonly kind?: string;
+  readonly key?: string;
+}
+
+export type PeriodReport = VerifiedPeriod & { readonly verified: true };
+
+export function beginsPeriod(head: Uint8Array): boolean {
+  return BEGINNING.test(new TextDecoder().decode(head));
+}
+
+/** Writes the table only if the whole check has passed. Throws as `verifyPeriod`. */
+export async function checkPeriod(
+  verifier: AnswerVerifier,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  { since: sinceMs, until: untilMs, out, kind, key }: PeriodFlags,
+): Promise<PeriodReport> {
+  if (out === undefined)
+    return { verified: true, ...(await verifier.verifyPeriod(linesOf(chunks), { sinceMs, untilMs })) };
+  const spool = new Spool(out);
+  const onDecision = (decision: PeriodDecision): void => {
+    const { record, reason } = decision;
+    if ((kind ?? record?.kind) !== record?.kind || (key ?? record?.key) !== record?.key) return;
+    spool.add(`${reason === 'SPLIT' ? JSON.stringify(decision) : rowOf(decision)}\n`);
+  };
+  try {
+    const period = await verifier.verifyPeriod(linesOf(chunks), { sinceMs, untilMs, onDecision });
+    replaceFile(out, tableOf(spool.read(), period), { isPrivate: true });
+    return { verified: true, ...period };
+  } finally {
+    spool.close();
+  }
+}
+
+function* tableOf(pieces: Iterable<string>, { withRuling }: VerifiedPeriod): Generator<string> {
+  yield `${COLUMNS}\n`;
+  for (const piece of pieces)
+    yield piece.replace(UNDECIDED, (line) => rowOf(withRuling(parseJson(line) as PeriodDecision)));
+}
+
+function rowOf(found: PeriodDecision): string {
+  const { record, decision, accepted, reason, confidence, execution, proposer, id, cursor, act, ruling } = found;
+  const votes = found.votes?.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', ');
+  const named = [timeText(found.decidedMs), record?.kind, textCell(record?.key)];
+  const result = [decision, accepted, reason, confidence, execution, textCell(proposer), id, cursor];
+  return [...named, ...result, textCell(JSON.stringify(record?.data)), act, ruling, textCell(votes)].join(',');
+}
+
+function textCell(text = ''): string {
+  return csvCell(escapeControls(text), false);
+}
+
+export function printPeriod(terminal: Terminal, period: VerifiedPeriod): void {
+  const { since, until, withoutRecord } = period;
+  const warn = (label: string, text: string): void =>
+    terminal.line(`  ${terminal.paint('yellow', label.padEnd(10))}  ${text}`);
+  terminal.line(`${terminal.paint('green', 'VERIFIED')}  ${plural(period.decisions, 'decision')}, and none is missing`);
+  terminal.line(`  period      from ${since} until ${until}`);
+  if (period.endsEarly)
+    warn(
+      'ends early',
+      `with commit ${period.lastCommit}, the last one in the file. It proves nothing about later decisions`,
+    );
+  for (const [kind, results] of Object.entries(period.kinds))
+    terminal.line(`  kind        ${kind}: ${countsText(results)}`);
+  if (withoutRecord !== undefined) {
+    const { count, first, last } = withoutRecord;
+    warn('no record', `${count} of them, from ${first} to ${last}: deleted or withheld`);
+  }
+  const others = countsText(period.others);
+  if (others !== '') terminal.line(`  besides     ${others}`);
+  terminal.line(`  chain       ${period.chainId}`);
+}
+
+function countsText(counts: Readonly<Record<string, number>>): string {
+  return Object.entries(counts)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, count]) => `${name} ${count}`)
+    .join(', ');
+}

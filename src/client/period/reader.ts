@@ -1,0 +1,325 @@
+/**
+ * Checks the file of a period, line by line. Decisions come before the seal or the commit whose root they must give. Seals and commits must
+ * follow each other without a gap, and a certificate must end each run of commits. Commit time never falls. So a time before the period
+ * proves that nothing is missing at its beginning, and a time after it proves the same for its end.
+ */
+import { type JsonRecord, recordProposal, recordText } from '../../app/record-format.ts';
+import { equalBytes, toHex } from '../../bytes.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import { isJsonObject, parseJson } from '../../json.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { commitDigest, decodeCommit, decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';
+import { encodeProposal, identifyProposal, provedKindOf } from '../../protocol/blocks/proposal.ts';
+import { parseCursor } from '../../protocol/cursor.ts';
+import { commitOfEntry, decodeEntry } from '../../protocol/proofs/archive-entry.ts';
+import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
+import { PageRoots } from '../../protocol/proofs/page-roots.ts';
+import { decodePagedPaths, decodeSeal } from '../../protocol/proofs/seal.ts';
+import { type Verifier, votersOf } from '../../protocol/proofs/verifier.ts';
+import type { DecisionRules } from '../../protocol/types.ts';
+import { bytesOf, type Fields } from '../http/answer-fields.ts';
+import {
+  type DecisionLine,
+  decisionLine,
+  firstLine,
+  isWithin,
+  lastLine,
+  MAX_LINE_LENGTH,
+  PERIOD_FORMAT,
+  PERIOD_VERSION,
+  type Times,
+  timeText,
+  unreadable,
+} from './lines.ts';
+import { type PeriodDecision, PeriodTotals, type VerifiedPeriod } from './totals.ts';
+
+/** Decisions of one commit without a seal, and of one segment. Their hashes wait in memory. */
+const MAX_COMMIT_DECISIONS = 2 ** 20;
+const MAX_SEGMENT_DECISIONS = 2 ** 28;
+const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
+const BASE64 = '([A-Za-z0-9+/]+={0,2})';
+const PROOF_LINE = new RegExp(`^\\{"(epochs|seal|commit|certificate)":"${BASE64}"(?:,"inCheckpoint":"${BASE64}")?\\}$`);
+const AGAIN = 'Do not use this file: get it again, or from another member.';
+
+/** Options of `verifyPeriod`. */
+export interface PeriodOptions {
+  /** The file must prove the whole time from `sinceMs` to `untilMs`. Milliseconds since 1970. */
+  readonly sinceMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+  /** Gets each decision on a record, in order. **Nothing is proved until the whole check has passed**, so only collect them here. */
+  readonly onDecision?: ((decision: PeriodDecision) => void) | undefined;
+}
+
+interface ReaderParts {
+  readonly kernels: Kernels;
+  readonly verifier: Verifier;
+  readonly rules: DecisionRules;
+}
+
+/** The newest seal or commit. */
+interface Link {
+  readonly last: number;
+  readonly epoch: number;
+  readonly timeMs: number;
+  readonly digest: Uint8Array;
+  readonly isSigned: boolean;
+}
+
+/** The decisions that wait for their seal, or for their commit. `place`: the commit and time that the leaves state, or empty if they state none. */
+type Waiting = { readonly line: number } & (
+  | { readonly for: 'commit'; readonly leaves: Uint8Array[]; readonly place: string }
+  | { readonly for: 'seal'; readonly pages: PageRoots; readonly epoch: number; readonly timeMs: number; count: number }
+);
+
+/** Reads one file. */
+export class PeriodReader {
+  readonly #parts: ReaderParts;
+  readonly #options: PeriodOptions;
+  readonly #totals = new PeriodTotals();
+  #times!: Times;
+  #line = 1;
+  #epoch = 0;
+  #link: Link | undefined;
+  #waiting: Waiting | undefined;
+  #cursor = { commit: 0, position: 0 };
+  #state: 'new' | 'reading' | 'ended' = 'new';
+
+  constructor(parts: ReaderParts, options: PeriodOptions) {
+    this.#parts = parts;
+    this.#options = options;
+  }
+
+  async read(lines: AsyncIterable<string> | Iterable<string>): Promise<VerifiedPeriod> {
+    try {
+      for await (const raw of lines) {
+        if (raw.length > MAX_LINE_LENGTH) throw unreadable(`It has more than ${MAX_LINE_LENGTH} characters`);
+        const text = raw.slice(this.#line === 1 && raw[0] === '\ufeff' ? 1 : 0, raw.endsWith('\r') ? -1 : undefined);
+        const checking = text === '' ? undefined : this.#take(text);
+        if (checking !== undefined) await checking;
+        this.#line += 1;
+      }
+    } catch (error) {
+      if (!isPqError(error)) throw error;
+      throw new PqError(error.code, `Line ${this.#line}: ${error.message}`, { ...error.data, line: this.#line }, error);
+    }
+    if (this.#state === 'ended') return this.#result();
+    throw new PqError('PERIOD_CUT', `The file is cut off after commit ${this.#link?.last ?? 0}. ${AGAIN}`);
+  }
+
+  #take(text: string): Promise<void> | void {
+    if (this.#state === 'new') return this.#begin(text);
+    if (this.#state === 'ended') throw changed('It follows the last line.');
+    const [, name, content, inCheckpoint] = PROOF_LINE.exec(text) ?? [];
+    if (name === 'seal') return this.#takeSeal(requireBytes(content), inCheckpoint);
+    if (name !== undefined && inCheckpoint === undefined) {
+      if (name === 'commit') return this.#takeCommit(requireBytes(content));
+      return name === 'epochs' ? this.#takeEpochs(requireBytes(content)) : this.#takeCertificate(requireBytes(content));
+    }
+    const fields = fieldsIn(text);
+    if (fields.end !== undefined) return this.#end(text);
+    return fields.entry === undefined ? this.#takeLeaf(text, fields) : this.#takeEntry(text, fields);
+  }
+
+  #begin(text: string): void {
+    const { format, version, chainId, since, until } = fieldsIn(text);
+    if (format !== PERIOD_FORMAT) throw unreadable('This is not the first line of a period');
+    if (version !== PERIOD_VERSION)
+      throw new PqError('PERIOD_VERSION', `This release reads version ${PERIOD_VERSION} of the format: upgrade it.`);
+    if (chainId !== this.#parts.verifier.chainId)
+      throw new PqError('PERIOD_CHAIN', 'The file belongs to another network: check the genesis document.');
+    this.#times = { sinceMs: requireTime(since), untilMs: requireTime(until) };
+    if (text !== firstLine(chainId, this.#times) || this.#times.sinceMs >= this.#times.untilMs)
+      throw unreadable('This is not the first line of a period');
+    this.#state = 'reading';
+  }
+
+  async #takeEpochs(bytes: Uint8Array): Promise<void> {
+    const links = decodeEpochChain(bytes);
+    if (links.length === 0 || links.some(({ certificate }, i) => certificate.commits[0]?.epoch !== this.#epoch + i))
+      throw gap(`The chain does not go on with epoch ${this.#epoch}`);
+    const { verifier } = this.#parts;
+    await verifier.follow(bytes);
+    this.#epoch += links.length;
+    if (this.#link && verifier.committeeAt(this.#link.last).epoch !== this.#link.epoch)
+      throw changed(`Epoch ${this.#link.epoch} has ended before commit ${this.#link.last}.`);
+  }
+
+  #takeEntry(text: string, fields: Fields): void {
+    const { kernels, verifier } = this.#parts;
+    const bytes = requireBytes(fields.entry);
+    const { epoch, validators } = verifier.committeeAt(commitOfEntry(bytes));
+    const entry = decodeEntry(bytes, validators.length);
+    const { commit, position, timeMs, proposalKind } = entry;
+    this.#waiting ??= {
+      for: 'seal',
+      line: this.#line,
+      pages: new PageRoots(kernels, validators.length),
+      epoch,
+      timeMs,
+      count: 0,
+    };
+    if (this.#waiting.for !== 'seal' || this.#waiting.epoch !== epoch) throw gap('A seal or a commit is missing');
+    const isNext = commit === this.#cursor.commit ? position === this.#cursor.position + 1 : position === 0;
+    if (!isNext || commit < this.#cursor.commit) throw gap('A decision is missing or repeated');
+    this.#cursor = entry;
+    if (++this.#waiting.count > MAX_SEGMENT_DECISIONS) throw unreadable('The segment has too many decisions');
+    this.#waiting.pages.add(bytes);
+    if (!isWithin(this.#times, timeMs)) return requireSame(text, decisionLine('entry', bytes));
+    const content = { decided: entry.decided, commit, position, timeMs, submitted: this.#submitted(entry, fields) };
+    requireSame(text, decisionLine('entry', bytes, content));
+    this.#add(content, { proposalKind, record: fields.record as JsonRecord, ...votersOf(entry, validators) });
+  }
+
+  #takeLeaf(text: string, fields: Fields): void {
+    const bytes = requireBytes(fields.leaf);
+    const decided = decodeDecisionLeaf(bytes);
+    const stated = fields.cursor === undefined ? undefined : parseCursor(fields.cursor as string);
+    const timeMs = stated ? requireTime(fields.decideTime) : 0;
+    const place = stated ? `${stated.commit} ${timeMs}` : '';
+    this.#waiting ??= { for: 'commit', line: this.#line, leaves: [], place };
+    if (this.#waiting.for !== 'commit' || this.#waiting.place !== place) throw gap('A seal or a commit is missing');
+    const position = this.#waiting.leaves.push(bytes) - 1;
+    if (position === MAX_COMMIT_DECISIONS) throw unreadable('The commit has too many decisions');
+    if (stated === undefined) return requireSame(text, decisionLine('leaf', bytes));
+    if (stated.position !== position) throw gap('A decision is missing or repeated');
+    const head = fields.head === undefined ? undefined : requireBytes(fields.head);
+    const proposalKind = head && provedKindOf(this.#parts.kernels, head, decided.id);
+    if (head !== undefined && proposalKind === undefined) throw changed('The head is that of another proposal.');
+    const submitted = this.#submitted({ decided }, fields);
+    const content = { decided, commit: stated.commit, position, timeMs, submitted, head };
+    requireSame(text, decisionLine('leaf', bytes, content));
+    this.#add(content, { proposalKind, record: fields.record as JsonRecord });
+  }
+
+  /** The record of a line. Throws unless it gives the id. */
+  #submitted({ decided }: Pick<DecisionLine, 'decided'>, fields: Fields): DecisionLine['submitted'] {
+    if (fields.record === undefined || decided.reason === 'MALFORMED') return undefined;
+    const { kernels, rules } = this.#parts;
+    const record = fields.record as JsonRecord;
+    const salt = requireBytes(fields.salt);
+    const expiryMs = requireTime(fields.expireTime);
+    const { id } = identifyProposal(kernels, encodeProposal(recordProposal(kernels, record, salt, expiryMs, rules)));
+    if (!equalBytes(id, decided.id)) throw changed('The record is not the one that was decided.');
+    return { text: recordText(record), salt, expiryMs };
+  }
+
+  #add(...found: Parameters<PeriodTotals['add']>): void {
+    const decision = this.#totals.add(...found);
+    if (decision !== undefined) this.#options.onDecision?.(decision);
+  }
+
+  async #takeSeal(bytes: Uint8Array, paths: string | undefined): Promise<void> {
+    const { kernels, verifier } = this.#parts;
+    const seal = decodeSeal(bytes);
+    await verifier.verifySegment(seal, paths === undefined ? undefined : decodePagedPaths(requireBytes(paths)));
+    const { first, last, epoch, lastTimeMs: timeMs, lastDigest: digest, entries, root } = seal.head;
+    const waiting = this.#waiting;
+    if (waiting?.for === 'commit' || this.#link?.isSigned === false) throw gap('A commit or a certificate is missing');
+    // The seal before the period needs no entries.
+    if (waiting !== undefined || this.#link !== undefined || timeMs >= this.#times.sinceMs) {
+      const isWhole = (waiting?.count ?? 0) === entries && (waiting?.epoch ?? epoch) === epoch;
+      if (!isWhole || !equalBytes(waiting?.pages.finish().root ?? kernels.merkleRoot([]), root))
+        throw this.#otherDecisions(`the seal of commits ${first} to ${last}`);
+    }
+    this.#advance(first, waiting?.timeMs ?? timeMs, { last, epoch, timeMs, digest, isSigned: true });
+  }
+
+  #takeCommit(bytes: Uint8Array): void {
+    const { kernels, verifier } = this.#parts;
+    const commit = decodeCommit(bytes);
+    const { index, epoch, timestampMs: timeMs } = commit;
+    const waiting = this.#waiting;
+    if (waiting?.for === 'seal') throw gap('A seal is missing');
+    verifier.requireAfterCheckpoint(index);
+    const place = isWithin(this.#times, timeMs) ? `${index} ${timeMs}` : '';
+    if (
+      (waiting?.place ?? place) !== place ||
+      !equalBytes(kernels.merkleRoot(waiting?.leaves ?? []), commit.decisionsRoot)
+    )
+      throw this.#otherDecisions(`commit ${index}`);
+    if (this.#link !== undefined && !equalBytes(commit.previous, this.#link.digest))
+      throw gap(`Commit ${index} does not follow commit ${this.#link.last}`);
+    this.#advance(index, timeMs, {
+      last: index,
+      epoch,
+      timeMs,
+      digest: commitDigest(kernels, commit),
+      isSigned: false,
+    });
+  }
+
+  /** `earliestMs`: the earliest time that is proved for the commits from `first` on. */
+  #advance(first: number, earliestMs: number, link: Link): void {
+    if (this.#link === undefined && first > 1 && earliestMs >= this.#times.sinceMs)
+      throw gap(`The period may begin before commit ${first}`);
+    if (this.#link !== undefined && first !== this.#link.last + 1)
+      throw gap(`Commit ${first} does not follow commit ${this.#link.last}`);
+    this.#link = link;
+    this.#waiting = undefined;
+  }
+
+  async #takeCertificate(bytes: Uint8Array): Promise<void> {
+    const { commit } = await this.#parts.verifier.verifyCertificate(bytes);
+    if (this.#waiting !== undefined || this.#link?.isSigned !== false || commit.digest !== toHex(this.#link.digest))
+      throw gap(`The certificate of commit ${commit.index} does not follow that commit`);
+    this.#link = { ...this.#link, isSigned: true };
+  }
+
+  #end(text: string): void {
+    const link = this.#link;
+    if (this.#waiting !== undefined || !link?.isSigned || text !== lastLine(link.last, this.#epoch))
+      throw gap('The end of the period is missing');
+    if (link.timeMs < this.#times.sinceMs) throw gap('All commits are older than the period');
+    this.#state = 'ended';
+  }
+
+  #otherDecisions(proof: string): PqError {
+    return changed(`The decisions from line ${this.#waiting?.line ?? this.#line} on are not those of ${proof}.`);
+  }
+
+  #result(): VerifiedPeriod {
+    const { last: lastCommit, timeMs } = this.#link!;
+    const { sinceMs, untilMs } = this.#times;
+    const endMs = Math.min(untilMs, timeMs);
+    const period = { since: timeText(sinceMs), until: timeText(endMs), endsEarly: timeMs < untilMs, lastCommit };
+    if (!((this.#options.sinceMs ?? sinceMs) >= sinceMs && (this.#options.untilMs ?? endMs) <= endMs)) {
+      const message = `The file proves only the time from ${period.since} until ${period.until}: ask for the whole period.`;
+      throw new PqError('PERIOD_SHORT', message, period);
+    }
+    return { chainId: this.#parts.verifier.chainId, ...period, ...this.#totals.result };
+  }
+}
+
+function fieldsIn(text: string): Fields {
+  try {
+    const value = parseJson(text);
+    if (isJsonObject(value)) return value;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  throw unreadable('This is no whole JSON object');
+}
+
+function requireBytes(value: unknown): Uint8Array {
+  const bytes = typeof value === 'string' && value.length % 4 === 0 ? bytesOf(value) : undefined;
+  if (bytes === undefined) throw unreadable('A field is missing, or is no base64');
+  return bytes;
+}
+
+function requireTime(value: unknown): number {
+  const ms = typeof value === 'string' && TIME.test(value) ? Date.parse(value) : Number.NaN;
+  if (ms >= 0) return ms;
+  throw unreadable('A time is missing or wrong');
+}
+
+function requireSame(text: string, proved: string): void {
+  if (text !== proved) throw changed('The line differs from its proof, or a program has written it in another form.');
+}
+
+function changed(what: string): PqError {
+  return new PqError('PERIOD_CHANGED', `${what} ${AGAIN}`);
+}
+
+function gap(what: string): PqError {
+  return new PqError('PERIOD_GAP', `${what}. ${AGAIN}`);
+}
