@@ -18,6 +18,8 @@ export const AMENDMENT_MUTANTS: readonly Mutant[] = [
     ['a repeated label teaches no new model', 'if (lacking.length > 0) {', 'if (false) {'],
     ['a new model gets no held-out labels', 'if (isHeldOut && lacking', 'if (false && lacking'],
     ['a label of release 0.10.0 counts twice', 'this.#taught.restored(id, Object.keys(sources));', ''],
+  ]),
+  ...inFile('member/labels/publishing.ts', LABELS, [
     ['a new model gets no published labels', '!published.added?.includes(name)', 'name === ""'],
   ]),
   ...inFile('member/labels/taught-models.ts', LABELS, [

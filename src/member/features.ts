@@ -58,7 +58,7 @@ interface ListedFeature {
 const FEATURES: readonly ListedFeature[] = [
   { parts: [OWNERS_PART], connect: (_, { owners }) => ownersFeature(owners) },
   { parts: [LEARNING_PART, PRIVACY_PART], connect: (core, { learning }) => learningFeature(core, learning) },
-  { parts: [LABELS_PART], connect: (_, { learning }) => labelsFeature(learning.labeller) },
+  { parts: [LABELS_PART], connect: ({ parts }, { learning }) => labelsFeature(learning.labeller, parts.clock) },
   {
     parts: [POLICIES_PART],
     connect: ({ parts }, { policies, screening }) =>

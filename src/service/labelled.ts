@@ -2,7 +2,7 @@ import { type JsonRecord, recordProposal } from '../app/record-format.ts';
 import { equalBytes, toHex } from '../bytes.ts';
 import { PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
-import { unpublishable } from '../member/labels/labeller.ts';
+import { unpublishable } from '../member/labels/publishing.ts';
 import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { DecisionRules, IdentifiedProposal } from '../protocol/types.ts';
 

@@ -1,5 +1,6 @@
 import { confidenceIn, VERDICT_NAMES } from '../../agent/opinion.ts';
 import type { DecidedVotes, ValidatorVote } from '../../node/archive/votes.ts';
+import type { Clock } from '../../node/clock.ts';
 import type { Feature } from '../../node/feature.ts';
 import { LABELS_CLIENT } from '../../qzmq/shares.ts';
 import type { FeatureHost } from '../host.ts';
@@ -42,11 +43,29 @@ export function uncountedVote(
   };
 }
 
-export function labelsFeature(labeller: Labeller): Feature {
+/** Time between two steps through the labels of retired models. Milliseconds. */
+const SETTLE_MS = 1000;
+
+export function labelsFeature(labeller: Labeller, clock: Clock): Feature {
+  let cancel: (() => void) | undefined;
+  const settleSoon = (): void => {
+    if (cancel !== undefined || !labeller.untaught.isOpen) return;
+    cancel = clock.after(SETTLE_MS, () => {
+      cancel = undefined;
+      if (labeller.untaught.dropSettled()) settleSoon();
+    });
+  };
   return {
     open: () => labeller.book.open(),
     recovered(from) {
       if (from === 'store') labeller.start();
+      settleSoon();
+    },
+    onEvent: settleSoon,
+    stop() {
+      cancel?.();
+      // No later event may begin a timer.
+      cancel = () => undefined;
     },
     problems: () => labeller.problems(),
     closesBefore: 'agent',

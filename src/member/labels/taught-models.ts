@@ -3,7 +3,6 @@
  * amendment has added may be younger than the label, so its name is noted under the label's id.
  */
 import { utf8 } from '../../bytes.ts';
-import type { Problem } from '../../node/problem.ts';
 import type { Store } from '../../store/store.ts';
 
 export class TaughtModels {
@@ -46,11 +45,6 @@ export class TaughtModels {
       .split(' ')
       .filter(Boolean);
   }
-}
-
-export function untaughtProblem(model: string, id: string): Problem {
-  const message = `The shared model ${model} lacks labels that this member gave to a retired model, so records that the retired model stopped may pass. Report your labels again with pq report. Otherwise this ends when their records are deleted. The newest such record is ${id}.`;
-  return { code: 'MODEL_UNTAUGHT', level: 'warn', about: 'models', message };
 }
 
 /** Half of the id is enough. */

@@ -75,6 +75,7 @@ async function start(
     learner,
     report,
     stopsFraud: async () => (await jury.assess([itemOf(LABELS[0].proposal)], budgetOf()))[0].score > 0.8,
+    untaught: labeller.untaught,
     problems: () => labeller.problems().map(({ code }) => code),
     heldOut: () =>
       noteLabel.mock.calls.flatMap(([, reject, isHeldOut, , { id }]) => (isHeldOut ? `${id} ${reject}` : [])).sort(),
@@ -181,6 +182,17 @@ test('after a replacement, a problem outlasts restarts until all labels are repo
   const again = await start(home, { names: ['second'] });
   expect(await again.stopsFraud()).toBe(true);
   expect(again.problems()).toEqual([]);
+});
+
+test('a label behind more deleted records than one search reads is found once these are dropped', async () => {
+  const labels = labelsOf(1200);
+  const { home, before } = await homeWith(labels);
+  before.amend(['second']);
+  for (const { proposal } of labels.slice(100)) home.archive.delete(toHex(proposal.id));
+  expect(before.problems()).toEqual([]);
+  expect(before.problems()).toEqual([]);
+  expect(before.untaught.dropSettled()).toBe(true);
+  expect(before.problems()).toEqual(['MODEL_UNTAUGHT']);
 });
 
 test('the problem of a replacement ends when the records are deleted', async () => {
