@@ -2,7 +2,7 @@
  * Measures what an audit costs: `npm run build && npm run bench -- audit [--decisions 100000] [--validators 4] [--first-port 8101]`.
  * It runs the commands at a test network, and compares their CPU times.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -49,8 +49,8 @@ const node = new HttpNode(`http://127.0.0.1:${values['first-port']}`, undefined)
 const rows: string[][] = [];
 let proposed = 0;
 
-/** Runs `pq`. `signal` ends it early, and it then has no usage. */
-function start(line: string, flags: readonly string[] = [], signal?: AbortSignal) {
+/** Starts `pq`. `flags` are those of Node.js. */
+function start(line: string, flags: readonly string[] = [], signal?: AbortSignal): ChildProcess {
   const args = [...flags, join(THIS_BUILD, 'build/cli/pq.js'), ...line.split(' ')];
   return spawn(process.execPath, args, { cwd: folder, signal, stdio: ['ignore', 'ignore', 'ignore', 'pipe'] });
 }
@@ -127,24 +127,27 @@ async function measureLoneRecord(exporting: string): Promise<void> {
   );
 }
 
-async function measurePeriods(): Promise<void> {
-  const tenth = `--since 1d --until ${await fill(DECISIONS / 10)}`;
-  const whole = `--since 1d --until ${await fill(DECISIONS - proposed)}`;
+/** Has records decided up to this total, and measures the commands on all of them. */
+async function auditOf(total: number): Promise<{ readonly period: string; readonly usages: Record<string, Usage> }> {
+  const period = `--since 1d --until ${await fill(total - proposed)}`;
+  // A later commit proves the end of the period.
   await fill(1);
-  const grow = async (name: string, small: string, large: string): Promise<Usage> => {
-    const base = await usageOf(small);
-    const usage = await usageOf(large);
-    compare(`${name}: all decisions, and a tenth`, usage.seconds, base.seconds, 's', 12);
-    compare('  its memory', usage.memoryMb, base.memoryMb, 'MB', 1.5);
-    return usage;
+  const usages = {
+    'pq proof': await usageOf(`proof ${period} --out whole.jsonl`),
+    'pq verify': await usageOf(`verify whole.jsonl ${GENESIS}`),
+    'pq verify --out': await usageOf(`verify whole.jsonl ${GENESIS} --out whole.csv`),
   };
-  await grow('pq proof', `proof ${tenth} --out tenth.jsonl`, `proof ${whole} --out whole.jsonl`);
-  const verified = await grow('pq verify', `verify tenth.jsonl ${GENESIS}`, `verify whole.jsonl ${GENESIS}`);
-  await grow(
-    'pq verify --out',
-    `verify tenth.jsonl ${GENESIS} --out t.csv`,
-    `verify whole.jsonl ${GENESIS} --out w.csv`,
-  );
+  return { period, usages };
+}
+
+async function measurePeriods(): Promise<void> {
+  const tenth = await auditOf(DECISIONS / 10);
+  const { period: whole, usages } = await auditOf(DECISIONS);
+  for (const [name, { seconds, memoryMb }] of Object.entries(usages)) {
+    compare(`${name}: all decisions, and a tenth`, seconds, tenth.usages[name]!.seconds, 's', 12);
+    compare('  its memory', memoryMb, tenth.usages[name]!.memoryMb, 'MB', 1.5);
+  }
+  const verified = usages['pq verify']!;
   const listed = await usageOf(`decisions ${whole} --records --json`);
   compare('pq verify, and pq decisions --records --json', verified.seconds, listed.seconds, 's', 1.5);
   await measureLoneRecord(`proof ${whole} --out again.jsonl`);

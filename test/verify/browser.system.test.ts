@@ -76,6 +76,14 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await web.close();
   });
 
+  it('a page verifies the stream of a period, and refuses one that is cut off', async () => {
+    const read = (name) => readFileSync(new URL(`../compatibility/fixtures/period-1/${name}`, import.meta.url), 'utf8');
+    const { page } = await open();
+    const check = (text) => page.evaluate(`checkPeriod(${read('genesis.json')}, ${JSON.stringify(text)})`);
+    expect(await check(read('period.jsonl'))).toBe(11);
+    expect(await check(read('period.jsonl').replace(/\{"end".*/, ''))).toBe('PERIOD_CUT');
+  });
+
   it('verifies what real validators certified, refuses all else with the codes of Node, and asks nobody', async () => {
     const network = await makeNetwork(4);
     const [node] = await network.startAll(0, 1, 2, 3);

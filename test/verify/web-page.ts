@@ -15,7 +15,7 @@ const POLICY = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; connec
 const PAGE = '<!doctype html><title>verifier</title><script type="module" src="/page.js"></script>';
 /** What the test calls: `check` answers with what is shown, or with the code of the refusal. */
 const PAGE_SCRIPT = `
-import { isPqError, openVerifier } from '/package/verify.js';
+import { isPqError, linesOf, openVerifier } from '/package/verify.js';
 import { openKernels } from '/package/wasm.js';
 const bytesOf = (hex) => Uint8Array.from(hex.match(/../g) ?? [], (pair) => parseInt(pair, 16));
 globalThis.check = async (genesis, what, hex, id) => {
@@ -26,6 +26,10 @@ globalThis.check = async (genesis, what, hex, id) => {
   } catch (error) {
     return isPqError(error) ? { code: error.code } : { failed: String(error) };
   }
+};
+globalThis.checkPeriod = async (genesis, text) => {
+  const verifier = await openVerifier(genesis);
+  return verifier.verifyPeriod(linesOf(new Blob([text]).stream())).then(({ decisions }) => decisions, ({ code }) => code);
 };
 globalThis.kernelsName = async () => (await openKernels()).name;
 globalThis.ready = true;

@@ -188,8 +188,8 @@ class PeriodReader:
         self._until = time_ms(fields["until"])
         times = {"since": time_text(self._since), "until": time_text(self._until)}
         proved = compact({"format": FORMAT, "version": VERSION, "chainId": self._chain.id.hex(), **times})
-        is_first = text == proved and 0 <= self._since < self._until
-        check(is_first, "PERIOD_FORMAT", "This is not the first line of a period")
+        check(text == proved, "PERIOD_FORMAT", "A program has written the file in another form")
+        check(0 <= self._since < self._until, "PERIOD_FORMAT", "The times are no period")
         self._state = "reading"
 
     def _take_epochs(self, chain: bytes) -> None:

@@ -81,7 +81,7 @@ function fileAt(path: string): string | undefined {
   const [, part] = /^\/page\/((?:[a-z]+\/)?[a-z-]+\.(?:css|js))$/.exec(path) ?? [];
   if (part !== undefined) return `web/${part}`;
   const verifier =
-    /^\/verifier\/((?:(?:app|client\/http|kernels|protocol)\/(?:[\w-]+\/)*)?[\w-]+\.js|core(?:\.scalar)?\.wasm)$/;
+    /^\/verifier\/((?:(?:app|client\/(?:http|period)|kernels|protocol)\/(?:[\w-]+\/)*)?[\w-]+\.js|core(?:\.scalar)?\.wasm)$/;
   const [, module] = verifier.exec(path) ?? [];
   return module && `build/${module}`;
 }

@@ -37,8 +37,8 @@ import { type PeriodDecision, PeriodTotals, type VerifiedPeriod } from './totals
 const MAX_COMMIT_DECISIONS = 2 ** 20;
 const MAX_SEGMENT_DECISIONS = 2 ** 28;
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
-const BASE64 = '([A-Za-z0-9+/]+={0,2})';
-const PROOF_LINE = new RegExp(`^\\{"(epochs|seal|commit|certificate)":"${BASE64}"(?:,"inCheckpoint":"${BASE64}")?\\}$`);
+const PROOF_LINE =
+  /^\{"(epochs|seal|commit|certificate)":"([A-Za-z0-9+/]+={0,2})"(?:,"inCheckpoint":"([A-Za-z0-9+/]+={0,2})")?\}$/;
 const AGAIN = 'Do not use this file: get it again, or from another member.';
 
 /** Options of `verifyPeriod`. */
@@ -128,8 +128,8 @@ export class PeriodReader {
     if (chainId !== this.#parts.verifier.chainId)
       throw new PqError('PERIOD_CHAIN', 'The file belongs to another network: check the genesis document.');
     this.#times = { sinceMs: requireTime(since), untilMs: requireTime(until) };
-    if (text !== firstLine(chainId, this.#times) || this.#times.sinceMs >= this.#times.untilMs)
-      throw unreadable('This is not the first line of a period');
+    if (text !== firstLine(chainId, this.#times)) throw unreadable('A program has written the file in another form');
+    if (this.#times.sinceMs >= this.#times.untilMs) throw unreadable('The period has no length');
     this.#state = 'reading';
   }
 
