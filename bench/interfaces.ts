@@ -2,7 +2,7 @@
  * Times every interface that reads or writes many records: `npm run bench -- interfaces --python PYTHON [--against FOLDER]`. It needs Linux.
  * PYTHON needs python/requirements-dev.txt, duckdb, pyarrow and openpyxl. FOLDER has another built package, whose output must be equal.
  *
- * Each job gets a generated table of 100 000 rows (`--rows N`), and one of a tenth of that. Slow forms get a share of the rows. The programs
+ * Each job gets a generated table of 300 000 rows (`--rows N`), and one of a tenth of that. Slow forms get a share of the rows. The programs
  * take `--turns N` alternating turns, and a ratio is the median of the turns' ratios. All times include a program's start and its imports.
  * `--filter PATTERN` chooses jobs by name. `--port N` takes the ports from N on, in place of free ones.
  */
@@ -22,7 +22,7 @@ const { values } = parseArgs({
   options: {
     python: { type: 'string', default: 'python3' },
     against: { type: 'string' },
-    rows: { type: 'string', default: '100000' },
+    rows: { type: 'string', default: '300000' },
     turns: { type: 'string', default: '3' },
     filter: { type: 'string', default: '' },
     port: { type: 'string' },

@@ -45,7 +45,7 @@ function rivalFor(job: 'score' | 'features' | 'schema'): NonNullable<Job['rival'
 
 function forFormats(name: string, words: string, formats: readonly string[], more: Partial<Job> = {}): Job[] {
   return formats.map((format) => {
-    const job = { name, shape: 'claims', format, share: SHARES[format] ?? 1, command: pq(words), ...more } as const;
+    const job = { name, shape: 'claims', format, share: SHARES[format]!, command: pq(words), ...more } as const;
     return { ...job, name: `${name}, ${job.shape === 'wide' ? 'wide ' : ''}${format}` };
   });
 }
@@ -67,7 +67,6 @@ export const JOBS: readonly Job[] = [
   }),
   ...forFormats('model calibrate', 'model calibrate MODEL TABLE', ['csv']),
   ...forFormats('policy diff', 'policy diff policy policy TABLE', ['csv']),
-  ...forFormats('policy test', 'policy test --home policy', ['tests.csv'], { share: SMALL_SHARE }),
   ...forFormats('mask table', 'mask table TABLE --key ref --label label --home masking', ['csv'], {
     share: SMALL_SHARE,
   }),

@@ -60,7 +60,6 @@ WRITERS = {
     "parquet": typed.to_parquet,
     "jsonl": lambda path: plain.to_json(path, orient="records", lines=True, double_precision=12),
     "xlsx": lambda path: plain.to_excel(path, index=False),
-    "tests.csv": lambda path: plain.drop(columns="label").assign(expect="approve").to_csv(path, index=False),
 }
 for each in formats:
     WRITERS[each](Path(folder, f"{shape}-{rows}.{each}"))

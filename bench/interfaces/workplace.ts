@@ -1,7 +1,7 @@
 /** A folder with the tables, models and policies of the benchmark, in which its programs run. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
-import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseJson } from '../../src/json.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';
@@ -33,7 +33,7 @@ export class Workplace {
     this.#python = python;
     this.#write('windows.json', { kind: 'claim', time: 'time', late: 'any', windows: WINDOWS });
     mkdirSync(join(folder, 'policy'));
-    this.#write('policy/config.yaml', { rules: { claim: RULES }, tests: { claim: 'home:tests.csv' } });
+    this.#write('policy/config.yaml', { rules: { claim: RULES } });
     const init = [PQ, 'init', '--home', 'masking', '--name', 'masking', '--address', '127.0.0.1:6101'];
     execFileSync(process.execPath, init, this.#optionsFor(THIS_BUILD));
     const properties = { amount: { type: 'number' }, cause: { type: 'string' }, time: { type: 'string' } };
@@ -64,7 +64,6 @@ export class Workplace {
     { build, rows, url = '' }: { build: string; rows: number; url?: string },
   ): Usage {
     const table = this.#tableOf(job, rows);
-    if (job.format === 'tests.csv') copyFileSync(table, join(this.#folder, 'policy/tests.csv'));
     const args = command({ build, table, model: `${job.shape}.onnx`, url, python: this.#python });
     const { status, stdout, stderr, output } = spawnSync(
       this.#python,

@@ -25,3 +25,11 @@ export function collectGarbageLessOften(): void {
   if (Number.parseInt(process.versions.node, 10) < FIRST_MAJOR_WITH_FLAGS) return;
   for (const flag of STEADY_HEAP_FLAGS) setFlagsFromString(flag);
 }
+
+/**
+ * The rows of a table live just long enough that V8 begins to make them in the old generation, where they are costly to collect. Stopping
+ * that saves about a tenth of a command's CPU time.
+ */
+export function keepRowsYoung(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring');
+}

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import type { DecimalMark } from '../tables/numbers.ts';
 import { encoding } from '../validator/setting-values.ts';
+import { keepRowsYoung } from './heap.ts';
 import { collect } from './options.ts';
 
 export interface TableFlags {
@@ -27,6 +28,7 @@ export function addTableOptions(command: Command): Command {
 
 /** `--text`, `--number`, `--zone`, and the options of {@link addFormatOptions}. */
 export function addTypeOptions(command: Command): Command {
+  command.hook('preAction', keepRowsYoung);
   return addFormatOptions(command)
     .option('--zone <zone>', 'zone of times that state none, such as Europe/Berlin, UTC or +01:00')
     .option('--text <column>', 'read this column as text; may be given several times', collect(String), [])

@@ -4,8 +4,10 @@
 export function namedValue(data: unknown, path: readonly string[]): unknown {
   let value = data;
   for (const name of path) {
-    if (typeof value !== 'object' || value === null || !hasValue(value, name)) return undefined;
-    value = (value as Readonly<Record<string, unknown>>)[name];
+    if (typeof value !== 'object' || value === null) return undefined;
+    const inner: unknown = (value as Readonly<Record<string, unknown>>)[name];
+    if (inner === undefined || !hasValue(value, name)) return undefined;
+    value = inner;
   }
   return value;
 }
