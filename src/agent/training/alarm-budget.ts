@@ -47,15 +47,24 @@ export function largerBudgets(budget: AlarmBudget): AlarmBudget[] {
 export function chooseThresholds(
   p: ArrayLike<number>,
   isBad: ArrayLike<boolean | number>,
-  { falseAlarms, reviews }: AlarmBudget,
+  budget: AlarmBudget,
 ): Thresholds {
+  return thresholdChooser(p, isBad)(budget);
+}
+
+/** As {@link chooseThresholds} for several budgets. It sorts the scores only once. */
+export function thresholdChooser(
+  p: ArrayLike<number>,
+  isBad: ArrayLike<boolean | number>,
+): (budget: AlarmBudget) => Thresholds {
   const given = Float64Array.from(p);
   const all = given.filter((score) => !Number.isNaN(score)).sort();
   const good = given.filter((score, i) => !isBad[i] && !Number.isNaN(score)).sort();
-  const rejectAbove = cutAbove(all, good.at(-1 - share(falseAlarms, good.length)));
-  const kept = all.filter((score) => score <= rejectAbove);
-  const approveBelow = cutAbove(all, kept.at(-1 - share(reviews, all.length)));
-  return { approveBelow, rejectAbove };
+  return ({ falseAlarms, reviews }) => {
+    const rejectAbove = cutAbove(all, good.at(-1 - share(falseAlarms, good.length)));
+    const kept = all.subarray(0, all.findLastIndex((score) => score <= rejectAbove) + 1);
+    return { approveBelow: cutAbove(all, kept.at(-1 - share(reviews, all.length))), rejectAbove };
+  };
 }
 
 /** The small addend keeps 7 % of 100 from becoming 6. */

@@ -5,10 +5,10 @@ import { type Opinion, VERDICT } from '../../agent/opinion.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import {
   type AlarmBudget,
-  chooseThresholds,
   largerBudgets,
   outcomesOf,
   type Outcomes as Shares,
+  thresholdChooser,
 } from '../../agent/training/alarm-budget.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
@@ -75,16 +75,19 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
   const { kind, isBad } = judged;
   const { members, committee, rule, budget, periods } = plan;
   const earlier = periods?.earlier ?? judged;
+  const agents = budget === null ? [] : [...new Set(members.map(({ agent }) => agent))];
+  const choosers = new Map(agents.map((agent) => [agent, thresholdChooser(scoresOf(earlier, agent), earlier.isBad)]));
   const thresholdsOf = ({ agent }: Member, chosen: AlarmBudget | null): Thresholds | undefined =>
-    chosen === null ? agent.thresholdsFor(kind) : chooseThresholds(scoresOf(earlier, agent), earlier.isBad, chosen);
+    chosen === null ? agent.thresholdsFor(kind) : choosers.get(agent)!(chosen);
   const opinionsAt = (chosen: AlarmBudget | null): Opinion[] =>
     members.map((member) => {
       const thresholds = chosen === null ? member.agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
       return voteOn(judged.answers.get(member.agent)!, member.agent.config.confidenceThreshold, thresholds);
     });
-  const outcomesAt = (chosen: AlarmBudget | null): Outcomes =>
-    measure(decide(rule, committee, opinionsAt(chosen)), judged);
   const opinions = opinionsAt(budget);
+  const decisions = decide(rule, committee, opinions);
+  const outcomesAt = (chosen: AlarmBudget | null): Outcomes =>
+    measure(chosen === budget ? decisions : decide(rule, committee, opinionsAt(chosen)), judged);
   const budgets = budget === null ? [] : [budget, ...largerBudgets(budget)];
   const figures = {
     kind: judged.isAnyKind ? ANY_KIND : kind,
@@ -106,7 +109,7 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
     unchanged: outcomesAt(null),
     budgets: budgets.map((each) => ({ ...each, ...outcomesAt(each) })),
   };
-  return { figures, decisions: decide(rule, committee, opinions) };
+  return { figures, decisions };
 }
 
 function measure(verdicts: Uint8Array, { isBad, amounts }: Judged): Outcomes {
