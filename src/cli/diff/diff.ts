@@ -156,10 +156,16 @@ async function compare(
   const terminal = terminalBeside(options.json);
   effects.show(terminal);
   changes.show(terminal, kind);
+  const code = exitCodeFor(figures);
+  if (code === EXIT.OK) effects.showUntested(terminal);
   const policies = { old: old.id, new: next.id };
   writeJson(options.json, { kind, policies, differences: effects.differences, ...figures });
-  if (figures.newlyApproved > 0) return EXIT.NEGATIVE;
-  return figures.unknown + figures.problems.length > 0 ? EXIT.USAGE : EXIT.OK;
+  return code;
+}
+
+function exitCodeFor({ newlyApproved, unknown, problems }: ReturnType<Changes['figures']>): ExitCode {
+  if (newlyApproved > 0) return EXIT.NEGATIVE;
+  return unknown + problems.length > 0 ? EXIT.USAGE : EXIT.OK;
 }
 
 function staleHomeProblems(home: string, { agent: { policy }, settings: { masks = {} } }: OpenPolicy): string[] {

@@ -2,18 +2,24 @@
  * Finds the changes of a policy that have decided no row. A row whose verdict changes, or is not known, counts for each change that may
  * be its cause. So a change that is left over has surely decided none.
  */
+
 import { ANY_KIND } from '../../records/proposals.ts';
 import { type ChangedPart, changeLines, partsChangedBetween } from '../../validator/policy/changed-parts.ts';
+import { plural } from '../ui/format.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import type { Differences } from './differences.ts';
 import type { Result, Side } from './side.ts';
 
 const MARKS = {
   'some rows': '',
+  'only stricter': 'It has only made verdicts stricter in this table.',
   'no row': 'It decided no row.',
   'not known': 'It is not known whether it decided a row.',
   'not compared': 'Its kind is not compared.',
 };
+
+/** A change may also let something through that the table lacks, so only a milder verdict shows all that it does. */
+const STRICTNESS: readonly Result['verdict'][] = ['approved', 'undecided', 'rejected', 'refused'];
 
 interface Difference extends ChangedPart {
   decided: keyof typeof MARKS;
@@ -40,7 +46,13 @@ export class Effects {
   add(before: Result, after: Result, isKnown: boolean): void {
     const results = [before, after];
     const names = [rulesOnlyIn(before, after), rulesOnlyIn(after, before)];
-    const way = JSON.stringify([isKnown, names, results.map(({ isRuled, fired }) => [isRuled, fired === undefined])]);
+    const isStricter = STRICTNESS.indexOf(after.verdict) > STRICTNESS.indexOf(before.verdict);
+    const way = JSON.stringify([
+      isKnown,
+      isStricter,
+      names,
+      results.map(({ isRuled, fired }) => [isRuled, fired === undefined]),
+    ]);
     if (this.#seen.has(way)) return;
     this.#seen.add(way);
     const texts = this.#sides.flatMap((side, i) => [
@@ -63,13 +75,25 @@ export class Effects {
     const possible = causes.length > 0 ? causes : this.#own;
     // A new rule and its new window decide together. But of two changed parts, one may be enough.
     const isSure = isKnown && possible.filter(({ change }) => change === 'changed').length < 2;
-    for (const cause of possible) if (cause.decided !== 'some rows') cause.decided = isSure ? 'some rows' : 'not known';
+    for (const cause of possible) {
+      const sure = isStricter && cause.change === 'changed' ? 'only stricter' : 'some rows';
+      if (cause.decided !== 'some rows') cause.decided = isSure ? sure : 'not known';
+    }
   }
 
   show(terminal: Terminal): void {
     for (const line of changeLines(this.differences, ({ decided }) => MARKS[decided]))
       terminal.unwrapped(harmless(line));
     terminal.line(this.differences.length > 0 ? '' : 'Both folders have the same policy.\n');
+  }
+
+  /** Follows a result that could be taken for an all-clear. */
+  showUntested(terminal: Terminal): void {
+    const { length } = this.differences.filter(({ decided }) => decided !== 'some rows');
+    if (length > 0)
+      terminal.line(
+        terminal.paint('yellow', `Other rows may be. Check the ${plural(length, 'marked change')} by hand.`),
+      );
   }
 }
 

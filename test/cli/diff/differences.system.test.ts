@@ -120,6 +120,16 @@ test('each change gets its own mark, and those of other kinds are named too', as
   expect(decidedIn(result)).toEqual({ large: 'some rows', small: 'no row', barred: 'no row', loan: 'not compared' });
 });
 
+test('a list that gains a reached entry and loses an unreached one is marked, and the last line counts it', async () => {
+  const policy = (entries) => ({
+    lists: { barred: { entries, holds: 'ids' } },
+    ...ruled({ name: 'shop', when: 'shop in barred', verdict: 'veto' }),
+  });
+  const result = await diffOf(policy(['S-8', 'S-9']), policy(['S-8', 'S-1']));
+  expect(decidedIn(result)).toEqual({ barred: 'only stricter' });
+  expect(result.stderr).toMatch(/No row is newly approved.\nOther rows may be. Check the 1 marked change by hand.\n$/);
+});
+
 test('a rule and its list that change together are not both said to have decided a row', async () => {
   const policy = (limit, entries) => ({
     lists: { gold: { entries, holds: 'ids' } },
