@@ -36,12 +36,15 @@ export function beforeRemarks(id: string, holds: ListType | undefined, isPlain: 
   return beginnings.filter(Boolean).take(MAX_BEGINNINGS).toArray();
 }
 
-/** The ids of a line such as `A-941 A-942` or `A-941|A-942`, whose words all have one form. None for any other line. */
+/** Codes of countries or currencies between which a comma is missing. */
+const CODES = /^[A-Z]{2}(?: [A-Z]{2})+$|^[A-Z]{3}(?: [A-Z]{3})+$/;
+
+/** The ids of a line such as `IR SY`, `A-941 A-942` or `A-941|A-942`, whose words all have one form. None for any other line. */
 export function idsInRow(line: string): string[] {
   const words = line.split(/[ |]+(?:\/ )?/);
   if (words.length < 2 || GROUPED_NUMBER.test(line)) return [];
   const forms = new Set(words.map((word) => word.replace(/\p{L}+/gu, 'a').replace(/\d+/g, '0')));
-  return forms.size === 1 && /\d/.test(line) ? words : [];
+  return forms.size === 1 && (/\d/.test(line) || CODES.test(line)) ? words : [];
 }
 
 /** The entry of a line such as `1. A-938` or `- A-938`. Undefined for a line without such a mark. */

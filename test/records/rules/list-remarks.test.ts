@@ -51,10 +51,11 @@ test.for([
 });
 
 test.for(['ids', undefined])('each id of a line with several is a doubtful match, with holds %s', async (holds) => {
-  const lines = 'A-940\nA-941 A-942 A-943\nA-951|A-952\nA-953 / A-954\nA-960 since 2024\n4111 2222 3333 4444\n';
+  const lines =
+    'A-940\nA-941 A-942 A-943\nA-951|A-952\nA-953 / A-954\nA-960 since 2024\n4111 2222 3333 4444\nIR SY\nNEW YORK\n';
   const list = await listOf(lines, { holds });
-  for (const id of ['A-941', 'A-943', 'A-952', 'A-954']) expect(list.has(id), id).toBe(RESPELT);
-  for (const id of ['2024', '2222', 'A-944']) expect(list.has(id), id).toBe(false);
+  for (const id of ['A-941', 'A-943', 'A-952', 'A-954', 'IR', 'SY']) expect(list.has(id), id).toBe(RESPELT);
+  for (const id of ['2024', '2222', 'A-944', 'YORK']) expect(list.has(id), id).toBe(false);
 });
 
 test.for(['ids', 'names', undefined])(
