@@ -63,3 +63,10 @@ rules: {claim: [{when: claims > 1, verdict: reject}, {otherwise: approve}]}`,
   writeFileSync(join(folder, 'schema.json'), stdout);
   expect(await runPq(folder, 'policy test .')).toMatchObject({ code: 0, stdout: '3 of 3 tests have passed.\n' });
 });
+
+test('a column of plain dates gets the format date, also if no window reads it', async () => {
+  const folder = folderWith({ 'days.csv': 'day,member\n2026-03-02,M-1\n2026-03-04,M-2\n' });
+  const { properties } = JSON.parse((await runPq(folder, 'schema days.csv')).stdout);
+  expect(properties.day).toEqual({ type: 'string', format: 'date' });
+  expect(properties.member).not.toHaveProperty('format');
+});

@@ -110,10 +110,10 @@ export class FieldShape {
   }
 
   get #isTime(): boolean {
-    const { clock, otherText, emptyText } = this.#has;
+    const { clock, noDate, otherText, emptyText } = this.#has;
     if (otherText || emptyText || !this.#order.isClear || this.#types.values().some((type) => type !== 'string'))
       return false;
-    return this.source === undefined ? clock : this.source.use === 'time';
+    return this.source === undefined ? clock || (!noDate && this.#counts.filled > 0) : this.source.use === 'time';
   }
 
   #addText(text: string): void {
