@@ -9,7 +9,7 @@ import { byId, html, put } from './markup.js';
 import { readableOf } from './pages/masks.js';
 import { countCases } from './pages/queue.js';
 import { searchAddress, showRoute } from './pages/routes.js';
-import { forgetToken } from './pages/token-form.js';
+import { useToken } from './pages/token-form.js';
 import { Decisions } from './panels/decisions.js';
 import { Endings } from './panels/endings.js';
 import { drawHeadline } from './panels/headline.js';
@@ -165,12 +165,13 @@ setInterval(() => {
 
 byId('sign-in').addEventListener('submit', async (event) => {
   event.preventDefault();
-  const status = await connection.signIn(byId('token').value.trim());
+  const token = byId('token').value.trim();
+  const status = await connection.signIn(token);
   const text = { 0: 'The node does not answer.', 204: 'Welcome.' }[status];
   put(byId('door-text'), html`${text ?? 'This is no token of this node with the role read.'}`);
   if (status !== 204) return;
   isNewReader = true;
-  forgetToken();
+  useToken(token);
   event.target.reset();
 });
 byId('sign-out').addEventListener('click', async () => {

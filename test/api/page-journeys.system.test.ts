@@ -77,7 +77,7 @@ test.for([
   },
 );
 
-test('with tokens, the form for a record asks for one that may propose', async ({ skip }) => {
+test('the form for a record takes the token of the sign-in, and asks for it after a reload', async ({ skip }) => {
   const page = await open(skip);
   const home = temporaryDirectory();
   const node = await startNode({ agent: agent(), home, api: 0, log: () => {} });
@@ -86,6 +86,10 @@ test('with tokens, the form for a record asks for one that may propose', async (
   await page.goto(`${node.api}/#/try`);
   await page.fill('#token', token);
   await page.press('#token', 'Enter');
+  await page.getByRole('button', { name: 'Decide' }).click();
+  await reads(page, '.head h1', '✓ Approved');
+  await page.goto(`${node.api}/#/try`);
+  await page.reload();
   await page.getByRole('button', { name: 'Decide' }).click();
   await reads(page, '#route [role="alert"]', 'Enter a token with the role propose');
   await fits(page, 'try-token');
@@ -168,8 +172,6 @@ test('on a real home with tokens, a note outlasts a restart and a new token, and
   await signIn(second);
   await reads(page, '.finding', 'none yet');
   expect(await page.inputValue(NOTE)).toBe('"Payslip" checked');
-  await page.click('button[value="APPROVE"]');
-  await page.fill('input[name="token"]', second);
   await page.click('button[value="APPROVE"]');
   await reads(page, '.head', 'A review has approved this record');
   await reads(page, '.findings', 'by frank');

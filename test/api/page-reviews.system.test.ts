@@ -139,6 +139,8 @@ test('a finding needs the token of a reviewer: the cookie of the page gives none
   await fits(page, 'cases-shown');
   await page.click('#status a');
   await page.click('.rows a');
+  // Only the cookie outlasts a reload.
+  await page.reload();
   await page.click('button[value="REJECT"]');
   await reads(page, '#route [role="alert"]', 'Not saved');
   const message = JSON.stringify({ id, answer: 'APPROVE' });

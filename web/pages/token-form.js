@@ -4,11 +4,12 @@ import { fromNode, jsonOf, NodeError } from '../api.js';
 import { html } from '../markup.js';
 import { filledIn, one } from './parts.js';
 
-/** The reader's token, until the page is closed or somebody signs in. */
+/** The reader's token, until the page is closed or loaded again. */
 let token = '';
 
-export function forgetToken() {
-  token = '';
+/** @param {string} given The token with which somebody has signed in. */
+export function useToken(given) {
+  token = encodeURI(given);
 }
 
 /** It stays hidden until the node asks for a token. */
