@@ -112,9 +112,9 @@ ${name === 'alice' ? `metricsListen: ${metricsPort}` : ''}`,
     const { code, stdout } = await pq('doctor --home alice --json');
     return { code, ...JSON.parse(stdout).find(({ about }) => about === 'tests') };
   };
-  expect(await doctor()).toEqual({ code: 1, about: 'tests', mend: saying('line 4: expected veto, got approve') });
-  await members.stop('alice');
-  expect(await pq('start --home alice')).toMatchObject({ code: 2, stderr: saying('TESTS_FAILED') });
+  await restart('alice');
+  await expect(decide({ ...USUAL, purpose: 'weapons' })).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  expect(await status('alice')).toContain('can only stop records');
 
   appendFileSync(join(files, 'blocked.csv'), 'weapons\n');
   await restart('alice');
