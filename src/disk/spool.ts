@@ -26,11 +26,11 @@ export class Spool {
   /** The whole text, in pieces that split no text of {@link add}. */
   *read(): Generator<string> {
     this.#flush();
+    const piece = Buffer.allocUnsafe(this.#lengths.reduce((most, length) => Math.max(most, length), 0));
     let position = 0;
     for (const length of this.#lengths) {
-      const piece = Buffer.allocUnsafe(length);
-      position += fs.readSync(this.#file, piece, { position });
-      yield piece.toString();
+      position += fs.readSync(this.#file, piece, 0, length, position);
+      yield piece.toString('utf8', 0, length);
     }
   }
 

@@ -228,7 +228,8 @@ class PeriodReader:
             self._end_page()
         proof = f'"entry":"{encoded(entry)}"}}'
         if not self._since <= place.time_ms < self._until:
-            return self._compare(text, "{" + proof)
+            self._compare(text, "{" + proof)
+            return None
         row = self._row(text, fields, entry[: LEAF.size], place, kind, proof)
         votes = {name: VERDICTS.get(each >> 14, "ABSTAIN") for name, each in zip(names, ballots, strict=True) if each}
         return row and row | {"proposer": names[proposer] if proposer < len(names) else None, "votes": votes}
@@ -239,7 +240,8 @@ class PeriodReader:
         proof = f'"leaf":"{encoded(leaf)}"}}'
         if "cursor" not in fields:
             self._wait(("leaf", None), leaf, MAX_COMMIT_DECISIONS)
-            return self._compare(text, "{" + proof)
+            self._compare(text, "{" + proof)
+            return None
         commit, position = map(int, fields["cursor"].split("-"))
         place = Place(commit, position, time_ms(fields["decideTime"]))
         self._wait(("leaf", (commit, place.time_ms)), leaf, MAX_COMMIT_DECISIONS)
@@ -252,7 +254,7 @@ class PeriodReader:
             proof = f'"head":"{encoded(head)}",{proof}'
         return self._row(text, fields, leaf, place, kind, proof)
 
-    def _compare(self, text: str, proved: str) -> Any:
+    def _compare(self, text: str, proved: str) -> None:
         fault = "The line differs from its proof, or a program has written it in another form"
         check(text == proved, "PERIOD_CHANGED", fault)
 
