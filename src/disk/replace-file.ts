@@ -59,8 +59,8 @@ export function replaceJsonFile(path: string, value: unknown, options?: ReplaceO
 
 /** Also follows a link whose target does not exist yet. */
 function targetOf(path: string): string {
+  if (!fs.lstatSync(path, { throwIfNoEntry: false })) return path;
   if (fs.statSync(path, { throwIfNoEntry: false })) return fs.realpathSync(path);
-  if (!fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return path;
   return targetOf(resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path)));
 }
 
@@ -71,6 +71,7 @@ function replaceByDraft(target: string, pieces: Pieces, earlier: fs.Stats | unde
   // Keys and records of signatures state their mode, and need a file system that can do everything.
   const attempt = options.mode === undefined ? ifSupported : (call: () => void): void => call();
   const draft = draftOf(target);
+  let isRenamed = false;
   try {
     withFile(fs.openSync(draft, 'wx', mode ?? (options.isPrivate ? 0o600 : undefined)), (file) => {
       writeAll(file, pieces);
@@ -79,13 +80,14 @@ function replaceByDraft(target: string, pieces: Pieces, earlier: fs.Stats | unde
       if (isDurable) fs.fsyncSync(file);
     });
     (isNew ? fs.linkSync : fs.renameSync)(draft, target);
+    isRenamed = !isNew;
   } catch (error) {
     const { code = '', path, syscall } = error as NodeJS.ErrnoException;
     if (earlier === undefined || path !== draft || !FIXED_NAME.test(code)) throw error;
     overwrite(target, syscall === 'open' ? pieces : [fs.readFileSync(draft)]);
     return;
   } finally {
-    if (fs.existsSync(draft)) fs.rmSync(draft);
+    if (!isRenamed && fs.existsSync(draft)) fs.rmSync(draft);
   }
   if (isDurable) attempt(() => syncFolder(dirname(target)));
 }

@@ -62,9 +62,11 @@ function* tableOf(pieces: Iterable<string>, { withRuling }: VerifiedPeriod): Gen
 function rowOf(found: PeriodDecision): string {
   const { record, decision, accepted, reason, confidence, execution, proposer, id, cursor, act, ruling } = found;
   const votes = found.votes?.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', ');
+  // JSON always needs quotes, and an object is no formula.
+  const data = record && `"${escapeControls(JSON.stringify(record.data)).replaceAll('"', '""')}"`;
   const named = [timeText(found.decidedMs), record?.kind, textCell(record?.key)];
   const result = [decision, accepted, reason, confidence, execution, textCell(proposer), id, cursor];
-  return [...named, ...result, textCell(JSON.stringify(record?.data)), act, ruling, textCell(votes)].join(',');
+  return [...named, ...result, data, act, ruling, textCell(votes)].join(',');
 }
 
 function textCell(text = ''): string {
