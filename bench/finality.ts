@@ -6,10 +6,10 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { percentiles } from '../src/backtest/statistics.ts';
 import { headline, report } from '../src/bench/report.ts';
 import { toHex } from '../src/bytes.ts';
 import { loadText, readCpu, shareOfOthers } from '../src/cli/machine-load.ts';
-import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { Client } from '../src/client/client.ts';
 import { linkTo } from '../src/client/qzmq-link.ts';

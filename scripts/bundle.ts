@@ -27,7 +27,7 @@ const EXACT = [
   'cli/main',
   'list-thread',
   ...['model', 'node', 'propose', 'verify'].map((name) => `cli/commands/${name}`),
-  ...['init', 'signer', 'start', 'status'].map((name) => `cli/operator/${name}`),
+  ...['init', 'signer', 'start', 'status'].map((name) => `cli/commands/operator/${name}`),
 ];
 /** Packages that find native addons beside their own code. */
 const NATIVE = /^(?:fs-native-extensions|koffi|lmdb|onnxruntime-node|zeromq)(?:\/|$)/;

@@ -7,10 +7,14 @@ import { analyse } from 'scslre';
 const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   'They read the files and settings of their own user.': [
     'agent/llm/endpoint.ts',
+    'backtest/',
+    'bulk/',
     'cli/',
     'client/http/http-node.ts',
+    'devnet/',
     'signer/pkcs11/',
     'tables/',
+    'validator/given-settings.ts',
     'validator/policy/',
     'validator/setting-values.ts',
   ],

@@ -15,7 +15,7 @@ const ROOT = new URL('..', import.meta.url);
 /** The command line with all commands. */
 export async function wholeProgram(): Promise<Command> {
   const pq = new Command('pq');
-  for (const file of globSync('src/cli/{commands,operator}/*.ts', { cwd: ROOT })) {
+  for (const file of globSync('src/cli/commands/**/*.ts', { cwd: ROOT })) {
     const module: Record<string, unknown> = await import(/* @vite-ignore */ new URL(file, ROOT).href);
     for (const [name, add] of Object.entries(module))
       if (/^add\w*Command$/.test(name)) (add as (pq: Command) => void)(pq);

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { parse as parseCsv } from 'csv-parse/sync';
 import { type Browser, chromium } from 'playwright-core';
 import { parse as parseYaml } from 'yaml';
-import { freePorts } from '../src/cli/devnet/ports.ts';
+import { freePorts } from '../src/devnet/ports.ts';
 import { withConsensus } from '../src/home/new-genesis.ts';
 import { Agent, createGenesis, initHome, type OwnNode, startNode, validatorEntry } from '../src/index.ts';
 import { findChromium } from '../test/verify/chromium.ts';

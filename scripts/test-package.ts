@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { freePorts } from '../src/cli/devnet/ports.ts';
+import { freePorts } from '../src/devnet/ports.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const VALIDATORS = 4;

@@ -54,6 +54,13 @@ describe('src/', () => {
   });
 });
 
+it.each(['backtest', 'bulk', 'devnet'])('%s may neither read options nor print', (folder) => {
+  const rulesOf = (source) => breachesOf(`${folder}/a.ts`, source).map(({ rule }) => rule);
+  expect(rulesOf("import { Option } from 'commander';")).toEqual(['arrow']);
+  expect(rulesOf("import { Terminal } from '../cli/ui/terminal.ts';")).toEqual(['arrow']);
+  expect(rulesOf("process.stderr.write('text');")).toEqual(['purity']);
+});
+
 describe('the order of folders', () => {
   const MAX_CIRCLE = 20;
   const order = Object.keys(ARROWS);

@@ -1,4 +1,5 @@
-import { type ConsensusRules, consensusRules } from '../../src/cli/consensus-option.ts';
+import { consensusRules } from '../../src/cli/consensus-option.ts';
+import type { ConsensusRules } from '../../src/home/new-genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../src/protocol/constants.ts';
 
 /** The consensus rules of a benchmark's network. The environment chooses them, because all of its processes must agree. */

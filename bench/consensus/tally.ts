@@ -1,4 +1,4 @@
-import { type Percentiles, percentiles } from '../../src/cli/statistics.ts';
+import { type Percentiles, percentiles } from '../../src/backtest/statistics.ts';
 
 export interface Outcome {
   readonly submitted: number;

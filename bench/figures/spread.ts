@@ -1,4 +1,4 @@
-import { percentiles } from '../../src/cli/statistics.ts';
+import { percentiles } from '../../src/backtest/statistics.ts';
 
 /** The median of several runs with their range, such as `66 (62 to 68)`. */
 export function spreadOf(values: readonly number[], digits = 0): string {

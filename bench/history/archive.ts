@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { percentiles } from '../../src/cli/statistics.ts';
+import { percentiles } from '../../src/backtest/statistics.ts';
 import { spreadOf } from '../figures/spread.ts';
 import { fill, PER_SEGMENT } from './filled.ts';
 import { makeOldHome } from './old-home.ts';

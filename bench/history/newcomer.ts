@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Agent } from '../../src/agent/agent.ts';
 import { recordProposal, SALT_BYTES } from '../../src/app/record-format.ts';
-import { percentiles } from '../../src/cli/statistics.ts';
+import { percentiles } from '../../src/backtest/statistics.ts';
 import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
 import { initHome, readGenesis } from '../../src/home/home.ts';
 import { createGenesis, validatorEntry } from '../../src/home/new-genesis.ts';

@@ -3,8 +3,8 @@
  * together with each guard. Both parts then get the same share of false alarms, 1 % in all.
  */
 import { DEFAULT_ALARM_BUDGET as BUDGET } from '../../src/agent/training/alarm-budget.ts';
-import { exchangeOffline, voteOffline } from '../../src/cli/learning/offline-forests.ts';
-import { recallAt } from '../../src/cli/statistics.ts';
+import { exchangeOffline, voteOffline } from '../../src/backtest/learning/offline-forests.ts';
+import { recallAt } from '../../src/backtest/statistics.ts';
 import type { TrainingItem } from '../../src/member/learning/private-labels.ts';
 import type { Dealing, Figures, Split } from './split.ts';
 

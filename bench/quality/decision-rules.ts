@@ -1,7 +1,7 @@
 /** The quorum rule beside the pooled score, while f members are silent or lie. Each member votes by its own trees. */
 import { sigmoid } from '../../src/agent/calibration.ts';
 import { type Opinion, opinionOf, STEPS_PER_LOGIT, VERDICT } from '../../src/agent/opinion.ts';
-import { decide, type Rule } from '../../src/cli/rehearsal/count.ts';
+import { decide, type Rule } from '../../src/backtest/rehearsal/count.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { POOLED_MARGIN } from '../../src/protocol/constants.ts';

@@ -1,9 +1,9 @@
 /** The exchange of forests on one division of a table: honest, with liars, and under a membership test. */
 import { VERDICT } from '../../src/agent/opinion.ts';
 import { DEFAULT_ALARM_BUDGET as BUDGET, outcomesOf } from '../../src/agent/training/alarm-budget.ts';
-import { attacksOn } from '../../src/cli/learning/forest-lies.ts';
-import { exchangeOffline, type Lie, OfflineMember, voteOffline } from '../../src/cli/learning/offline-forests.ts';
-import { areaUnderCurve } from '../../src/cli/statistics.ts';
+import { attacksOn } from '../../src/backtest/learning/forest-lies.ts';
+import { exchangeOffline, type Lie, OfflineMember, voteOffline } from '../../src/backtest/learning/offline-forests.ts';
+import { areaUnderCurve } from '../../src/backtest/statistics.ts';
 import type { TrainingItem } from '../../src/member/learning/private-labels.ts';
 import type { Dealing, Figures, Split } from './split.ts';
 

@@ -151,7 +151,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'law 10: a rehearsal loses the guards',
-    file: 'cli/rehearsal/answers.ts',
+    file: 'backtest/rehearsal/answers.ts',
     from: '{ ...models, voices }',
     to: '{ ...models, voices, guards: undefined }',
     tests: ['laws/files.system'],

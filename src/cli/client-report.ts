@@ -1,9 +1,9 @@
 /** The figures of a client's run as JSON. */
 import { receiptName } from '../app/application.ts';
+import { type Percentiles, percentiles } from '../backtest/statistics.ts';
 import type { DecidedProposal } from '../client/messages.ts';
+import type { Outcome } from '../devnet/replay.ts';
 import type { DecisionName } from '../protocol/types.ts';
-import type { Outcome } from './devnet/replay.ts';
-import { type Percentiles, percentiles } from './statistics.ts';
 
 export interface ClientReport {
   readonly records: number;

@@ -1,8 +1,6 @@
-import type { Committee } from '../protocol/committee/committee.ts';
+import { UsageError } from '../errors.ts';
+import type { ConsensusRules } from '../home/new-genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
-import { UsageError } from './exit.ts';
-
-export type ConsensusRules = Committee['rules'];
 
 /** The consensus rules of a new network: flags, help text and parser, as `Command.option` takes them. */
 export const CONSENSUS_OPTION = [
@@ -10,10 +8,6 @@ export const CONSENSUS_OPTION = [
   `consensus rules of a new network; default: 3, or 2 with more than ${MAX_LEADERS_PER_ROUND} validators`,
   consensusRules,
 ] as const;
-
-export function defaultRules(validators: number): ConsensusRules {
-  return validators <= MAX_LEADERS_PER_ROUND ? 3 : 2;
-}
 
 /** Throws `USAGE_CONSENSUS`. */
 export function consensusRules(text: string): ConsensusRules {

@@ -48,7 +48,7 @@ async function apiOf({ api, endpoint, ...files }: Question): Promise<TargetOptio
   const { home } = files;
   if (api !== undefined) return { ...files, api: [api] };
   if (home !== undefined) return runsAt(home, endpoint) ? { ...files, api: [] } : undefined;
-  const member = (await import('./devnet/testnet-layout.ts')).apiAt(endpoint);
+  const member = (await import('../devnet/testnet-layout.ts')).apiAt(endpoint);
   return member && { genesis: member.genesis, ...files, api: [member.api] };
 }
 

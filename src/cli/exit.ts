@@ -1,11 +1,10 @@
 /** Exit codes: 0 ok, 1 a negative result or a fault that can pass, 2 wrong usage or configuration. Errors are one line that says what to do. */
 import { isPqError, UsageError } from '../errors.ts';
-import { harmless, Terminal } from './ui/terminal.ts';
+import { harmless } from '../format.ts';
+import { Terminal } from './ui/terminal.ts';
 
 export const EXIT = { OK: 0, NEGATIVE: 1, USAGE: 2 } as const;
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
-
-export { UsageError };
 
 /** Codes of errors from other folders that the command line, or a file named there, has caused. */
 const USAGE_CODES =

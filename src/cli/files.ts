@@ -1,29 +1,15 @@
-/** Files that people name on the command line. Input is read up to a size limit. Output paths are checked before long work begins. */
+/** Files that people name on the command line. Input is read up to a size limit. */
 
 import { accessSync, constants, createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { homePaths } from '../disk/home-layout.ts';
 import { requireNoFolder } from '../disk/input-file.ts';
+import type { Paths } from '../disk/output-file.ts';
+import { UsageError } from '../errors.ts';
 import { decodeText } from '../text.ts';
-import { UsageError } from './exit.ts';
 
 const SMALL_FILE_BYTES = 256 * 1024;
-
-export type Paths = readonly (string | readonly string[] | undefined)[];
-
-/**
- * Throws `FILE_OUT` if `path` is one of the inputs, under whatever name. Throws `ENOENT` or `EACCES` if no file can be made in its folder.
- * An output that is no text, such as a bare `--json`, passes.
- */
-export function requireOutput(path: string | boolean | undefined, inputs: Paths = []): void {
-  if (typeof path !== 'string') return;
-  accessSync(dirname(path), constants.W_OK);
-  const output = statSync(path, { throwIfNoEntry: false });
-  const read = inputs.flat().flatMap((input = '') => (existsSync(input) ? statSync(input) : []));
-  if (output?.isFile() && read.some(({ dev, ino }) => output.dev === dev && output.ino === ino))
-    throw new UsageError('FILE_OUT', `${path} is an input of this command: name another file.`, { path });
-}
 
 interface NodeFiles {
   readonly home?: string | undefined;
@@ -88,11 +74,6 @@ export async function peek(
 /** As {@link readBounded}, for text. Throws `FILE_TEXT` for other bytes. */
 export async function readText(path: string, maxBytes: number): Promise<string> {
   return decodeText(await readBounded(path, maxBytes), path);
-}
-
-/** The text of a file of the operator, such as settings or a token. Throws `FILE_TEXT`, and the system's errors. */
-export function readTextSync(path: string): string {
-  return decodeText(readFileSync(path), path);
 }
 
 /** Reads the rest of the input `path`. Throws `FILE_BIG`. */

@@ -1,8 +1,7 @@
 /** Options that name kinds of records. */
 
-import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import { UsageError } from '../errors.ts';
 import { RECORD_KIND_NAME } from '../protocol/constants.ts';
-import { UsageError } from './exit.ts';
 import { collect } from './options.ts';
 
 /** Throws `USAGE_RECORD_KIND`. */
@@ -18,10 +17,3 @@ export const POOLED_OPTION = [
   collect(kindNamed),
   [] as readonly string[],
 ] as const;
-
-/** The same network, in which these kinds are decided by pooled score. */
-export function withPooled(genesis: Genesis, kinds: readonly string[]): Genesis {
-  if (kinds.length === 0) return genesis;
-  const decide = Object.fromEntries(kinds.toSorted().map((kind) => [kind, 'pooled' as const]));
-  return parseGenesis({ ...genesis, application: { ...genesis.application, decide } });
-}

@@ -1,10 +1,10 @@
 /** Measures finality at light load, on a separate network, to compare signers. */
 import { join } from 'node:path';
+import type { PaymentRecord } from '../devnet/records.ts';
+import { replay } from '../devnet/replay.ts';
+import { genesisIn, Testbed } from '../devnet/testbed.ts';
+import { TransferDesk } from '../devnet/transfers.ts';
 import type { SignerName } from '../validator/signer.ts';
-import type { PaymentRecord } from './devnet/records.ts';
-import { replay } from './devnet/replay.ts';
-import { genesisIn, Testbed } from './devnet/testbed.ts';
-import { TransferDesk } from './devnet/transfers.ts';
 import { readCpu, shareOfOthers } from './machine-load.ts';
 import type { Network } from './network.ts';
 import { type LightLoad, type LightRun, lightLoadOf } from './summary.ts';

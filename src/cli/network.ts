@@ -1,5 +1,6 @@
 /** The network that a command works with: a development network, or that of a genesis document. */
 
+import { UsageError } from '../errors.ts';
 import { parseUserJson, RefusedJson } from '../json.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
@@ -9,7 +10,6 @@ import { decodeEpochChain } from '../protocol/proofs/epoch-chain.ts';
 import { parseGenesisToRead } from '../protocol/version-1.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis } from '../validator/devnet.ts';
 import { committeesAlong, MAX_CHAIN_BYTES } from './epochs.ts';
-import { UsageError } from './exit.ts';
 import { readBounded, readText } from './files.ts';
 
 const MAX_GENESIS_BYTES = 16 * 1024 * 1024;

@@ -3,8 +3,8 @@
 import type { EventEmitter } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
+import { UsageError } from '../errors.ts';
 import * as read from '../validator/setting-values.ts';
-import { UsageError } from './exit.ts';
 
 const MAX_OFFSET_MS = 24 * 3_600_000;
 

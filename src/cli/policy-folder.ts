@@ -2,17 +2,17 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { likelyCompanionsOf, modelFileOf } from '../agent/card-paths.ts';
+import { layoutIn } from '../devnet/testnet-layout.ts';
 import { homePaths } from '../disk/home-layout.ts';
+import { UsageError } from '../errors.ts';
 import { knownTerms } from '../home/known-terms.ts';
 import { pluginFiles } from '../records/plugin-places.ts';
+import { readPolicyFolder } from '../validator/given-settings.ts';
 import { type OpenPolicy, withPolicy } from '../validator/policy/equip.ts';
 import { filesNamedIn } from '../validator/setting-files.ts';
 import type { Settings } from '../validator/settings.ts';
-import { layoutIn } from './devnet/testnet-layout.ts';
-import { UsageError } from './exit.ts';
 import { printRemarks } from './model/output.ts';
 import { readGenesis } from './network.ts';
-import { readPolicyFolder } from './operator/settings.ts';
 
 export const POLICY_OPTION = [
   '--policy <folder>',
@@ -84,3 +84,8 @@ export function filesOfPolicy(folder: string | undefined, settings: object): str
   );
   return [...(folder === undefined ? [] : [homePaths(folder).config]), ...named, ...pluginFiles];
 }
+
+export const RULES_OPTION = [
+  '--rules <file|yaml>',
+  'YAML file with the settings rules, lists, schemas, masks, thresholds and combine, or the rules themselves (docs/rules.md)',
+] as const;

@@ -8,20 +8,19 @@ import { Client, type ClientOptions } from '../client/client.ts';
 import { DecisionProver } from '../client/http/decision-prover.ts';
 import { linkTo, type Trusted } from '../client/qzmq-link.ts';
 import { homePaths } from '../disk/home-layout.ts';
-import { isPqError } from '../errors.ts';
+import { isPqError, UsageError } from '../errors.ts';
+import { shellWord } from '../format.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { chainFile } from '../node/known-network.ts';
 import { chainIdOf, type Genesis } from '../protocol/committee/genesis.ts';
 import { withRecordBytes } from '../protocol/committee/record-limit.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
 import { allDevnets, MAX_DEVNET_VALIDATORS, withOpenMs } from '../validator/devnet.ts';
-import { UsageError } from './exit.ts';
 import { readToken } from './files.ts';
 import { type Network, networkWith, readGenesis } from './network.ts';
 import { entryOfHome } from './operator/entry.ts';
 import { mayRun, ownTokenFile, runningAddress, runsAt } from './operator/running.ts';
 import { endpoint, integer } from './options.ts';
-import { shellWord } from './ui/format.ts';
 
 export interface NodeChoice {
   readonly endpoint: string;
@@ -79,7 +78,7 @@ export function addNodeChoice(
       command.setOptionValue('endpoint', address);
       if (command.getOptionValue('genesis') !== undefined || !existsSync(join('.pq', 'testnet'))) return;
       // A test network with a voting window of its own is none of the development networks that a node can be asked about.
-      const file = (await import('./devnet/testnet-layout.ts')).genesisFileAt(address);
+      const file = (await import('../devnet/testnet-layout.ts')).genesisFileAt(address);
       if (file !== undefined) command.setOptionValue('genesis', file);
     })
     .option('--api-token-file <file>', 'file with the token of a client, if the node asks for one')
@@ -103,7 +102,7 @@ export function sameNode({ home, endpoint, genesis, epochs, apiTokenFile }: Node
 /** Throws `USAGE_ENDPOINT` if no test network runs in this folder. */
 async function testnetEndpoint(): Promise<string> {
   // Most calls name an endpoint, and need nothing of the test network.
-  const found = (await import('./devnet/testnet-layout.ts')).runningEndpoint();
+  const found = (await import('../devnet/testnet-layout.ts')).runningEndpoint();
   if (found !== null) return found;
   const message =
     'No test network runs in this folder: name a node with --endpoint HOST:PORT, or run pq testnet start.';

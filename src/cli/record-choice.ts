@@ -3,9 +3,8 @@ import type { Command } from 'commander';
 import { toHex } from '../bytes.ts';
 import type { HttpNode } from '../client/http/http-node.ts';
 import type { JsonProposal } from '../client/http/json-outcome.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError, UsageError } from '../errors.ts';
 import { proposalId } from './commands/decision.ts';
-import { UsageError } from './exit.ts';
 
 export interface KeyOptions {
   readonly kind?: string;

@@ -1,10 +1,17 @@
 /** The figures of a run: decisions, agreement with the labels, time to finality, cost. */
 import { cpus, totalmem } from 'node:os';
+import {
+  falseAlarmRate,
+  type Judgement,
+  type Percentiles,
+  type Quality,
+  qualityOf,
+  recallAt,
+} from '../backtest/statistics.ts';
 import type { NodeStats, ProposalOpinion } from '../client/events.ts';
+import type { Outcome } from '../devnet/replay.ts';
 import type { DecisionName } from '../protocol/types.ts';
 import { countDecisions, finalityOf } from './client-report.ts';
-import type { Outcome } from './devnet/replay.ts';
-import { falseAlarmRate, type Judgement, type Percentiles, type Quality, qualityOf, recallAt } from './statistics.ts';
 
 /** The machine that figures were measured on. */
 export interface Machine {

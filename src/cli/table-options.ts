@@ -1,20 +1,8 @@
 /** The options of the commands that read a table. */
 import { type Command, Option } from 'commander';
-import type { DecimalMark } from '../tables/numbers.ts';
 import { encoding } from '../validator/setting-values.ts';
 import { keepRowsYoung } from './heap.ts';
 import { collect } from './options.ts';
-
-export interface TableFlags {
-  readonly text?: readonly string[];
-  readonly number?: readonly string[];
-  readonly decimal?: DecimalMark;
-  readonly sheet?: string;
-  readonly encoding?: string;
-  /** The path of a JSON Schema. */
-  readonly schema?: string;
-  readonly zone?: string;
-}
 
 export const TABLE_HELP = 'CSV, JSON, xlsx or Parquet (docs/records.md); - for standard input';
 
@@ -55,4 +43,10 @@ export function addLabelOptions(command: Command, also = ''): Command {
   return command
     .option('--reject <value>', `label of records to reject${also}; may be given several times`, collect(String), [])
     .option('--approve <value>', 'label of records to approve; may be given several times', collect(String), []);
+}
+
+export function allowMissingOption(): Option {
+  return new Option('--allow-missing <field>', 'go on although a model or veto reads this field and no column has it')
+    .argParser(collect(String))
+    .default([]);
 }

@@ -1,6 +1,6 @@
+import { UsageError } from '../errors.ts';
 import { DEFAULT_PARAMETERS, PARAMETER_BOUNDS } from '../protocol/committee/genesis.ts';
 import { duration } from '../validator/setting-values.ts';
-import { UsageError } from './exit.ts';
 
 const MAX_AGO_MS = 100 * 365 * 86_400_000;
 /** A day, or a time with its zone. A time without a zone would mean something else on each machine. */

@@ -1,9 +1,11 @@
 /** Making the genesis document of a new network. */
+
 import { sharedSpecsOf, type UntrainedModel } from '../agent/untrained-model.ts';
 import { toHex } from '../bytes.ts';
 import { type Identity, identityFromSeed } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
 import { isJsonObject } from '../json.ts';
+import type { Committee } from '../protocol/committee/committee.ts';
 import {
   ALL_LEAD,
   DEFAULT_PARAMETERS,
@@ -105,4 +107,17 @@ function withSharedModels(
 function requireRules(rules: unknown): void {
   if (rules === 2 || rules === 3) return;
   throw new PqError('GENESIS_CONSENSUS', 'The option consensus must be the number 3 or 2.', { path: 'consensus' });
+}
+
+export type ConsensusRules = Committee['rules'];
+
+export function defaultRules(validators: number): ConsensusRules {
+  return validators <= MAX_LEADERS_PER_ROUND ? 3 : 2;
+}
+
+/** The same network, in which these kinds are decided by pooled score. */
+export function withPooled(genesis: Genesis, kinds: readonly string[]): Genesis {
+  if (kinds.length === 0) return genesis;
+  const decide = Object.fromEntries(kinds.toSorted().map((kind) => [kind, 'pooled' as const]));
+  return parseGenesis({ ...genesis, application: { ...genesis.application, decide } });
 }

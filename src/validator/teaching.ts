@@ -1,6 +1,8 @@
 /** Gives the table of the setting `learn` to a node's forests and shared models, also to models that an amendment adds later. */
+
 import { isPqError } from '../errors.ts';
 import { type KnownTerms, knownTerms } from '../home/known-terms.ts';
+import type { Privacy } from '../member/learning/privacy/accountant.ts';
 import { errorText } from '../records/budget.ts';
 import type { NodeService } from '../service/service.ts';
 import type { Settings } from './settings.ts';
@@ -60,4 +62,18 @@ export async function unlessAmended(
     warn(`As far as this home knows: ${error.message} A model that it learns of later still gets the table.`);
     return { lines: [], warnings: [] };
   }
+}
+
+/** How the table of `--learn` is read: as with `--label`, `--reject`, `--approve`, `--decimal`, `--encoding` and `--sheet` of `pq learn`. */
+export type ReadingOptions = Pick<
+  Settings,
+  'learnLabel' | 'learnReject' | 'learnApprove' | 'learnDecimal' | 'learnEncoding' | 'learnSheet'
+>;
+
+export interface MemberOptions extends ReadingOptions {
+  /** File with labelled records. */
+  readonly learn?: string;
+  readonly learnRounds?: number;
+  readonly lie?: boolean;
+  readonly privacy?: Privacy;
 }

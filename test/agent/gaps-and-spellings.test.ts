@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { refusingUnknown } from '../../src/agent/onnx/encoded-features.ts';
 import { firstWeights } from '../../src/app/learning/model-spec.ts';
-import { specOf } from '../../src/cli/learning/columns.ts';
+import { specOf } from '../../src/backtest/learning/columns.ts';
 import { Agent, NeuralModel, SimpleModel, TreeModel } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { LearnedModel, modelFile } from '../../src/member/learning/learned-model.ts';

@@ -8,7 +8,7 @@ import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { VERDICT } from '../../src/agent/opinion.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
 import { fasterAdvice, hardwareInUse, missingProvider, noteFallback, ownTimeMs } from '../../src/agent/runtime.ts';
-import { slownessLines } from '../../src/cli/model/slowness.ts';
+import { slownessLines } from '../../src/backtest/model/slowness.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { mainFile } from '../cli/program.ts';
 

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DRIFT_PROPOSALS } from '../../src/agent/pooling/track-record.ts';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { Agent, LLMModel, SimpleModel } from '../../src/index.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { REPEATED_VOTE } from '../../src/records/budget.ts';

@@ -8,7 +8,7 @@ import { openModel } from '../../src/agent/model-file.ts';
 import { loadOnnx } from '../../src/agent/onnx/load.ts';
 import { node, nodeWith, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { References } from '../../src/agent/reasons/reference.ts';
-import { fieldsWithoutColumn } from '../../src/cli/model/columns.ts';
+import { fieldsWithoutColumn } from '../../src/backtest/model/columns.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { openTable } from '../../src/tables/table.ts';
 import { budgetOf } from './budget.ts';

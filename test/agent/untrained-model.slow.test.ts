@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { sharedSpecsOf } from '../../src/agent/untrained-model.ts';
-import { learnOffline } from '../../src/cli/learning/offline.ts';
+import { learnOffline } from '../../src/backtest/learning/offline.ts';
 import { encodeRecord } from '../../src/client.ts';
 import { Agent, createGenesis, NeuralModel, OnnxModel, SimpleModel, validatorEntry } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';

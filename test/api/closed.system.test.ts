@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { examine } from '../../src/cli/operator/doctor.ts';
+import { examine } from '../../src/cli/commands/operator/doctor.ts';
 import { upgradeSteps } from '../../src/cli/operator/upgrade-steps.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import { connect } from '../../src/connect.ts';

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { SAMPLES } from '../../src/cli/devnet/records.ts';
-import { TransferDesk } from '../../src/cli/devnet/transfers.ts';
 import { networkWith } from '../../src/cli/network.ts';
 import { connectQzmq } from '../../src/client.ts';
+import { SAMPLES } from '../../src/devnet/records.ts';
+import { TransferDesk } from '../../src/devnet/transfers.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { filesOf } from '../compatibility/release.ts';
 import { verifyWithGenesis } from '../support/verify-file.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { runPq, startMembers } from './members.ts';
 import { folderWith } from './plugins/files.ts';
 import { Running } from './running.ts';

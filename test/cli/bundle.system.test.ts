@@ -2,7 +2,7 @@ import { chmodSync, chownSync, globSync, mkdirSync, readFileSync, rmSync, statSy
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { LAST_RELEASE } from '../compatibility/release.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { buildIn } from '../support/built-package.ts';

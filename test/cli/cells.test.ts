@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { strToU8, zipSync } from 'fflate';
 import { expect, test } from 'vitest';
-import { checkCells } from '../../src/cli/model/cells.ts';
+import { checkCells } from '../../src/backtest/model/cells.ts';
 import { readingFor } from '../../src/tables/field-reading.ts';
 import { openTable } from '../../src/tables/table.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { initHome, readGenesis } from '../../src/home/home.ts';
 import { withConsensus } from '../../src/home/new-genesis.ts';
 import { devnetGenesis, devnetSeed, withOpenMs } from '../../src/validator/devnet.ts';

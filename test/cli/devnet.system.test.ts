@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { Running } from './running.ts';
 
 describe('pq', () => {

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { examine } from '../../src/cli/operator/doctor.ts';
+import { examine } from '../../src/cli/commands/operator/doctor.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { LAST_RELEASE } from '../compatibility/release.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { runPq, SOON } from './members.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ExpectedScores } from '../../src/cli/model/expected.ts';
+import { ExpectedScores } from '../../src/backtest/model/expected.ts';
 
 test.each([
   [0.000_021_3, 0.000_021_31, true],

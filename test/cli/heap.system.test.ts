@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { NODE_FLAGS } from '../../src/cli/devnet/launch.ts';
+import { NODE_FLAGS } from '../../src/devnet/launch.ts';
 
 const run = (input) => spawnSync(process.execPath, ['--input-type=module'], { input, encoding: 'utf8' });
 

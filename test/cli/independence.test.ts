@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { VERDICT } from '../../src/agent/opinion.ts';
-import { independentMembers } from '../../src/cli/rehearsal/independence.ts';
+import { independentMembers } from '../../src/backtest/rehearsal/independence.ts';
 
 const VERDICTS = { a: VERDICT.APPROVE, r: VERDICT.REJECT, '?': VERDICT.ABSTAIN };
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { RECEIPT } from '../../src/app/application.ts';
 import { jsonReport } from '../../src/cli/client-report.ts';
-import type { Outcome, OutcomeError } from '../../src/cli/devnet/replay.ts';
 import { printOutcome, printRun } from '../../src/cli/ui/outcomes.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
+import type { Outcome, OutcomeError } from '../../src/devnet/replay.ts';
 
 const ids = ['a', 'b', 'c', 'd'].map((digit) => digit.repeat(64)) as [string, string, string, string];
 const record = { origin: 'https://shop.example', line: 1 };

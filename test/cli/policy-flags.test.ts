@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { nextFlags } from '../../src/cli/devnet/policy-options.ts';
-import { givenSettings } from '../../src/cli/operator/settings.ts';
-import { policySettings } from '../../src/cli/policy-flags.ts';
+import { givenSettings } from '../../src/validator/given-settings.ts';
+import { policySettings } from '../../src/validator/policy/flags.ts';
 import { POLICY_SETTINGS, parseSettings } from '../../src/validator/settings.ts';
 import { folderWith } from './plugins/files.ts';
 

@@ -1,7 +1,7 @@
 import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { LAST_RELEASE } from '../compatibility/release.ts';
 import { csvOf, FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
 import { releasedProgram } from '../support/released-program.ts';

@@ -5,8 +5,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { NodeProcess } from '../../src/cli/devnet/testnet-processes.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
+import { NodeProcess } from '../../src/devnet/testnet-processes.ts';
 
 describe('a process of a test network', () => {
   let folder: string;

@@ -1,5 +1,5 @@
 /** The `pq` that tests start. */
-import { mainFile as sourceFile } from '../../src/cli/devnet/launch.ts';
+import { mainFile as sourceFile } from '../../src/devnet/launch.ts';
 
 /** The bundle of this run of Vitest. Scripts that borrow the tests' helpers get the source. */
 export function mainFile(): string {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Window } from '../../src/cli/propose/window.ts';
+import { Window } from '../../src/bulk/propose/window.ts';
 
 /** The sizes of calls that follow each other. */
 async function sizes(window, calls, wasOverloaded) {

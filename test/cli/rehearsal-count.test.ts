@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { opinionOf, VERDICT } from '../../src/agent/opinion.ts';
-import { decide } from '../../src/cli/rehearsal/count.ts';
+import { decide } from '../../src/backtest/rehearsal/count.ts';
 import { makeCommittee } from '../support/chain.ts';
 import { hashing } from '../support/hashing.ts';
 

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { contradictionsIn } from '../../src/cli/report/contradictions.ts';
+import { contradictionsIn } from '../../src/bulk/report/contradictions.ts';
 import { reportFile } from '../../src/cli/report/run.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';

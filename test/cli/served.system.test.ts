@@ -1,7 +1,7 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { Agent } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { loans, SAMPLE, sampleText, scoreOf, startServer, writeModel } from '../agent/served/server.ts';

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Outcome } from '../../src/cli/devnet/replay.ts';
-import { type Judgement, percentiles, qualityOf, quantile, recallAt } from '../../src/cli/statistics.ts';
+import { type Judgement, percentiles, qualityOf, quantile, recallAt } from '../../src/backtest/statistics.ts';
 import { summarize } from '../../src/cli/summary.ts';
 import type { NodeStats, ProposalOpinion } from '../../src/client/events.ts';
+import type { Outcome } from '../../src/devnet/replay.ts';
 import type { DecisionName } from '../../src/protocol/types.ts';
 
 describe('quantiles', () => {

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { NodeProcess } from '../../src/cli/devnet/testnet-processes.ts';
+import { NodeProcess } from '../../src/devnet/testnet-processes.ts';
 
 /** Paths that the imitated system lacks. */
 const missing = vi.hoisted(() => new Set<string>());

@@ -2,8 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { addSettings, givenSettings } from '../../src/cli/operator/settings.ts';
+import { addSettings } from '../../src/cli/operator/settings.ts';
 import { checkTimeoutPhase, openMsFor, timeLimitOf } from '../../src/node/drive/time-limit.ts';
+import { givenSettings } from '../../src/validator/given-settings.ts';
 import { parseSettings } from '../../src/validator/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Row } from '../../src/bench/harness.ts';
-import { errorLine, exitCodeOf, UsageError } from '../../src/cli/exit.ts';
+import { errorLine, exitCodeOf } from '../../src/cli/exit.ts';
 import { printGroup } from '../../src/cli/ui/benchmark.ts';
-import { bytes, confidence, duration, percent, plural, shellWord } from '../../src/cli/ui/format.ts';
 import { fittingTable, table } from '../../src/cli/ui/table.ts';
-import { harmless, Terminal } from '../../src/cli/ui/terminal.ts';
-import { PqError } from '../../src/errors.ts';
+import { Terminal } from '../../src/cli/ui/terminal.ts';
+import { PqError, UsageError } from '../../src/errors.ts';
+import { bytes, confidence, duration, harmless, percent, plural, shellWord } from '../../src/format.ts';
 
 class Recorder {
   text = '';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { publicInterface } from '../../scripts/public-interface.ts';
-import { givenSettings } from '../../src/cli/operator/settings.ts';
+import { givenSettings } from '../../src/validator/given-settings.ts';
 import { parseSettings } from '../../src/validator/settings.ts';
 import { BREAKS, isBroken } from './breaks.ts';
 import { filesOf, LAST_RELEASE, releasesFrom } from './release.ts';

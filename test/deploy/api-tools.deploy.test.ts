@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { addClient } from '../../src/node/access/clients-file.ts';
 import { SOON } from '../api/calls.ts';

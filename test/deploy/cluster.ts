@@ -3,7 +3,7 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, type TestContext } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { POLL, run, start } from './processes.ts';
 import { installed } from './programs.ts';

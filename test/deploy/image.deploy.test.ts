@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, type TestContext, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { createGenesis } from '../../src/home/new-genesis.ts';
 import { addClient, clientsFile, removeClient } from '../../src/node/access/clients-file.ts';
 import { authority } from '../api/certificates.ts';

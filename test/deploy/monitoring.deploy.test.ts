@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { dashboard } from '../../scripts/dashboard.ts';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { METRICS, PREFIX } from '../../src/node/metrics/definitions.ts';
 import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

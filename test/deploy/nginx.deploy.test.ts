@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { connect } from '../../src/connect.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { CARD_SCHEMA, KIND, payment, startMaskedNetwork } from '../support/masked-network.ts';

@@ -5,7 +5,7 @@
 import { chmodSync, chownSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { type Cluster, NAMESPACE } from './cluster.ts';
 import type { Image } from './image.ts';

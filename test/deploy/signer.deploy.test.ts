@@ -3,8 +3,8 @@ import { appendFileSync, cpSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { verifySync } from '../../src/crypto/verify.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { enterNetwork, initHome, initKeys } from '../../src/home/home.ts';
 import { entryOf } from '../../src/home/new-genesis.ts';
 import type { LogLine } from '../../src/node/log.ts';

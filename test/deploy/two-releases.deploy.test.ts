@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { decideAt, startFour, verifying } from '../cli/disaster.ts';
 import { runPq, SOON } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';

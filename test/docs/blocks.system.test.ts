@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { readGuide } from './guides.ts';
 import { freshClone, inBackground, openShell, stepsOf, stopping } from './transcript.ts';
 

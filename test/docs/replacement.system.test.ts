@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { connect } from '../../src/connect.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { SOON } from '../cli/members.ts';
 import { readGuide } from './guides.ts';
 import { openClone } from './runner.ts';

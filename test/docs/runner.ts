@@ -15,7 +15,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { SOON } from '../cli/members.ts';
 import { readGuide } from './guides.ts';
 import { freshClone, openShell, stepsOf, strictestShell, wholePatternOf } from './transcript.ts';

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { encodeClientMessage, MAX_CLIENT_MESSAGE_BYTES, TOPICS } from '../../src/client/messages.ts';
 import { linkTo } from '../../src/client/qzmq-link.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { encodePayload } from '../../src/protocol/blocks/payload.ts';
 import { longFrame, zmtp3 } from '../qzmq/zmtp.ts';
 import { callersAreKnown } from './callers.ts';

@@ -1,5 +1,5 @@
 /** The same money spent twice, at two validators at once, while validators die and links break. */
-import { SAMPLES } from '../../src/cli/devnet/records.ts';
+import { SAMPLES } from '../../src/devnet/records.ts';
 import { type Tracked, transferBytes } from './load.ts';
 import { lastOf, measureRecovery, restOf } from './recovery.ts';
 import type { Scenario, Stage } from './scenario.ts';

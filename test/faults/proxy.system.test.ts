@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { freePorts } from '../../src/devnet/ports.ts';
 import { callerOf, callersAreKnown } from './callers.ts';
 import { Links } from './links.ts';
 import { LinkProxy } from './proxy.ts';

@@ -2,8 +2,8 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFile
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { addHandOverCommand, restoredLines } from '../../src/cli/commands/operator/hand-over.ts';
 import { examineTransfer } from '../../src/cli/operator/doctor-transfer.ts';
-import { addHandOverCommand, restoredLines } from '../../src/cli/operator/hand-over.ts';
 import { addNodeChoice } from '../../src/cli/reach.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { checkBackup } from '../../src/home/backup-list.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { firstSchema } from '../../src/cli/schema/first-schema.ts';
+import { firstSchema } from '../../src/backtest/schema/first-schema.ts';
 import { Column } from '../../src/records/column.ts';
 import { KindReaders, kindReaderOf } from '../../src/records/kind-readers.ts';
 import { openLimitsOf } from '../../src/records/open-limits.ts';

@@ -73,7 +73,7 @@ test.each([false, true])(
 );
 
 test('the spilled groups of a table are read after a second load', () => {
-  const read = run(`const { SpilledGroups } = await import(${source('cli/windows/spilled-groups.ts')});
+  const read = run(`const { SpilledGroups } = await import(${source('backtest/windows/spilled-groups.ts')});
     const groups = new SpilledGroups();
     const values = Float64Array.of(1, 2, 3, 4);
     groups.write([0, 2].map((at) => ({ values, at, buckets: Float64Array.of(at, 0.5) })).values());
@@ -88,7 +88,7 @@ test('only the two tested files open a database', () => {
   const importsLmdb = (file) =>
     /['"]lmdb['"](?:;|\)\s*[.;])/.test(readFileSync(join(ROOT, file), 'utf8').replace(/join\(.*/g, ''));
   const files = globSync('src/**/*.ts', { cwd: ROOT }).filter(importsLmdb);
-  expect(files.sort()).toEqual(['src/cli/windows/spilled-groups.ts', 'src/store/lmdb-open.ts']);
+  expect(files.sort()).toEqual(['src/backtest/windows/spilled-groups.ts', 'src/store/lmdb-open.ts']);
 });
 
 test('the data pages are the same as without the buffer', async () => {

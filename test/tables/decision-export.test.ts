@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { csvText } from '../../src/cli/csv.ts';
+import { csvText } from '../../src/tables/csv-text.ts';
 import { read } from './files.ts';
 
 const TIME = '2026-03-01T09:00:00.000Z';

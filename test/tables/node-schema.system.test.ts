@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, test } from 'vitest';
+import { firstSchema } from '../../src/backtest/schema/first-schema.ts';
 import { runPropose } from '../../src/cli/commands/propose.ts';
-import { firstSchema } from '../../src/cli/schema/first-schema.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { importTable } from '../../src/cli/windows/import.ts';
 import { Agent, startNode } from '../../src/index.ts';

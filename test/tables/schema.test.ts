@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Timeline } from '../../src/cli/propose/timeline.ts';
-import { firstSchema } from '../../src/cli/schema/first-schema.ts';
+import { firstSchema } from '../../src/backtest/schema/first-schema.ts';
+import { Timeline } from '../../src/backtest/windows/timeline.ts';
 import { schemaOf } from '../../src/records/schema.ts';
 import { valueIn } from '../../src/tables/row.ts';
 import { fileOf, read } from './files.ts';

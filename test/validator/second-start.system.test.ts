@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { ChildProcesses } from '../../src/cli/devnet/child-processes.ts';
+import { ChildProcesses } from '../../src/devnet/child-processes.ts';
 import { initHome } from '../../src/home/home.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { devnetSeed } from '../../src/validator/devnet.ts';

@@ -4,7 +4,7 @@ import { MAX_WAIT_MS } from '../../client/limits.ts';
 import { type Times, timeText } from '../../client/period/lines.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { Spool } from '../../disk/spool.ts';
-import { bytes } from '../ui/format.ts';
+import { bytes } from '../../format.ts';
 import { Terminal } from '../ui/terminal.ts';
 
 interface JsonPage {

@@ -1,9 +1,10 @@
 /** `pq verify` for several files, or a folder. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
-import { plural } from '../ui/format.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless, plural } from '../../format.ts';
+import { EXIT, type ExitCode, errorLine } from '../exit.ts';
+import { Terminal } from '../ui/terminal.ts';
 
 type Report =
   | { readonly verified: true }

@@ -5,9 +5,9 @@ import { linesOf, PERIOD_FORMAT, timeText } from '../../client/period/lines.ts';
 import type { PeriodDecision, VerifiedPeriod } from '../../client/period/totals.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { Spool } from '../../disk/spool.ts';
+import { plural } from '../../format.ts';
 import { parseJson } from '../../json.ts';
-import { csvCell } from '../csv.ts';
-import { plural } from '../ui/format.ts';
+import { csvCell } from '../../tables/csv-text.ts';
 import type { Terminal } from '../ui/terminal.ts';
 
 /** The first line of a period, or any JSON lines: an answer has only one object. */

@@ -5,6 +5,7 @@ import { RECEIPT, receiptName } from '../../app/application.ts';
 import { toHex } from '../../bytes.ts';
 import { toBase64 } from '../../client/http/json-outcome.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { UsageError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { KeptCertificates } from '../../node/archive/kept-certificates.ts';
@@ -20,7 +21,6 @@ import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
 import { CommitProofs } from '../../protocol/proofs/commit-proofs.ts';
 import { encodeArchiveProof } from '../../protocol/proofs/seal.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
-import { UsageError } from '../exit.ts';
 import { type ExportOptions, whole, writeLines } from './store-export.ts';
 
 type Options = Pick<ExportOptions, 'home' | 'from' | 'to' | 'out'>;

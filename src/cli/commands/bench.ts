@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { UsageError } from '../../errors.ts';
+import { EXIT, type ExitCode } from '../exit.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { Terminal } from '../ui/terminal.ts';
 

@@ -2,24 +2,27 @@
 
 import { fstatSync } from 'node:fs';
 import type { Command } from 'commander';
+import type { TableFlags } from '../../backtest/flags.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import type { Client } from '../../client/client.ts';
 import { NO_COMMIT } from '../../client/messages.ts';
-import { isPqError, type PqError } from '../../errors.ts';
+import { type PaymentRecord, readPayments, SAMPLES } from '../../devnet/records.ts';
+import { type Outcome, replay } from '../../devnet/replay.ts';
+import { requireAccounts, TransferDesk } from '../../devnet/transfers.ts';
+import { requireOutput } from '../../disk/output-file.ts';
+import { isPqError, type PqError, UsageError } from '../../errors.ts';
+import { harmless } from '../../format.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
 import { hasFailed, jsonReport } from '../client-report.ts';
-import { type PaymentRecord, readPayments, SAMPLES } from '../devnet/records.ts';
-import { type Outcome, replay } from '../devnet/replay.ts';
 import { teachSamples } from '../devnet/sample-labels.ts';
-import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
-import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
-import { filesOfNode, requireOutput } from '../files.ts';
+import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
+import { filesOfNode } from '../files.ts';
 import { rate } from '../options.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
-import { addFormatOptions, addLabelOptions, type TableFlags } from '../table-options.ts';
+import { addFormatOptions, addLabelOptions } from '../table-options.ts';
 import { printExpiries, printOutcome, printRun } from '../ui/outcomes.ts';
 import { Progress } from '../ui/progress.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 import { EXIT_CODES, writeProof } from './decision.ts';
 
 /** Maximum number of lines about single records. With more records, only those with a problem get a line. */

@@ -5,18 +5,18 @@ import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { KEEP_BODIES_MS } from '../../app/records.ts';
 import { modelHashOf, type TermsStatus } from '../../app/terms.ts';
 import { utf8 } from '../../bytes.ts';
+import { UsageError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { fieldsOf } from '../../member/learning/source-reader.ts';
 import { membersAfterAmendment, partsOf } from '../../protocol/committee/amendment-parts.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { canonicalJson } from '../../protocol/committee/genesis.ts';
 import { duration, orAll } from '../../validator/setting-values.ts';
-import { UsageError } from '../exit.ts';
-import { readSharedModel } from '../operator/genesis.ts';
 import { keptText } from '../operator/terms-text.ts';
 import { collect } from '../options.ts';
 import { RECORD_BYTES_OPTION } from '../record-bytes-option.ts';
 import { type Change, type ChangeOptions, lineOf, namesChange, proposalOf } from './committee-changes.ts';
+import { readSharedModel } from './operator/genesis.ts';
 
 export interface AmendmentOptions {
   readonly keepRecords?: number | 'all';

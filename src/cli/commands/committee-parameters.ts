@@ -4,13 +4,14 @@
  */
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless } from '../../format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { namesOf, stakeOf } from '../../node/disaster/plan.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
 import { type Committee, committeeAfter } from '../../protocol/committee/committee.ts';
 import type { Members } from '../../protocol/committee/members.ts';
-import { UsageError } from '../exit.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 
 /** A node takes proposals that last up to half of `maxExpiryMs`. */
 const CLIENTS_EXPIRY_MS = 2 * DEFAULT_EXPIRY_MS;

@@ -3,12 +3,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { equalBytes } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import type { NodeStatus } from '../../client/messages.ts';
-import { PqError } from '../../errors.ts';
+import { PqError, UsageError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { namesOf, stakeOf } from '../../node/disaster/plan.ts';
 import { type Committee, committeeAfter } from '../../protocol/committee/committee.ts';
 import type { Members, Validator } from '../../protocol/committee/members.ts';
-import { UsageError } from '../exit.ts';
 
 /** How long members that have only just started are awaited, and the time between two looks. Milliseconds. */
 const SETTLE_MS = 3_000;

@@ -5,19 +5,20 @@ import { proposalOf } from '../../api/messages.ts';
 import { fromHex, toHex, utf8 } from '../../bytes.ts';
 import { withoutPlain } from '../../client/http/plain-keys.ts';
 import type { Outcome } from '../../client/outcome.ts';
+import { requireOutput } from '../../disk/output-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
+import { PqError, UsageError } from '../../errors.ts';
+import { bytes, harmless } from '../../format.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
-import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
-import { filesOfNode, requireOutput } from '../files.ts';
+import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
+import { filesOfNode } from '../files.ts';
 import { integer } from '../options.ts';
 import { addClientCertificate } from '../propose/target.ts';
 import { addNodeChoice } from '../reach.ts';
 import { answerLines, laterRuling, uncheckedOf } from '../ui/answer.ts';
-import { bytes } from '../ui/format.ts';
 import { decisionText } from '../ui/outcomes.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 
 const MAY_BE_REVIEWED =
   "A review may have followed. Only a node's API shows it: give --api URL, or the --home of a validator with an API.";

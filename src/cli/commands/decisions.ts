@@ -2,13 +2,13 @@
 import { once } from 'node:events';
 import { type Command, Option } from 'commander';
 import { escapeControls } from '../../api/escape.ts';
+import { answerCells } from '../../bulk/answer-cells.ts';
 import { Connection } from '../../client/http/connection.ts';
 import type { FinalOutcome, OutcomeDecision } from '../../client/outcome.ts';
+import { UsageError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
-import { answerCells } from '../answer-cells.ts';
-import { csvText } from '../csv.ts';
-import { UsageError } from '../exit.ts';
+import { csvText } from '../../tables/csv-text.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget, reachTarget, type TargetOptions } from '../propose/target.ts';
 import { timeOf } from '../time-options.ts';

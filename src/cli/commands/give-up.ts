@@ -3,12 +3,12 @@
 import { existsSync } from 'node:fs';
 import { type Command, InvalidArgumentError } from 'commander';
 import { homePaths } from '../../disk/home-layout.ts';
+import { UsageError } from '../../errors.ts';
 import { giveUp } from '../../node/archive/give-up.ts';
 import type { Range } from '../../node/archive/ranges.ts';
 import { wantedText } from '../../node/archive/wanted.ts';
 import { ArchiveDirectory } from '../../store/archive-disk.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
-import { UsageError } from '../exit.ts';
 import { Terminal } from '../ui/terminal.ts';
 
 interface Options {

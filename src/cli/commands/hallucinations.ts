@@ -1,10 +1,10 @@
 /** `pq hallucinations`: shows how the shared models, which the members train together, have developed. */
 import type { Command } from 'commander';
 import type { LearnedState } from '../../client/learning.ts';
+import { harmless, percent, plural } from '../../format.ts';
 import { integer } from '../options.ts';
 import { addNodeChoice, type NodeChoice, withClient } from '../reach.ts';
-import { percent, plural } from '../ui/format.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 
 interface HallucinationsOptions extends NodeChoice {
   readonly last: number;

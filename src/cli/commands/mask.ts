@@ -2,7 +2,10 @@
 import type { Command } from 'commander';
 import { stringify } from 'csv-stringify/sync';
 import { recordText } from '../../app/record-format.ts';
-import { isPqError } from '../../errors.ts';
+import type { TableFlags } from '../../backtest/flags.ts';
+import { batchesOf } from '../../backtest/model/file.ts';
+import { isPqError, UsageError } from '../../errors.ts';
+import { harmless } from '../../format.ts';
 import { checkMasks } from '../../home/mask-notes.ts';
 import type { Mask } from '../../records/mask.ts';
 import type { RecordSchema } from '../../records/schema.ts';
@@ -12,14 +15,11 @@ import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { hideCells, listed, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
 import { keyOf, kindIn, valueIn } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
+import { givenSettings } from '../../validator/given-settings.ts';
 import { openSchemas } from '../../validator/policy/masks.ts';
 import { parseSettings } from '../../validator/settings.ts';
-import { UsageError } from '../exit.ts';
-import { batchesOf } from '../model/file.ts';
 import { printLines, printRemarks } from '../model/output.ts';
-import { givenSettings } from '../operator/settings.ts';
-import { addLabelOptions, addTypeOptions, TABLE_HELP, type TableFlags } from '../table-options.ts';
-import { harmless } from '../ui/terminal.ts';
+import { addLabelOptions, addTypeOptions, TABLE_HELP } from '../table-options.ts';
 
 interface MaskOptions extends TableFlags, LabelFlags {
   readonly home: string;

@@ -2,18 +2,18 @@
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { TOLERANCE } from '../../agent/score-agreement.ts';
-import { UsageError, withExitCode } from '../exit.ts';
+import { DEFAULT_LABEL } from '../../backtest/model/records.ts';
+import { UsageError } from '../../errors.ts';
+import { withExitCode } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
 import { type CheckOptions, checkModelFile } from '../model/check.ts';
 import { CLASSES_OPTION, OR_CLASSES } from '../model/classes.ts';
-import { allowMissingOption } from '../model/columns.ts';
 import { printFeatures } from '../model/features.ts';
-import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';
 import type { ReloadOptions } from '../operator/reload.ts';
 import { collect } from '../options.ts';
 import { ASSUMED_RECORD_BYTES_OPTION } from '../record-bytes-option.ts';
-import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
+import { addLabelOptions, addTableOptions, allowMissingOption, TABLE_HELP } from '../table-options.ts';
 import { addWindowOptions } from '../windows/options.ts';
 
 const FILE = [

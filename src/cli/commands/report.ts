@@ -2,8 +2,8 @@
 
 import { Argument, type Command, Option } from 'commander';
 import { toHex } from '../../bytes.ts';
+import { UsageError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
-import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget } from '../propose/target.ts';

@@ -1,12 +1,13 @@
 /** `pq schema`: writes a first JSON Schema for the records of a table. */
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
+import { firstSchema, type SchemaOptions } from '../../backtest/schema/first-schema.ts';
+import { readTextSync } from '../../disk/input-file.ts';
+import { requireOutput } from '../../disk/output-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { UsageError } from '../exit.ts';
-import { readTextSync, requireOutput } from '../files.ts';
+import { UsageError } from '../../errors.ts';
 import { printRemarks } from '../model/output.ts';
 import { collect } from '../options.ts';
-import { firstSchema, type SchemaOptions } from '../schema/first-schema.ts';
 import { addTypeOptions, TABLE_HELP } from '../table-options.ts';
 
 export function addSchemaCommand(program: Command): void {

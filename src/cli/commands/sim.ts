@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
+import { UsageError } from '../../errors.ts';
+import { plural } from '../../format.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { Totals } from '../../sim/report.ts';
 import { SCENARIOS } from '../../sim/scenarios.ts';
 import { isViolation, type Outcome, outcomeOf, type SimTask, sweep } from '../../sim/sweep.ts';
-import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
+import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { integer } from '../options.ts';
-import { plural } from '../ui/format.ts';
 import { PQ } from '../ui/program-name.ts';
 import { totalsTable } from '../ui/sim-totals.ts';
 import type { Terminal } from '../ui/terminal.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { equalBytes, toHex } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError, UsageError } from '../../errors.ts';
 import { version1Genesis } from '../../home/home.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -17,7 +17,6 @@ import type { Bitlist, Commit, Ref } from '../../protocol/types.ts';
 import { decodeVersion1Block, type Version1Block } from '../../protocol/version-1.ts';
 import { openFormat1Store, openStoreToRead } from '../../store/read-only.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
-import { UsageError } from '../exit.ts';
 
 /** Values of the field `type`. The lines of each commit have this order. */
 export const EXPORT_KINDS = ['commit', 'block', 'decision', 'certificate'] as const;

@@ -1,10 +1,11 @@
 /** `pq store`: checks or exports the store of a stopped validator. Only `give-up` changes it. */
 
 import { type Command, Option } from 'commander';
+import { UsageError } from '../../errors.ts';
 import { readGenesis as genesisOfHome, version1Genesis } from '../../home/home.ts';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
-import { EXIT, type ExitCode, UsageError, withExitCode } from '../exit.ts';
+import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
 import { readGenesis, readGenesisToRead } from '../network.ts';
 import { integer } from '../options.ts';
 import { reportLines } from '../ui/store-report.ts';

@@ -2,13 +2,14 @@
 
 import type { Command } from 'commander';
 import { isMaskedKind } from '../../app/masked-format.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless } from '../../format.ts';
 import { recordTimeOf } from '../../records/time.ts';
 import { converted, Unusable } from '../../records/values.ts';
-import { UsageError } from '../exit.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { withSurroundings } from '../surroundings.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 import { type JsonWindow, windowLines } from '../ui/windows.ts';
 import { type ImportOptions, importTable } from '../windows/import.ts';
 import { setOfNode } from '../windows/node-windows.ts';

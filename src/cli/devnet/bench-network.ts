@@ -9,12 +9,12 @@ import { join } from 'node:path';
 import { type Effort, medians, type OwnRowSpec, type Row } from '../../bench/harness.ts';
 import type { Group } from '../../bench/wasm.ts';
 import type { Client } from '../../client/client.ts';
+import { SAMPLES } from '../../devnet/records.ts';
+import { replay } from '../../devnet/replay.ts';
+import { Testbed } from '../../devnet/testbed.ts';
+import { TransferDesk } from '../../devnet/transfers.ts';
 import { PqError } from '../../errors.ts';
 import { networkOf } from '../network.ts';
-import { SAMPLES } from './records.ts';
-import { replay } from './replay.ts';
-import { Testbed } from './testbed.ts';
-import { TransferDesk } from './transfers.ts';
 
 const VALIDATORS = 4;
 /** Value of `PQ_KERNELS` for the network of each column. An empty value means the fastest kernels. */

@@ -3,6 +3,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { toHex } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import type { NodeEvent, NodeStats, ProposalOpinion } from '../../client/events.ts';
+import type { PaymentRecord } from '../../devnet/records.ts';
+import { type Outcome, replay } from '../../devnet/replay.ts';
+import type { Testbed } from '../../devnet/testbed.ts';
+import type { TransferDesk } from '../../devnet/transfers.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { identifyProposal } from '../../protocol/blocks/proposal.ts';
 import type { RunData } from '../summary.ts';
@@ -11,10 +15,6 @@ import { printOutcome } from '../ui/outcomes.ts';
 import { Progress } from '../ui/progress.ts';
 import { PHASE_TOPICS, RecordPhases } from '../ui/record-phases.ts';
 import type { Terminal } from '../ui/terminal.ts';
-import type { PaymentRecord } from './records.ts';
-import { type Outcome, replay } from './replay.ts';
-import type { Testbed } from './testbed.ts';
-import type { TransferDesk } from './transfers.ts';
 
 /** Minimum time between two records whose phases `--verbose` prints. */
 const VERBOSE_GAP_MS = 4000;

@@ -1,7 +1,7 @@
 /** The option `--first-port`: a development network takes consecutive ports of the loopback, in place of any free ones. */
-import { UsageError } from '../exit.ts';
+import { requireFree } from '../../devnet/ports.ts';
+import { UsageError } from '../../errors.ts';
 import { integer } from '../options.ts';
-import { isFree } from './ports.ts';
 
 /** Lower ports need privileges. */
 const MIN_PORT = 1024;
@@ -21,11 +21,4 @@ export async function portsFrom(first: number, count: number): Promise<number[]>
   const ports = Array.from({ length: count }, (_, i) => first + i);
   for (const port of ports) await requireFree(port);
   return ports;
-}
-
-/** Throws `USAGE_PORT`. */
-export async function requireFree(port: number): Promise<void> {
-  if (await isFree(port)) return;
-  const message = `Port ${port} is in use: stop the program that listens there, or give another --first-port. A test network keeps its ports until it is made anew.`;
-  throw new UsageError('USAGE_PORT', message, { port });
 }

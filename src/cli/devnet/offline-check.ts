@@ -4,13 +4,13 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { mainFile } from '../../devnet/launch.ts';
 import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
+import { shellWord } from '../../format.ts';
 import { parseJson } from '../../json.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { RefusedReport, VerifiedReport } from '../commands/verify.ts';
-import { shellWord } from '../ui/format.ts';
 import { PQ } from '../ui/program-name.ts';
-import { mainFile } from './launch.ts';
 
 export interface OfflineCheck {
   /** The command that repeats the check. */

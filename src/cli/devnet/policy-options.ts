@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { UsageError } from '../../errors.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
+import type { PolicyFlags } from '../../validator/policy/flags.ts';
 import { RULES_FILE_SETTINGS } from '../../validator/settings.ts';
-import { UsageError } from '../exit.ts';
 import { collect, filesIn } from '../options.ts';
-import type { PolicyFlags } from '../policy-flags.ts';
 
 /** The kind of the sample records. */
 export const SAMPLE_KIND = 'order';

@@ -13,15 +13,16 @@ import { recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import type { Client } from '../../client/client.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
+import { HARMLESS_SAMPLES, SAMPLES } from '../../devnet/records.ts';
 import { isPqError } from '../../errors.ts';
+import { harmless } from '../../format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import type { NodeLearning } from '../../member/learning/node-learning.ts';
 import { advanceText, ROUNDS_PER_LINE } from '../../member/learning/progress-log.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { isDevnet, ORIGINS } from '../../validator/devnet.ts';
-import { harmless, type Terminal } from '../ui/terminal.ts';
-import { HARMLESS_SAMPLES, SAMPLES } from './records.ts';
+import type { Terminal } from '../ui/terminal.ts';
 
 /** The nodes learn for at least so many rounds, and go on to a round that they print. */
 const LEAST_ROUNDS = 15;

@@ -1,13 +1,13 @@
 /** Counts and shows the rows on which two policies differ. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import type { Row } from '../../backtest/diff/shown-row.ts';
+import type { Result } from '../../backtest/diff/side.ts';
+import { isNewlyApproved } from '../../backtest/diff/unseen.ts';
+import type { RowRecord } from '../../backtest/model/records.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { csvText } from '../csv.ts';
-import type { RowRecord } from '../model/records.ts';
-import { plural } from '../ui/format.ts';
-import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
-import type { Row } from './shown-row.ts';
-import type { Result } from './side.ts';
-import { isNewlyApproved } from './unseen.ts';
+import { harmless, plural, shorten } from '../../format.ts';
+import { csvText } from '../../tables/csv-text.ts';
+import type { Terminal } from '../ui/terminal.ts';
 
 const MAX_SHOWN_ROWS = 5;
 const MAX_SHOWN_LENGTH = 200;

@@ -1,30 +1,34 @@
 /** Compares two policies on a table. */
+
 import { readFileSync, statSync } from 'node:fs';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import type { Model } from '../../agent/model.ts';
+import { differencesOf } from '../../backtest/diff/differences.ts';
+import { shownRow } from '../../backtest/diff/shown-row.ts';
+import { type Result, Side, type SideOptions } from '../../backtest/diff/side.ts';
+import { unseenBetween } from '../../backtest/diff/unseen.ts';
+import type { RowRecord } from '../../backtest/model/records.ts';
+import { LIMITS } from '../../backtest/rehearsal/answers.ts';
+import { forTable, kindFor } from '../../backtest/rehearsal/policy.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { requireOutput } from '../../disk/output-file.ts';
+import { UsageError } from '../../errors.ts';
+import { plural, shellWord } from '../../format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { lastPolicyIn } from '../../member/policies/periods.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
+import { DEFAULT_KIND } from '../../records/proposals.ts';
 import { openSource, type Source } from '../../tables/source.ts';
 import type { OpenPolicy } from '../../validator/policy/equip.ts';
 import { changeAtStart } from '../../validator/policy/tests.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import { requireOutput } from '../files.ts';
+import { EXIT, type ExitCode } from '../exit.ts';
 import { type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
+import { PRINTING } from '../model/call-progress.ts';
 import { clearStatus, printRemarks } from '../model/output.ts';
-import { DEFAULT_KIND, type RowRecord } from '../model/records.ts';
 import { filesOfPolicy, genesisFileFor, unreadCopies, withPolicyFolder } from '../policy-folder.ts';
-import { LIMITS } from '../rehearsal/answers.ts';
-import { forTable, kindFor } from '../rehearsal/policy.ts';
-import { plural, shellWord } from '../ui/format.ts';
 import { Changes } from './changes.ts';
-import { differencesOf } from './differences.ts';
 import { Effects } from './effects.ts';
 import { DiffProgress } from './progress.ts';
-import { shownRow } from './shown-row.ts';
-import { type Result, Side, type SideOptions } from './side.ts';
-import { unseenBetween } from './unseen.ts';
 
 const VOTED_ON = 'Some rows that were refused now get to the vote. It is not known whether other members approve them.';
 
@@ -95,6 +99,7 @@ async function compare(
     ...options,
     pooling: old.genesis?.application.decide?.[kind] === 'pooled' ? committeeOf(loadKernels(), old.genesis) : undefined,
     countsBreaches: !isSame('schema'),
+    listener: PRINTING,
     remark(lines) {
       printRemarks(lines.filter((line) => !told.has(line)));
       for (const line of lines) told.add(line);

@@ -3,12 +3,12 @@
  * be its cause. So a change that is left over has surely decided none.
  */
 
+import type { Differences } from '../../backtest/diff/differences.ts';
+import type { Result, Side } from '../../backtest/diff/side.ts';
+import { harmless, plural } from '../../format.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { type ChangedPart, changeLines, partsChangedBetween } from '../../validator/policy/changed-parts.ts';
-import { plural } from '../ui/format.ts';
-import { harmless, type Terminal } from '../ui/terminal.ts';
-import type { Differences } from './differences.ts';
-import type { Result, Side } from './side.ts';
+import type { Terminal } from '../ui/terminal.ts';
 
 const MARKS = {
   'some rows': '',

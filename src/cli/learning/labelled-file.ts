@@ -1,6 +1,14 @@
 import { FieldTally } from '../../agent/features/field-tally.ts';
+import type { TableFlags, WindowFlags } from '../../backtest/flags.ts';
+import { type Column, columnsOf, specOf } from '../../backtest/learning/columns.ts';
+import { deepSpecOf } from '../../backtest/learning/deep.ts';
+import { offlineMember } from '../../backtest/learning/offline.ts';
+import type { LearningTask } from '../../backtest/learning/task.ts';
+import { type ModelRecord, soundRecords } from '../../backtest/model/records.ts';
+import { openWindowed } from '../../backtest/windows/windowed-table.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
+import { UsageError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import type { Privacy } from '../../member/learning/privacy/accountant.ts';
 import { MIN_PRIVATE_ROWS } from '../../member/learning/private-gradients.ts';
@@ -13,18 +21,10 @@ import { readWindowSets } from '../../records/windows/window-set.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
 import { KEPT } from '../../tables/limits.ts';
 import type { Table } from '../../tables/table.ts';
+import { fromFile } from '../../validator/given-settings.ts';
+import { policySettings, withMaskSchema } from '../../validator/policy/flags.ts';
 import { openSchemas } from '../../validator/policy/masks.ts';
-import { UsageError } from '../exit.ts';
-import { type ModelRecord, soundRecords } from '../model/records.ts';
-import { fromFile } from '../operator/settings.ts';
-import { policySettings, withMaskSchema } from '../policy-flags.ts';
-import type { TableFlags } from '../table-options.ts';
-import type { WindowFlags } from '../windows/options.ts';
-import { openWindowed } from '../windows/windowed-table.ts';
-import { type Column, columnsOf, specOf } from './columns.ts';
-import { deepSpecOf } from './deep.ts';
-import { offlineMember } from './offline.ts';
-import type { LearningTask } from './task.ts';
+import { PRINTING } from '../model/call-progress.ts';
 
 const HELD_OUT_SHARE = 0.2;
 /** Minimum number of records of each label for every member, and for the held-out part. */
@@ -70,6 +70,7 @@ export interface FileTask {
 export async function readTask(path: string, options: FileOptions): Promise<FileTask> {
   const mask = options.rules === undefined ? undefined : await maskIn(options.rules, options);
   const table = await openWindowed(path, {
+    listener: PRINTING,
     ...options,
     limits: KEPT,
     keep: options.by === undefined ? [] : [options.by],

@@ -1,17 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { weightsOf } from '../../app/learning/model-spec.ts';
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
+import { compare } from '../../backtest/learning/comparison.ts';
+import { Evaluation } from '../../backtest/learning/evaluation.ts';
+import type { LearningTask } from '../../backtest/learning/task.ts';
 import { toHex } from '../../bytes.ts';
+import type { Testbed } from '../../devnet/testbed.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import type { LearnData } from '../../member/learning/progress-log.ts';
 import { decodeState, type ModelState, stateHash } from '../../protocol/proofs/model-state.ts';
-import type { Testbed } from '../devnet/testbed.ts';
 import { type Detail, LearningPrinter } from '../ui/learning.ts';
 import type { Terminal } from '../ui/terminal.ts';
-import { compare } from './comparison.ts';
-import { Evaluation } from './evaluation.ts';
 import type { StateReport } from './member.ts';
-import type { LearningTask } from './task.ts';
 
 const POLL_MS = 50;
 /** Longest wait for the decision on the last state that may come into force. Milliseconds. */

@@ -4,8 +4,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
+import { columnNotes } from '../../backtest/model/columns.ts';
+import { DEFAULT_LABEL, type RecordOptions, soundRecords } from '../../backtest/model/records.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless, plural } from '../../format.ts';
 import type { LearningOptions } from '../../member/learning/learner.ts';
-import type { Privacy } from '../../member/learning/privacy/accountant.ts';
 import type { LearnData } from '../../member/learning/progress-log.ts';
 import { fieldsOf, SourceReader } from '../../member/learning/source-reader.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
@@ -17,27 +20,8 @@ import { KEPT } from '../../tables/limits.ts';
 import { typeOfExpected } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
 import type { Settings } from '../../validator/settings.ts';
-import type { Taught } from '../../validator/teaching.ts';
-import { UsageError } from '../exit.ts';
-import { columnNotes } from '../model/columns.ts';
-import { DEFAULT_LABEL, type RecordOptions, soundRecords } from '../model/records.ts';
+import type { MemberOptions, ReadingOptions, Taught } from '../../validator/teaching.ts';
 import { integer } from '../options.ts';
-import { plural } from '../ui/format.ts';
-import { harmless } from '../ui/terminal.ts';
-
-/** How the table of `--learn` is read: as with `--label`, `--reject`, `--approve`, `--decimal`, `--encoding` and `--sheet` of `pq learn`. */
-export type ReadingOptions = Pick<
-  Settings,
-  'learnLabel' | 'learnReject' | 'learnApprove' | 'learnDecimal' | 'learnEncoding' | 'learnSheet'
->;
-
-export interface MemberOptions extends ReadingOptions {
-  /** File with labelled records. */
-  readonly learn?: string;
-  readonly learnRounds?: number;
-  readonly lie?: boolean;
-  readonly privacy?: Privacy;
-}
 
 /** A new state of a shared model, as a node reports it. */
 export interface StateReport {

@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
+import type { LearningTask } from '../../backtest/learning/task.ts';
+import { DEFAULT_LABEL, soundRecords } from '../../backtest/model/records.ts';
+import type { PaymentRecord } from '../../devnet/records.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import { openTable } from '../../tables/table.ts';
 import { ORIGINS } from '../../validator/devnet.ts';
-import type { PaymentRecord } from '../devnet/records.ts';
-import { DEFAULT_LABEL, soundRecords } from '../model/records.ts';
-import type { LearningTask } from './task.ts';
 
 /** Labelled web origins, with the member that knows each. data/README.md names their sources. */
 const SHIPPED_LABELS = fileURLToPath(new URL('../../../data/labels.csv', import.meta.url));

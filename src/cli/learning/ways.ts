@@ -3,17 +3,17 @@
 import { advisedGoodFor } from '../../agent/pooling/rarity.ts';
 import { type AlarmBudget, outcomesOf } from '../../agent/training/alarm-budget.ts';
 import { generator } from '../../agent/training/random.ts';
+import { Evaluation, type Scored } from '../../backtest/learning/evaluation.ts';
+import { dealtUnevenly } from '../../backtest/learning/families.ts';
+import { attacksOn } from '../../backtest/learning/forest-lies.ts';
+import { learnOffline } from '../../backtest/learning/offline.ts';
+import { exchangeOffline, pooledScores, voteOffline } from '../../backtest/learning/offline-forests.ts';
+import type { LearningTask } from '../../backtest/learning/task.ts';
+import { areaUnderCurve, recallAt } from '../../backtest/statistics.ts';
+import { harmless, percent } from '../../format.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { areaUnderCurve, recallAt } from '../statistics.ts';
 import { type NamedOutcomes, showOutcomes } from '../ui/budgets.ts';
-import { percent } from '../ui/format.ts';
-import { harmless, type Terminal } from '../ui/terminal.ts';
-import { Evaluation, type Scored } from './evaluation.ts';
-import { dealtUnevenly } from './families.ts';
-import { attacksOn } from './forest-lies.ts';
-import { learnOffline } from './offline.ts';
-import { exchangeOffline, pooledScores, voteOffline } from './offline-forests.ts';
-import type { LearningTask } from './task.ts';
+import type { Terminal } from '../ui/terminal.ts';
 
 const WAYS = { own: 'own trees, pooled score', forests: 'forests', shared: 'shared model' } as const;
 

@@ -1,13 +1,10 @@
 /** Tells how many calls a command will make to language models, because each may cost money, and shows how many it has made. */
-import type { Model } from '../../agent/model.ts';
-import { singleModelsOf } from '../../agent/policy.ts';
-import { plural } from '../ui/format.ts';
-import { progressBar } from '../ui/progress.ts';
-import { printRemarks, showStatus } from './output.ts';
 
-export function languageModelsIn(models: readonly Model[]): Model[] {
-  return models.flatMap(singleModelsOf).filter(({ onCost }) => onCost !== undefined);
-}
+import type { Model } from '../../agent/model.ts';
+import type { Listener } from '../../backtest/flags.ts';
+import { plural } from '../../format.ts';
+import { progressBar } from '../ui/progress.ts';
+import { printRemarks, showReading, showStatus } from './output.ts';
 
 /** `asked`: the records that each of these language models will get. Retries and tests for a cut prompt add calls. */
 export function announceCalls(models: readonly Model[], asked: number, distinct = models.length): void {
@@ -22,3 +19,6 @@ export function announceCalls(models: readonly Model[], asked: number, distinct 
       showStatus(`  ${progressBar(made, total)}  ${made} of about ${total} calls`);
     });
 }
+
+/** Prints the remarks and the progress of a job on a table. */
+export const PRINTING: Listener = { remark: printRemarks, onRead: showReading, onCalls: announceCalls };

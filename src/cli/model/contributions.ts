@@ -1,10 +1,10 @@
 /** The columns of `pq model score --contributions`. */
 import type { Model } from '../../agent/model.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless } from '../../format.ts';
 import type { ProposalData } from '../../records/proposals.ts';
-import { csvText } from '../csv.ts';
-import { UsageError } from '../exit.ts';
-import { harmless } from '../ui/terminal.ts';
+import { csvText } from '../../tables/csv-text.ts';
 
 export interface ContributionColumns {
   readonly header: readonly string[];

@@ -6,24 +6,24 @@ import { FieldTally } from '../../agent/features/field-tally.ts';
 import { listExtractor } from '../../agent/features/list.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { ServedModel } from '../../agent/served/served-model.ts';
+import type { TableFlags, WindowFlags } from '../../backtest/flags.ts';
+import { columnNotes } from '../../backtest/model/columns.ts';
+import { BATCH, batchesOf } from '../../backtest/model/file.ts';
+import { DEFAULT_LABEL, type RecordOptions, recordsOf } from '../../backtest/model/records.ts';
+import { CountedRow, forLargeTable, openWindowed } from '../../backtest/windows/windowed-table.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless, plural } from '../../format.ts';
 import { LearnedModel, openModelFile } from '../../member/learning/learned-model.ts';
 import { FieldReader } from '../../records/fields.ts';
+import { csvCell } from '../../tables/csv-text.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import { labelReader } from '../../tables/labels.ts';
 import { errorOf, ProblemSummary } from '../../tables/problem.ts';
 import { type TableRow, valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
-import { csvCell } from '../csv.ts';
-import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import type { TableFlags } from '../table-options.ts';
-import { plural } from '../ui/format.ts';
-import { harmless } from '../ui/terminal.ts';
-import type { WindowFlags } from '../windows/options.ts';
-import { CountedRow, forLargeTable, openWindowed } from '../windows/windowed-table.ts';
-import { columnNotes } from './columns.ts';
-import { BATCH, batchesOf } from './file.ts';
+import { EXIT, type ExitCode } from '../exit.ts';
+import { PRINTING } from './call-progress.ts';
 import { printLines, printRemarks } from './output.ts';
-import { DEFAULT_LABEL, type RecordOptions, recordsOf } from './records.ts';
 
 export interface FeaturesOptions extends TableFlags, WindowFlags {
   readonly allowOperator: readonly string[];
@@ -69,7 +69,7 @@ class Cells {
  * cannot be read. Throws `RECORD_LABEL`.
  */
 export async function printFeatures(path: string, flags: FeaturesOptions): Promise<ExitCode> {
-  const options = forLargeTable(flags);
+  const options = forLargeTable({ ...flags, listener: PRINTING });
   if (options.windows !== undefined && options.model === undefined && options.input.length === 0)
     return printColumns(await openWindowed(path, options), options);
   const { names, extractor, table } = await (options.model === undefined

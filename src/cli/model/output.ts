@@ -1,8 +1,9 @@
 /** What `pq model` prints: data on standard output, and remarks on standard error. */
 import { once } from 'node:events';
 import { basename } from 'node:path';
+import { harmless } from '../../format.ts';
 import { progressBar } from '../ui/progress.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 
 /** A shorter run shows no progress: on a terminal, and in a log. Milliseconds. */
 const QUIET_MS = { terminal: 2000, log: 60_000 };

@@ -2,11 +2,12 @@
 
 import type { Command } from 'commander';
 import { sendInParts } from '../../client/http/proxy-answers.ts';
-import { EXIT, UsageError } from '../exit.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless, plural } from '../../format.ts';
+import { EXIT } from '../exit.ts';
 import { readText } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';
-import { plural } from '../ui/format.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 import { runningAddress } from './running.ts';
 
 const MAX_FILE_BYTES = 64 * 1024 * 1024;

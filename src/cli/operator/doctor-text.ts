@@ -11,12 +11,12 @@ import { STREAMED } from '../../tables/limits.ts';
 import { LIST_DECODING } from '../../tables/list-file.ts';
 import { openSource } from '../../tables/source.ts';
 import { binaryFormatOf, type Decoding } from '../../text.ts';
+import { givenSettings } from '../../validator/given-settings.ts';
 import { sourcesOfList } from '../../validator/policy/rule-settings.ts';
 import { filesNamedIn } from '../../validator/setting-files.ts';
 import { modelPathsOf, parseSettings, picked, type Settings } from '../../validator/settings.ts';
+import type { Finding } from '../commands/operator/doctor.ts';
 import { LEARN_ENCODING } from '../learning/member.ts';
-import type { Finding } from './doctor.ts';
-import { givenSettings } from './settings.ts';
 
 type TextFile = Decoding & { readonly file: string };
 

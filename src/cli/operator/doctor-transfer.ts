@@ -12,7 +12,7 @@ import { unmovedFiles, unmovedText, unmovedWarning } from '../../home/hand-over/
 import { lossesOf, lossWarnings } from '../../home/losses.ts';
 import { notedMembers } from '../../node/known-network.ts';
 import type { Settings } from '../../validator/settings.ts';
-import type { Finding } from './doctor.ts';
+import type { Finding } from '../commands/operator/doctor.ts';
 
 /** True for a backup that can be checked by its list alone. */
 export function isListedBackup(folder: string): boolean {

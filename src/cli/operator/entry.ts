@@ -2,11 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError, UsageError } from '../../errors.ts';
 import { createGenesis } from '../../home/new-genesis.ts';
 import { parseUserJson } from '../../json.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
-import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 
 const MAX_ENTRY_BYTES = 64 * 1024;

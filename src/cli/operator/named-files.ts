@@ -11,12 +11,12 @@ import {
 } from '../../agent/card-paths.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths, PLUGIN_DATA } from '../../disk/home-layout.ts';
+import { readTextSync } from '../../disk/input-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
 import { partOfFile } from '../../home/manifest.ts';
+import { givenSettings } from '../../validator/given-settings.ts';
 import { filesNamedIn, IN_HOME } from '../../validator/setting-files.ts';
-import { readTextSync } from '../files.ts';
-import { givenSettings } from './settings.ts';
 
 /** A backup is often kept where more people can read it. */
 const SECRETS: readonly unknown[] = ['passwordFile', 'apiTokenFile', 'apiKey', 'signerTls'];

@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { copyFile, makeFolder } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
+import { readTextSync } from '../../disk/input-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
+import { UsageError } from '../../errors.ts';
+import { harmless, shellWord } from '../../format.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../home/backup-list.ts';
 import {
   IN_PLACE_ADVICE,
@@ -24,14 +27,11 @@ import { picked } from '../../validator/settings.ts';
 import { isSignerAddress } from '../../validator/signer.ts';
 import { authorNamed } from '../commands/committee-changes.ts';
 import { newestCommittee } from '../commands/committee-node.ts';
-import { UsageError } from '../exit.ts';
-import { readTextSync } from '../files.ts';
+import { restoredLines } from '../commands/operator/hand-over.ts';
+import { makeHome, requireNoHome, type SignerOptions } from '../commands/operator/init.ts';
 import { type NodeChoice, sameNode } from '../reach.ts';
-import { shellWord } from '../ui/format.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
-import { restoredLines } from './hand-over.ts';
-import { makeHome, requireNoHome, type SignerOptions } from './init.ts';
 import { carryNamedFiles } from './named-files.ts';
 import { addressesFor, requireHistory } from './new-member.ts';
 import { settingsOfHome } from './password.ts';

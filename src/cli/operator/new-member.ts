@@ -1,10 +1,9 @@
 /** Prepares a home whose keys are not in the genesis document, so that it finds the network and catches up without options. */
 import { equalBytes } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError, UsageError } from '../../errors.ts';
 import { addressOf, type KnownAddress, knownAddresses } from '../../node/known-network.ts';
 import type { Settings } from '../../validator/settings.ts';
 import type { Newest } from '../commands/committee-node.ts';
-import { UsageError } from '../exit.ts';
 import { readGenesis } from '../network.ts';
 import { type NodeChoice, withClient } from '../reach.ts';
 import { Terminal } from '../ui/terminal.ts';

@@ -1,5 +1,6 @@
+import { harmless } from '../../format.ts';
 import type { Log } from '../../node/log.ts';
-import { harmless, type Style, Terminal } from '../ui/terminal.ts';
+import { type Style, Terminal } from '../ui/terminal.ts';
 
 const STYLES: Readonly<Record<string, Style>> = { info: 'green', warn: 'yellow', error: 'red' };
 

@@ -1,11 +1,11 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import type { StoredKeys } from '../../crypto/identity.ts';
+import { UsageError } from '../../errors.ts';
 import { readHomeKeys } from '../../home/home.ts';
+import { givenSettings } from '../../validator/given-settings.ts';
 import { passwordsIn, unlockWith } from '../../validator/password-file.ts';
 import { parseSettings, type Settings } from '../../validator/settings.ts';
-import { UsageError } from '../exit.ts';
-import { givenSettings } from './settings.ts';
 
 /** Shorter passwords can be guessed fast, in spite of scrypt. */
 const MIN_LENGTH = 8;

@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, unwatchFile, watchFile } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { replaceFile } from '../../disk/replace-file.ts';
+import { UsageError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { type Actor, processUser } from '../../node/audit-log.ts';
-import { UsageError } from '../exit.ts';
 import { mayRun } from './running.ts';
 
 /** Time between two looks at the files, milliseconds. */

@@ -5,12 +5,12 @@
 import { existsSync } from 'node:fs';
 import { sharedModelsIn } from '../../app/terms.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { shellWord } from '../../format.ts';
 import { knownTerms } from '../../home/known-terms.ts';
 import { NO_GRADIENTS } from '../../member/learning/learner.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { Agent } from '../../validator/agent.ts';
 import type { Settings } from '../../validator/settings.ts';
-import { shellWord } from '../ui/format.ts';
 import { limitSteps } from './limit-steps.ts';
 import { listSteps } from './list-steps.ts';
 import { modelSteps } from './model-steps.ts';

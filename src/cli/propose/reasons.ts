@@ -1,15 +1,15 @@
 /** The columns of `pq propose --reasons`: why a validator did not approve a row. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { EXPLANATION_MS } from '../../agent/reasons/explanation.ts';
 import { MAX_SENTENCE_LENGTH } from '../../agent/reasons/reason-card.ts';
+import { REASON_COLUMNS, type ReasonCells } from '../../bulk/propose/output.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { isPqError, type PqError } from '../../errors.ts';
+import { shorten } from '../../format.ts';
 import { adverseFields, type JsonReasons, valueText } from '../ui/reasons.ts';
-import { shorten } from '../ui/terminal.ts';
 
 const PLACES = [1, 2, 3] as const;
-export const REASON_COLUMNS = ['reason1', 'code1', 'reason2', 'code2', 'reason3', 'code3', 'reasonsNote'] as const;
-export type ReasonCells = { readonly [Name in (typeof REASON_COLUMNS)[number]]?: string };
 
 /** Rows that are explained at once. A node takes four such calls, and reviewers need some too. */
 const AT_ONCE = 2;

@@ -1,6 +1,7 @@
 /** Counts the rows that a run has written, and says what is left to do. */
-import { plural } from '../ui/format.ts';
-import type { Cells } from './output.ts';
+
+import type { Cells } from '../../bulk/propose/output.ts';
+import { plural } from '../../format.ts';
 
 export class Tally {
   readonly #decisions = new Map<string, number>();

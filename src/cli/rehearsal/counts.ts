@@ -1,13 +1,14 @@
 /** A rehearsal without labels: how often each rule fires, how the members vote, and what the network decides. */
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
+import { type Judged, refusalsIn } from '../../backtest/rehearsal/answers.ts';
+import { decide, type Rule } from '../../backtest/rehearsal/count.ts';
+import type { Plan } from '../../backtest/rehearsal/rehearsal.ts';
+import type { RuleFigures } from '../../backtest/rehearsal/rules.ts';
+import { harmless, percent, plural } from '../../format.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
-import { percent, plural } from '../ui/format.ts';
-import { harmless, type Terminal } from '../ui/terminal.ts';
-import { type Judged, refusalsIn } from './answers.ts';
-import { decide, type Rule } from './count.ts';
-import type { Plan } from './rehearsal.ts';
-import { type RuleFigures, showRules } from './rules.ts';
+import type { Terminal } from '../ui/terminal.ts';
+import { showRules } from './rule-table.ts';
 
 /** Numbers of records. Those that a veto refuses are not among them. */
 interface Verdicts {

@@ -3,20 +3,26 @@ import { basename } from 'node:path';
 import type { Agent } from '../../agent/agent.ts';
 import type { VoteSettings } from '../../agent/config.ts';
 import { runTests } from '../../agent/policy-tests/run.ts';
+import {
+  forTable,
+  kindFor,
+  plainTwin,
+  type RehearsedPolicy,
+  rehearsedPolicy,
+} from '../../backtest/rehearsal/policy.ts';
+import type { Member } from '../../backtest/rehearsal/rehearsal.ts';
+import { UsageError } from '../../errors.ts';
 import { knownTerms } from '../../home/known-terms.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
 import { type OpenPolicy, withPolicy } from '../../validator/policy/equip.ts';
+import { policySettings, withMaskSchema } from '../../validator/policy/flags.ts';
 import { faultsText } from '../../validator/policy/tests.ts';
 import { picked, type SettingName, type Settings } from '../../validator/settings.ts';
-import { UsageError } from '../exit.ts';
 import { loadingFor } from '../model/classes.ts';
 import { printRemarks } from '../model/output.ts';
 import { filesIn } from '../options.ts';
-import { policySettings, withMaskSchema } from '../policy-flags.ts';
 import { filesOfPolicy, refuseTestNode, unreadCopies } from '../policy-folder.ts';
-import { forTable, kindFor, plainTwin, type RehearsedPolicy, rehearsedPolicy } from './policy.ts';
-import type { Member } from './rehearsal.ts';
 
 export interface LineupFlags extends LabelFlags {
   readonly policy?: string;

@@ -1,14 +1,14 @@
 /** A rehearsal as tables for the terminal, and as a picture. */
 
 import { letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
+import { type Amounts, sumText } from '../../backtest/rehearsal/amounts.ts';
+import type { Rehearsal } from '../../backtest/rehearsal/rehearsal.ts';
+import { harmless, percent, plural, shorten } from '../../format.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
-import { percent, plural } from '../ui/format.ts';
 import { escaped } from '../ui/svg.ts';
-import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
-import { type Amounts, sumText } from './amounts.ts';
-import type { Rehearsal } from './rehearsal.ts';
-import { showRules } from './rules.ts';
+import type { Terminal } from '../ui/terminal.ts';
+import { showRules } from './rule-table.ts';
 
 const RULE_NAMES = { quorum: 'quorum', pooled: 'pooled score' } as const;
 

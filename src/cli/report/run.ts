@@ -1,21 +1,21 @@
 /** One run of `pq report FILE`. It holds one batch of rows at a time. */
 
 import { isMaskedKind } from '../../app/masked-format.ts';
+import { DEFAULT_LABEL } from '../../backtest/model/records.ts';
+import { askForReadings } from '../../bulk/propose/readings.ts';
+import { DEFAULT_KEY, type LabelRow, LabelRows, type RowOptions } from '../../bulk/report/rows.ts';
+import { type JsonResult, LabelSender } from '../../bulk/report/sender.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { MAX_BATCH } from '../../client/limits.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError, UsageError } from '../../errors.ts';
+import { harmless, plural } from '../../format.ts';
+import { DEFAULT_KIND } from '../../records/proposals.ts';
+import { csvText } from '../../tables/csv-text.ts';
 import { hideCells, ProblemSummary } from '../../tables/problem.ts';
-import { csvText } from '../csv.ts';
-import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
-import { DEFAULT_KIND, DEFAULT_LABEL } from '../model/records.ts';
-import { askForReadings } from '../propose/readings.ts';
+import { EXIT, type ExitCode, errorLine } from '../exit.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
 import type { Surroundings } from '../surroundings.ts';
-import { plural } from '../ui/format.ts';
 import { progressBar } from '../ui/progress.ts';
-import { harmless } from '../ui/terminal.ts';
-import { DEFAULT_KEY, type LabelRow, LabelRows, type RowOptions } from './rows.ts';
-import { type JsonResult, LabelSender } from './sender.ts';
 
 /** Labels in one call that may publish them for shared models. There, each needs a signature. */
 const PUBLISHED_BATCH = 100;

@@ -1,9 +1,10 @@
 /** The cases of undecided records, for people. */
 import { isMaskedKind, needsMask, withoutBox } from '../../app/masked-format.ts';
 import type { CaseCause, FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../client/review.ts';
+import { harmless, shorten } from '../../format.ts';
 import { answerLines, timeOf } from './answer.ts';
 import { recordLine } from './record.ts';
-import { harmless, shorten, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 
 /** A longer record is cut in a list. */
 const MAX_LISTED_LENGTH = 100;

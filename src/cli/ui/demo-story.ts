@@ -1,16 +1,16 @@
 /** The text of `pq demo`: numbered steps, in lines that fit into 80 columns. */
 
+import type { LearningTask } from '../../backtest/learning/task.ts';
+import { percentiles } from '../../backtest/statistics.ts';
+import type { Outcome } from '../../devnet/replay.ts';
+import { bytes, duration, harmless, plural, shorten } from '../../format.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { DecisionName } from '../../protocol/types.ts';
 import { countDecisions, latenciesOf } from '../client-report.ts';
 import type { OfflineCheck } from '../devnet/offline-check.ts';
-import type { Outcome } from '../devnet/replay.ts';
-import type { LearningTask } from '../learning/task.ts';
-import { percentiles } from '../statistics.ts';
-import { bytes, duration, plural } from './format.ts';
 import { DECISION_STYLES } from './phases.ts';
 import { table } from './table.ts';
-import { harmless, shorten, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 
 /** Characters of a web address that are printed. */
 const MAX_ORIGIN = 40;

@@ -1,8 +1,8 @@
 /** The learning of a shared model as text. */
 
+import type { LearningTask } from '../../backtest/learning/task.ts';
+import { plural } from '../../format.ts';
 import type { LearningReport, Point } from '../learning/learning-run.ts';
-import type { LearningTask } from '../learning/task.ts';
-import { plural } from './format.ts';
 import { progressBar } from './progress.ts';
 import type { Style, Terminal } from './terminal.ts';
 

@@ -1,17 +1,17 @@
 /** The results of records as lines. */
 
 import { receiptName } from '../../app/application.ts';
+import { percentiles } from '../../backtest/statistics.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { type DecidedProposal, NO_COMMIT } from '../../client/messages.ts';
 import type { Outcome as Answer } from '../../client/outcome.ts';
+import type { Outcome } from '../../devnet/replay.ts';
+import { confidence, duration, harmless, plural } from '../../format.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { countDecisions, countFailures, hasFailed, latenciesOf } from '../client-report.ts';
-import type { Outcome } from '../devnet/replay.ts';
-import { percentiles } from '../statistics.ts';
-import { confidence, duration, plural } from './format.ts';
 import { DECISION_STYLES } from './phases.ts';
 import { EXPIRY_REASONS } from './record-phases.ts';
-import { harmless, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 
 /** Width of the word that a line begins with, and a blank. */
 const WORD_WIDTH = 9;

@@ -1,5 +1,5 @@
+import { shellWord } from '../../format.ts';
 import { TOPICS } from '../help/topics.ts';
-import { shellWord } from './format.ts';
 
 const { PQ_CALLED_AS, npm_command } = process.env;
 

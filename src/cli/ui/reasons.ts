@@ -1,8 +1,8 @@
 /** The reasons of a validator, for people. */
 
-import { plural } from './format.ts';
+import { harmless, plural, shorten } from '../../format.ts';
 import { table } from './table.ts';
-import { harmless, shorten, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 import { type JsonWindow, windowLines } from './windows.ts';
 
 /** A longer value of a field is cut. */

@@ -3,10 +3,10 @@ import { RECEIPT, receiptName } from '../../app/application.ts';
 import { SAMPLE_LABELS_KIND } from '../../app/labels-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { type DecisionReport, LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
+import { bytes, confidence, duration, harmless, plural } from '../../format.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
-import { bytes, confidence, duration, plural } from './format.ts';
 import { DECISION_STYLES, PHASE_STYLES, type Phase, printNews, VERDICT_STYLES } from './phases.ts';
-import { harmless, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 
 type EventOf<Type extends NodeEvent['type']> = Extract<NodeEvent, { type: Type }>;
 

@@ -1,6 +1,6 @@
+import { bytes, harmless, plural } from '../../format.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
-import { bytes, plural } from './format.ts';
-import { harmless, type Terminal } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
 
 /** The content of a store and its damage, as lines. */
 export function reportLines(terminal: Terminal, report: StoreReport): string[] {

@@ -1,8 +1,9 @@
 /** The figures of a run as tables. */
+
+import type { Quality } from '../../backtest/statistics.ts';
+import { bytes, duration, percent, plural } from '../../format.ts';
 import { loadText } from '../machine-load.ts';
-import type { Quality } from '../statistics.ts';
 import type { EqualFalseAlarms, LightLoad, Summary } from '../summary.ts';
-import { bytes, duration, percent, plural } from './format.ts';
 import { fittingTable } from './table.ts';
 import type { Terminal } from './terminal.ts';
 

@@ -2,7 +2,9 @@
  * Writes lines for people, on a terminal or in a file. This folder turns events and figures into text. It knows streams and
  * strings, and nothing of nodes or sessions.
  */
+
 import { styleText } from 'node:util';
+import { shorten } from '../../format.ts';
 import { asCalled } from './program-name.ts';
 import { fittingTable } from './table.ts';
 import { wrapLine } from './wrap.ts';
@@ -95,14 +97,4 @@ export class Terminal {
     if (this.#status !== '') this.#stream.write('\r\u001b[K');
     this.#status = '';
   }
-}
-
-/** Replaces control characters: text from a peer or a file must not steer the terminal. */
-export function harmless(text: string): string {
-  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '\u00b7');
-}
-
-/** Cuts a text without colours to `width` characters. A cut text ends in an ellipsis. */
-export function shorten(text: string, width: number): string {
-  return text.length <= width ? text : `${text.slice(0, Math.max(0, width - 1))}\u2026`;
 }

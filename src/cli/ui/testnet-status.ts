@@ -1,22 +1,10 @@
 /** The state of a test network for people: a row for each node, whether anything can be decided, and the next command. */
 
 import type { MemberVotes } from '../../client/learning.ts';
-import type { NodeStatus } from '../../client/messages.ts';
+import type { MemberStatus } from '../../devnet/testnet-nodes.ts';
+import { harmless } from '../../format.ts';
 import { lineOf, problemsIn } from '../../node/problem.ts';
-import type { ProcessState } from '../devnet/testnet-processes.ts';
-import { harmless, type Terminal } from './terminal.ts';
-
-export interface MemberStatus {
-  /** From 1. */
-  readonly node: number;
-  readonly endpoint: string;
-  /** Port of its API. */
-  readonly api: number;
-  readonly state: ProcessState;
-  readonly pid: number | null;
-  /** Null when it does not run or does not answer. */
-  readonly status: NodeStatus | null;
-}
+import type { Terminal } from './terminal.ts';
 
 const HEADER = ['', 'endpoint', 'api', 'state', 'pid', 'round', 'commit', 'certified', 'peers'];
 

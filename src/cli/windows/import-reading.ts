@@ -1,5 +1,6 @@
 /** How an import reads its table. */
 
+import { askForReadings, hideCellsFor, willNotTell } from '../../bulk/propose/readings.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { judgesOf } from '../../records/proposals.ts';
 import { RecordReader } from '../../records/reader.ts';
@@ -8,7 +9,6 @@ import { sourceSchemaOf } from '../../records/windows/source-schema.ts';
 import { sourcesOf, type WindowSet } from '../../records/windows/window-set.ts';
 import { readingFor } from '../../tables/field-reading.ts';
 import type { TableOptions } from '../../tables/row.ts';
-import { askForReadings, hideCellsFor, willNotTell } from '../propose/readings.ts';
 
 /** The types with which `pq propose` reads the same table. The schema in `file` replaces the node's. Throws `SCHEMA_INVALID`, and the node's errors. */
 export async function importReadingOf(

@@ -1,8 +1,8 @@
 /** Asks a node which windows it has. */
 
 import type { HttpNode } from '../../client/http/http-node.ts';
+import { UsageError } from '../../errors.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';
-import { UsageError } from '../exit.ts';
 
 /** `method`: a request without a kind gives the node's sets. Throws `WINDOWS_NONE`, `USAGE_KIND`, and the node's errors. */
 export async function setOfNode(

@@ -1,24 +1,7 @@
-/** This folder gives tables their windows, and has the parts of `pq windows`. This file has the options that several commands share. */
+/** The options for windows that several commands share. This folder has the parts of `pq windows`. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { durationOf } from '../../records/windows/window-set.ts';
-import type { LabelFlags } from '../../tables/labels.ts';
 import { collect } from '../options.ts';
-
-export interface WindowFlags extends LabelFlags {
-  /** The path of the file. */
-  readonly windows?: string;
-  /** The settings with the lists that the file names. */
-  readonly rules?: string;
-  /** The time for which the network keeps records, in milliseconds, if a command knows it. */
-  readonly keepMs?: number;
-  /** The paths of tables with earlier rows. */
-  readonly history?: readonly string[];
-  readonly label?: string;
-  /** Milliseconds. */
-  readonly labelDelay?: number;
-  /** The column with the times, if the file names none. */
-  readonly time?: string;
-}
 
 export const TIME_HELP = "column with the rows' times, if the file of windows names none";
 

@@ -6,7 +6,7 @@ import { MAX_TREE_LIST } from '../../../src/agent/limits.ts';
 import { openModel } from '../../../src/agent/model-file.ts';
 import { readTrees } from '../../../src/agent/trees/tree-file.ts';
 import { treePlanOf } from '../../../src/agent/trees/tree-plan.ts';
-import { checkCells } from '../../../src/cli/model/cells.ts';
+import { checkCells } from '../../../src/backtest/model/cells.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { readingFor } from '../../../src/tables/field-reading.ts';
 import { openTable } from '../../../src/tables/table.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { readPayments, SAMPLES } from '../../../src/cli/devnet/records.ts';
 import { exitCodeOf } from '../../../src/cli/exit.ts';
+import { readPayments, SAMPLES } from '../../../src/devnet/records.ts';
 import { isPqError } from '../../../src/errors.ts';
 import { KEPT } from '../../../src/tables/limits.ts';
 import { fileOf } from '../../tables/files.ts';

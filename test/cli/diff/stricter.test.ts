@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Implication } from '../../../src/cli/diff/implication.ts';
-import { isNarrower } from '../../../src/cli/diff/narrower-schema.ts';
+import { Implication } from '../../../src/backtest/diff/implication.ts';
+import { isNarrower } from '../../../src/backtest/diff/narrower-schema.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { parsed } from '../../../src/records/rules/conditions.ts';
 import { Rulebook } from '../../../src/records/rules/rulebook.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { generator } from '../../../src/agent/training/random.ts';
 import { parseSpecs } from '../../../src/app/learning/model-spec.ts';
-import { specOf } from '../../../src/cli/learning/columns.ts';
-import { Evaluation } from '../../../src/cli/learning/evaluation.ts';
-import { learnOffline, offlineMember } from '../../../src/cli/learning/offline.ts';
+import { specOf } from '../../../src/backtest/learning/columns.ts';
+import { Evaluation } from '../../../src/backtest/learning/evaluation.ts';
+import { learnOffline, offlineMember } from '../../../src/backtest/learning/offline.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 
 const itemsOf = (count, dataOf, isBad = (i) => i % 2 === 0) =>

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { generator } from '../../../src/agent/training/random.ts';
-import { compare } from '../../../src/cli/learning/comparison.ts';
-import { Evaluation } from '../../../src/cli/learning/evaluation.ts';
-import { learnOffline } from '../../../src/cli/learning/offline.ts';
+import { compare } from '../../../src/backtest/learning/comparison.ts';
+import { Evaluation } from '../../../src/backtest/learning/evaluation.ts';
+import { learnOffline } from '../../../src/backtest/learning/offline.ts';
 import { originsTask } from '../../../src/cli/learning/origins.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 

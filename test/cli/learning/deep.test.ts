@@ -3,8 +3,8 @@ import { generatedRecords } from '../../../bench/quality/generated.ts';
 import { rowLength } from '../../../src/app/learning/agreed-features.ts';
 import { longestRow } from '../../../src/app/learning/hidden-layers.ts';
 import { firstWeights, parseSpecs } from '../../../src/app/learning/model-spec.ts';
-import { specOf } from '../../../src/cli/learning/columns.ts';
-import { deepSpecOf } from '../../../src/cli/learning/deep.ts';
+import { specOf } from '../../../src/backtest/learning/columns.ts';
+import { deepSpecOf } from '../../../src/backtest/learning/deep.ts';
 
 const ITEMS = generatedRecords(2000, 1);
 const columnsOf = ([{ data }]) => Object.keys(data).map((path) => ({ path, isText: typeof data[path] === 'string' }));

@@ -14,7 +14,7 @@ import { meanRarity, rarityOf, referenceOf } from '../../../src/agent/pooling/ra
 import { DEFAULT_ALARM_BUDGET as BUDGET } from '../../../src/agent/training/alarm-budget.ts';
 import { NO_ANSWER } from '../../../src/agent/vote/answers.ts';
 import { voteOn } from '../../../src/agent/vote/ballot.ts';
-import { exchangeOffline, OfflineMember, voteOffline } from '../../../src/cli/learning/offline-forests.ts';
+import { exchangeOffline, OfflineMember, voteOffline } from '../../../src/backtest/learning/offline-forests.ts';
 import { POOLED_MARGIN } from '../../../src/protocol/constants.ts';
 import { Unusable } from '../../../src/records/values.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';

@@ -137,7 +137,7 @@ test('a validator without the setting loads no code of forests', () => {
   const input = `
     import { registerHooks } from 'node:module';
     registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
-    await import('${source('cli/operator/start.ts')}');
+    await import('${source('cli/commands/operator/start.ts')}');
     const { Agent, startNode } = await import('${source('index.ts')}');
     await (await startNode({ agent: new Agent(), log() {} })).stop();`;
   const loaded = execFileSync(process.execPath, ['--input-type=module'], { input, encoding: 'utf8' });

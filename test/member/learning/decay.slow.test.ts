@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { NeuralModel } from '../../../src/agent/neural-model.ts';
 import { generator } from '../../../src/agent/training/random.ts';
-import { specOf } from '../../../src/cli/learning/columns.ts';
-import { learnOffline } from '../../../src/cli/learning/offline.ts';
+import { specOf } from '../../../src/backtest/learning/columns.ts';
+import { learnOffline } from '../../../src/backtest/learning/offline.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { SharedScorer } from '../../../src/member/learning/shared-scorer.ts';
 

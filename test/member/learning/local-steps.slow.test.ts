@@ -2,12 +2,12 @@ import { hash } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { generatedRecords } from '../../../bench/quality/generated.ts';
 import { generator } from '../../../src/agent/training/random.ts';
-import { specOf } from '../../../src/cli/learning/columns.ts';
-import { deepSpecOf } from '../../../src/cli/learning/deep.ts';
-import { Evaluation } from '../../../src/cli/learning/evaluation.ts';
-import { sourceReaderOf } from '../../../src/cli/learning/families.ts';
-import { learnOffline } from '../../../src/cli/learning/offline.ts';
-import { recallAt } from '../../../src/cli/statistics.ts';
+import { specOf } from '../../../src/backtest/learning/columns.ts';
+import { deepSpecOf } from '../../../src/backtest/learning/deep.ts';
+import { Evaluation } from '../../../src/backtest/learning/evaluation.ts';
+import { sourceReaderOf } from '../../../src/backtest/learning/families.ts';
+import { learnOffline } from '../../../src/backtest/learning/offline.ts';
+import { recallAt } from '../../../src/backtest/statistics.ts';
 import { kernels } from './member.ts';
 
 // Seven members need over a minute for their rounds on a busy machine.

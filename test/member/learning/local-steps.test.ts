@@ -4,7 +4,7 @@ import { generator } from '../../../src/agent/training/random.ts';
 import { GRADIENT_KIND } from '../../../src/app/learning/learning-format.ts';
 import { firstWeights, parseSpecs } from '../../../src/app/learning/model-spec.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
-import { offlineMember } from '../../../src/cli/learning/offline.ts';
+import { offlineMember } from '../../../src/backtest/learning/offline.ts';
 import { LocalSteps } from '../../../src/member/learning/local-steps.ts';
 import { kernels, SPEC, started } from './member.ts';
 

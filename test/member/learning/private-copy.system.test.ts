@@ -2,9 +2,9 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePorts } from '../../../src/cli/devnet/ports.ts';
 import { HttpNode } from '../../../src/client/http/http-node.ts';
 import { connect } from '../../../src/connect.ts';
+import { freePorts } from '../../../src/devnet/ports.ts';
 import { runPq, SOON } from '../../cli/members.ts';
 import { Running } from '../../cli/running.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { specOf } from '../../../src/cli/learning/columns.ts';
+import { specOf } from '../../../src/backtest/learning/columns.ts';
 import { keepMasks } from '../../../src/home/mask-notes.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { Mask } from '../../../src/records/mask.ts';

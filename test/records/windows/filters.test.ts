@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { openWindowed } from '../../../src/cli/windows/windowed-table.ts';
+import { openWindowed } from '../../../src/backtest/windows/windowed-table.ts';
 import { RecordReader } from '../../../src/records/reader.ts';
 import { Rulebook } from '../../../src/records/rules/rulebook.ts';
 import { decimalSum } from '../../../src/records/windows/decimal-sum.ts';

@@ -1,7 +1,7 @@
 import { appendFileSync, chmodSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { givenSettings } from '../../../src/cli/operator/settings.ts';
+import { givenSettings } from '../../../src/validator/given-settings.ts';
 import { PolicyFiles } from '../../../src/validator/policy/policy-files.ts';
 import { parseSettings } from '../../../src/validator/settings.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';

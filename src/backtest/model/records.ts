@@ -1,0 +1,110 @@
+/** The rows of a table as records for a model, with their labels. */
+
+import { isPqError } from '../../errors.ts';
+import { recordData } from '../../node/drive/described.ts';
+import { DEFAULT_RECORD_BYTES } from '../../protocol/constants.ts';
+import { ANY_KIND, DEFAULT_KIND, type ProposalData } from '../../records/proposals.ts';
+import { RecordReader } from '../../records/reader.ts';
+import { mostBytesOf } from '../../records/size-bound.ts';
+import { type LabelFlags, labelReader } from '../../tables/labels.ts';
+import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
+import { type TableRow, valueIn, without } from '../../tables/row.ts';
+import type { Table } from '../../tables/table.ts';
+
+export interface ModelRecord {
+  readonly item: ProposalData;
+  /** From 1. */
+  readonly line: number;
+  /** True: should be rejected; null if the record has no label. */
+  readonly label: boolean | null;
+}
+
+/** A record, with all that could not be read of its row. */
+export interface RowRecord extends ModelRecord {
+  readonly row: TableRow;
+  /** A model must not judge the record if there is one. */
+  readonly problems: readonly RowProblem[];
+  readonly labelProblem: RowProblem | null;
+}
+
+export interface RecordOptions extends LabelFlags {
+  /** Kind of the records that do not name theirs. */
+  readonly kind?: string;
+  /** Name of the column or field with the label. */
+  readonly label: string;
+  /** Default: the limit of a network that states none. */
+  readonly maxRecordBytes?: number | undefined;
+  /** Default: {@link MAX_SKIPPED_SHARE}. */
+  readonly maxSkippedShare?: number | undefined;
+  /** A further column that is no part of the records. */
+  readonly expect?: string;
+  /** Says whether a column is needed. A bad cell in another column does not cost its row. Default: all are needed. */
+  readonly needs?: (column: string) => boolean;
+}
+
+export const DEFAULT_LABEL = 'label';
+/** With a larger share of rows that cannot be read, the others are no fair sample of the file. */
+const MAX_SKIPPED_SHARE = 0.05;
+
+/** One record for each row. Throws `USAGE_LABEL`, and `RECORD_HEADER` if labels are named and their column is missing. */
+export function recordsOf(table: Table, options: RecordOptions): AsyncIterable<RowRecord> {
+  const { label: labelName, expect, needs = () => true, reject = [], approve = [] } = options;
+  if (reject.length + approve.length > 0) table.require(labelName);
+  const labelOf = labelReader(options);
+  const column = table.columns.find(({ name }) => name === labelName)?.column || 1;
+  const isNeeded = ({ field }: RowProblem): boolean =>
+    field === null || (field !== labelName && field !== expect && needs(field));
+  const reader = table.declared && new RecordReader([], undefined, table.declared);
+  return (async function* () {
+    for await (const row of table.rows(undefined, labelName)) {
+      const { line, envelope } = row;
+      const kind = (envelope?.kind as string | undefined) ?? options.kind ?? ANY_KIND;
+      const data = without(expect === undefined ? row.data : without(row.data, expect), labelName);
+      const plain = recordData({ kind: kind === ANY_KIND ? DEFAULT_KIND : kind, data });
+      const item = reader?.of(plain) ?? plain;
+      const problems = [...row.problems.filter(isNeeded), ...refusalOf(item, line, options.maxRecordBytes)];
+      const label = labelOf(valueIn(row, labelName), { line, column });
+      yield typeof label === 'boolean'
+        ? { item, line, row, problems, label, labelProblem: null }
+        : { item, line, row, problems, label: null, labelProblem: label };
+    }
+  })();
+}
+
+/** The problem of a record that the network would refuse. */
+function refusalOf(item: ProposalData, line: number, maxBytes = DEFAULT_RECORD_BYTES): RowProblem[] {
+  if (mostBytesOf(item) <= maxBytes) return [];
+  try {
+    const bytes = Buffer.byteLength(item.text);
+    if (bytes <= maxBytes) return [];
+    const cause = `The record has ${bytes} bytes, and at most ${maxBytes} are taken: if your network takes more, give --max-record-bytes to pq model and pq rehearse`;
+    return [problemAt('RECORD_VALUE', cause, { line, column: 1 })];
+  } catch (error) {
+    if (!isPqError(error)) throw error;
+    return [problemAt('RECORD_VALUE', error.message.replace(/\.$/, ''), { line, column: 1 })];
+  }
+}
+
+/**
+ * The records to learn from. Rows that cannot be read are left out, and `notes` gets lines about them. Throws the first problem
+ * if there are many such rows. Throws `RECORD_LABEL` for any unknown label, because it may be a whole class.
+ */
+export async function* soundRecords(table: Table, options: RecordOptions, notes: string[]): AsyncIterable<RowRecord> {
+  const summary = new ProblemSummary();
+  let [skipped, rejected] = [0, 0];
+  let first: RowProblem | undefined;
+  for await (const record of recordsOf(table, options)) {
+    const { label, problems, labelProblem } = record;
+    const [problem] = problems;
+    if (problem === undefined && labelProblem !== null) throw errorOf(labelProblem);
+    first ??= problem;
+    if (problem === undefined) yield record;
+    else if (++skipped > (options.maxSkippedShare ?? MAX_SKIPPED_SHARE) * table.count) throw errorOf(first ?? problem);
+    else summary.add(problem);
+    if (problem !== undefined && label === true) rejected += 1;
+  }
+  // Records to reject are often rare, so a few rows can be most of them.
+  const share = rejected === 0 ? '' : ` At least ${rejected} of them should be rejected.`;
+  if (skipped > 0)
+    notes.push(`Left out: ${skipped} of ${table.count} rows, which cannot be read.${share}`, ...summary.lines());
+}

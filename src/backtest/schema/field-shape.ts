@@ -1,0 +1,142 @@
+/** Finds the JSON Schema that a table's records suggest. */
+
+import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import type { Field } from '../../records/fields.ts';
+import { isIdName } from '../../tables/ids.ts';
+import { isObject } from '../../tables/row.ts';
+import { DayOrder, readingsOf } from '../../tables/times.ts';
+import { isNoTime } from '../../tables/zoned-rows.ts';
+
+const DIGITS = /^\d+$/;
+const DATE = /^\d{4}-\d\d-\d\d$/;
+
+/** The values that one field has had. The empty path stands for the record. Each recursion ends at the depth that a record may have. */
+export class FieldShape {
+  /** How a window reads the field. */
+  source: Pick<Field, 'wants' | 'use'> | undefined;
+  /** True if a window sums it. A negative value would then make room under a limit. */
+  isSummed = false;
+  readonly #path: string;
+  readonly #depth: number;
+  readonly #inner = new Map<string, FieldShape>();
+  readonly #types = new Set<string>();
+  readonly #order: DayOrder;
+  readonly #counts = { filled: 0, objects: 0, noTimes: 0 };
+  readonly #has = {
+    negative: false,
+    leadingZero: false,
+    fraction: false,
+    digits: false,
+    clock: false,
+    noDate: false,
+    noZone: false,
+    otherText: false,
+    emptyText: false,
+  };
+
+  constructor(path = '', depth = 0) {
+    this.#path = path;
+    this.#depth = depth;
+    this.#order = new DayOrder(path);
+  }
+
+  /** The shape of a field inside of this one. It is added if no record had it. */
+  at(path: string): FieldShape {
+    const dot = this.#inner.has(path) || this.#depth + 1 >= MAX_RECORD_DEPTH ? -1 : path.indexOf('.');
+    const outer = dot < 0 ? undefined : this.#child(path.slice(0, dot));
+    if (outer === undefined || (outer.#counts.filled > 0 && outer.#counts.objects === 0)) return this.#child(path);
+    outer.#types.add('object');
+    return outer.at(path.slice(dot + 1));
+  }
+
+  add(value: Json): void {
+    if (value === null) return;
+    this.#types.add(Array.isArray(value) ? 'array' : typeof value);
+    if (value === '') this.#has.emptyText = true;
+    else this.#counts.filled++;
+    this.#has.negative ||= typeof value !== 'object' && Number(value) < 0;
+    if (typeof value === 'number') this.#has.fraction ||= !Number.isInteger(value);
+    else if (typeof value === 'string' && value !== '') this.#addText(value);
+    else if (isObject(value) && this.#depth < MAX_RECORD_DEPTH) {
+      this.#counts.objects++;
+      for (const [name, inner] of Object.entries(value)) this.#child(name).add(inner);
+    }
+  }
+
+  /** It has no lists of values and no upper limits, because later records may have other values. `zoneless` gets the times that need `--zone`. */
+  schema(zoneless: string[], isRequired = true): JsonObject {
+    const own = this.#jsonTypes();
+    if (own.length === 0) return {};
+    const types = isRequired ? own : [...own, 'null'];
+    const schema = { type: types.length === 1 ? types[0]! : types };
+    if (this.#isTime) {
+      // A table's reader rewrites other spellings only for the format date-time.
+      if (!this.#has.noDate && this.#counts.filled > 0) return { ...schema, format: 'date' };
+      if (this.#has.noZone) zoneless.push(this.#path);
+      return { ...schema, format: 'date-time' };
+    }
+    const text = isRequired && own.includes('string') && { minLength: 1 };
+    const decimal = this.source?.wants === 'number' && own.includes('string') && { format: 'decimal' };
+    const limit = this.isSummed && !this.#has.negative && { minimum: 0 };
+    return { ...schema, ...text, ...decimal, ...limit, ...(own.includes('object') && this.#objectSchema(zoneless)) };
+  }
+
+  #objectSchema(zoneless: string[]): JsonObject {
+    const { objects } = this.#counts;
+    const isRequired = (shape: FieldShape): boolean =>
+      objects > 0 && shape.#counts.filled - (shape.#isTime ? shape.#counts.noTimes : 0) === objects;
+    const inner = [...this.#inner];
+    return {
+      properties: Object.fromEntries(inner.map(([name, shape]) => [name, shape.schema(zoneless, isRequired(shape))])),
+      required: inner.flatMap(([name, shape]) => (isRequired(shape) ? name : [])),
+      additionalProperties: false,
+    };
+  }
+
+  #jsonTypes(): string[] {
+    const types = new Set(this.#types);
+    const { wants, use } = this.source ?? {};
+    if (wants === 'number' || use === 'time')
+      return types.size > 0 ? [...types] : [use === 'time' ? 'string' : 'number'];
+    // The number 4711 and the text 004711 are different ids, so each would get its own limit.
+    if (this.#has.leadingZero && !types.has('number')) return [...types];
+    const { digits, fraction } = this.#has;
+    const isId = use === 'id' || (!fraction && isIdName(this.#path));
+    if (digits || (isId && types.has('number')) || (use === 'id' && types.size === 0)) {
+      types.add('string');
+      if (!fraction && (isId || !types.has('number'))) types.add('integer').delete('number');
+    }
+    return [...types];
+  }
+
+  get #isTime(): boolean {
+    const { clock, noDate, otherText, emptyText } = this.#has;
+    if (otherText || emptyText || !this.#order.isClear || this.#types.values().some((type) => type !== 'string'))
+      return false;
+    return this.source === undefined ? clock || (!noDate && this.#counts.filled > 0) : this.source.use === 'time';
+  }
+
+  #addText(text: string): void {
+    const has = this.#has;
+    has.digits ||= DIGITS.test(text);
+    has.leadingZero ||= /^0\d+$/.test(text);
+    has.noDate ||= !DATE.test(text);
+    if (has.otherText) return;
+    if (isNoTime(text)) {
+      this.#counts.noTimes++;
+      return;
+    }
+    const readings = readingsOf(text);
+    const time = readings[0] ?? readings[1];
+    this.#order.add(readings, text, 0);
+    has.otherText = time?.isWhole !== true;
+    has.clock ||= text.includes(':');
+    has.noZone ||= time?.offsetMs === undefined;
+  }
+
+  #child(name: string): FieldShape {
+    if (!this.#inner.has(name))
+      this.#inner.set(name, new FieldShape(this.#depth === 0 ? name : `${this.#path}.${name}`, this.#depth + 1));
+    return this.#inner.get(name)!;
+  }
+}
