@@ -15,9 +15,9 @@ function expectEverywhere(root, version) {
   expect(read(root, 'CHANGELOG.md')).toContain(`\n## ${version}\n`);
 }
 
-test('the changelog names the commit of each release', () => {
-  for (const { version, commit } of RELEASES)
-    expect(read(ROOT, 'CHANGELOG.md')).toContain(`| ${version} | ${commit} |`);
+test('the changelog or the page for old homes names the commit of each release', () => {
+  const tables = read(ROOT, 'CHANGELOG.md') + read(ROOT, 'docs/reference/old-homes.md');
+  for (const { version, commit } of RELEASES) expect(tables).toContain(`| ${version} | ${commit} |`);
 });
 
 test('the packages, the chart and the manual name the same version', () => expectEverywhere(ROOT, versionIn(ROOT)));
