@@ -120,5 +120,5 @@ test('after deleted records, masked ones, reviews and new keys, four validators 
   await pq('proof --home alice --kind loan --key late --out late.json');
   await pq('committee chain --home alice --out epochs.bin');
   const { stdout } = await pq('verify late.json --genesis genesis.json --epochs epochs.bin');
-  expect(stdout).toMatch(/^VERIFIED.*act +YES/s);
+  expect(stdout).toMatch(/^VERIFIED.*act +YES.*key +late, of the kind loan/s);
 }, 600_000);

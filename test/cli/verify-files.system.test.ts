@@ -22,7 +22,28 @@ test('--out writes a private table of a period, and --kind and --key choose its 
   expect(read('all.csv')).toBe(read('decisions.csv'));
   expect(statSync(join(folder, 'all.csv')).mode & 0o777).toBe(0o600);
   await verify('period.jsonl --out one.csv --kind loan --key no');
-  expect(rowsOf(read('one.csv'))).toMatchObject([{ key: 'no', act: 'NO' }]);
+  // Nothing shows the kind and key of the two deleted records.
+  expect(rowsOf(read('one.csv'))).toMatchObject([{ kind: '' }, { kind: '' }, { key: 'no', act: 'NO' }]);
+});
+
+test('--since and --until choose the rows of the table too', async () => {
+  const { read, verify } = copyOf('period-1');
+  const all = rowsOf(read('decisions.csv'));
+  const [since, until] = [all[2].time, all.at(-1).time];
+  const { stdout } = await verify(`period.jsonl --since ${since} --until ${until} --out some.csv`);
+  const within = all.filter(({ time }) => since <= time && time < until);
+  expect(rowsOf(read('some.csv'))).toEqual(within);
+  expect(stdout).toContain(`table       ${within.length} rows`);
+});
+
+test('among several files, a period still shows its times and its missing records', async () => {
+  const { verify } = copyOf('period-1');
+  const both = 'period.jsonl period.jsonl';
+  expect((await verify(both)).stdout).toMatch(
+    /^(VERIFIED {2}period.jsonl: .*period +from.*no record +2 .*){2}2 files/s,
+  );
+  const period = { file: 'period.jsonl', endsEarly: false, withoutRecord: { count: 2 } };
+  expect(JSON.parse((await verify(`${both} --json`)).stdout).periods).toMatchObject([period, period]);
 });
 
 test('a refused period leaves no file, and an earlier table stays', async () => {

@@ -42,11 +42,13 @@ def check(name: str) -> Answer | Period:
 
 
 def check_all(names: list[str]) -> bool:
-    """Names each file that fails, and prints the total."""
+    """Names each file that fails, and prints the total. Each period says what it proves."""
     failed = 0
     for name in names:
         try:
             result = check(name)
+            if isinstance(result, Period):
+                print_period(result, f"{name!r}: ")
             fault = None if isinstance(result, Period) or result.verified else f"INCOMPLETE {name!r}"
         except PqError as error:
             fault = f"REFUSED {name!r}: {error}"
@@ -67,13 +69,14 @@ def files_in(path: str) -> list[str]:
     raise PqError("FILE_EMPTY", f"{path} has no files: name a folder with proofs.")
 
 
-def print_period(period: Period) -> None:
-    print(f"VERIFIED {period.count} decision{'' if period.count == 1 else 's'}, and none is missing")
+def print_period(period: Period, prefix: str = "") -> None:
+    print(f"VERIFIED {prefix}{period.count} decision{'' if period.count == 1 else 's'}, and none is missing")
     print(f"from {period.since} until {period.until}")
     if period.ends_early:
         print(f"The file ends early, with commit {period.last_commit}. It proves nothing about later decisions.")
     if times := period.without_record_times:
-        print(f"No record: {period.without_record} of them, from {times[0]} to {times[1]}: deleted or withheld")
+        cause = "withheld, unless the network's retention has passed"
+        print(f"No record: {period.without_record} of them, from {times[0]} to {times[1]}: {cause}")
 
 
 def print_answer(answer: Answer) -> None:

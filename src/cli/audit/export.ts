@@ -32,7 +32,7 @@ export async function writePeriod(
       const { lines = '', commit, lastCommit } = page;
       size += Buffer.byteLength(lines);
       progress.status(
-        `  ${bytes(size)} written, at commit ${Number(commit)} of ${Number(lastCommit)}`,
+        `  ${bytes(size)} written, at commit ${Math.min(Number(commit), Number(lastCommit))} of ${Number(lastCommit)}`,
         performance.now(),
       );
       spool.add(lines);

@@ -5,8 +5,10 @@ import { UsageError } from '../../errors.ts';
 import { harmless, plural } from '../../format.ts';
 import { EXIT, type ExitCode, errorLine } from '../exit.ts';
 import { Terminal } from '../ui/terminal.ts';
+import { type PeriodReport, printPeriod } from './period.ts';
 
 type Report =
+  | PeriodReport
   | { readonly verified: true }
   | { readonly verified: false; readonly code: string; readonly reason: string };
 
@@ -23,7 +25,7 @@ function filesIn(path: string): string[] {
   return names.sort().map((name) => join(path, name));
 }
 
-/** Names each file that fails, and prints the total. A file that cannot be read fails too. */
+/** Names each file that fails, and prints the total. A file that cannot be read fails too. Each period says what it proves. */
 export async function checkAll(
   paths: readonly string[],
   check: (file: string) => Promise<Report>,
@@ -32,12 +34,17 @@ export async function checkAll(
   const terminal = new Terminal(process.stdout, process.env);
   const files = paths.flatMap(filesIn);
   const failed: object[] = [];
+  const periods: object[] = [];
   // The reader of the output may close it before the end.
   process.exitCode = EXIT.NEGATIVE;
   for (const file of files) {
     const report = await check(file).catch(
       (error): Report => ({ verified: false, code: 'FILE_UNREAD', reason: errorLine(error) }),
     );
+    if ('endsEarly' in report) {
+      periods.push({ file, ...report });
+      if (!isJson) printPeriod(terminal, report, `${harmless(file)}: `);
+    }
     if (report.verified) continue;
     const { code, reason } = report;
     failed.push({ file, code, reason });
@@ -46,7 +53,7 @@ export async function checkAll(
   }
   const verified = failed.length === 0;
   const total = plural(files.length, 'file');
-  if (isJson) process.stdout.write(`${JSON.stringify({ verified, files: files.length, failed }, null, 2)}\n`);
+  if (isJson) process.stdout.write(`${JSON.stringify({ verified, files: files.length, failed, periods }, null, 2)}\n`);
   else if (verified) terminal.line(`${terminal.paint('green', 'VERIFIED')}  ${total}`);
   else terminal.line(`${terminal.paint('red', 'FAILED')}  ${failed.length} of ${total}`);
   return verified ? EXIT.OK : EXIT.NEGATIVE;

@@ -1,7 +1,7 @@
 /** `pq verify` for the file of a period: its report, and the table of its decisions. */
 import { escapeControls } from '../../api/escape.ts';
 import type { AnswerVerifier } from '../../client/http/answer-verifier.ts';
-import { linesOf, PERIOD_FORMAT, timeText } from '../../client/period/lines.ts';
+import { isWithin, linesOf, PERIOD_FORMAT, timeText } from '../../client/period/lines.ts';
 import type { PeriodDecision, VerifiedPeriod } from '../../client/period/totals.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { Spool } from '../../disk/spool.ts';
@@ -24,7 +24,8 @@ export interface PeriodFlags {
   readonly key?: string;
 }
 
-export type PeriodReport = VerifiedPeriod & { readonly verified: true };
+/** `rows`: the number of rows that `--out` has written. */
+export type PeriodReport = VerifiedPeriod & { readonly verified: true; readonly rows?: number };
 
 export function beginsPeriod(head: Uint8Array): boolean {
   return BEGINNING.test(new TextDecoder().decode(head));
@@ -39,15 +40,20 @@ export async function checkPeriod(
   if (out === undefined)
     return { verified: true, ...(await verifier.verifyPeriod(linesOf(chunks), { sinceMs, untilMs })) };
   const spool = new Spool(out);
+  const times = { sinceMs: sinceMs ?? 0, untilMs: untilMs ?? Number.POSITIVE_INFINITY };
+  let rows = 0;
   const onDecision = (decision: PeriodDecision): void => {
-    const { record, reason } = decision;
-    if ((kind ?? record?.kind) !== record?.kind || (key ?? record?.key) !== record?.key) return;
+    const { record, reason, decidedMs } = decision;
+    // A decision without its record may be of any kind and key. Otherwise a member could keep it out of the table.
+    const isOther = record && ((kind ?? record.kind) !== record.kind || (key ?? record.key) !== record.key);
+    if (isOther || !isWithin(times, decidedMs)) return;
+    rows += 1;
     spool.add(`${reason === 'SPLIT' ? JSON.stringify(decision) : rowOf(decision)}\n`);
   };
   try {
     const period = await verifier.verifyPeriod(linesOf(chunks), { sinceMs, untilMs, onDecision });
     replaceFile(out, tableOf(spool.read(), period), { isPrivate: true });
-    return { verified: true, ...period };
+    return { verified: true, ...period, rows };
   } finally {
     spool.close();
   }
@@ -73,11 +79,13 @@ function textCell(text = ''): string {
   return csvCell(escapeControls(text), false);
 }
 
-export function printPeriod(terminal: Terminal, period: VerifiedPeriod): void {
-  const { since, until, withoutRecord } = period;
+export function printPeriod(terminal: Terminal, period: PeriodReport, prefix = ''): void {
+  const { since, until, withoutRecord, rows } = period;
   const warn = (label: string, text: string): void =>
     terminal.line(`  ${terminal.paint('yellow', label.padEnd(10))}  ${text}`);
-  terminal.line(`${terminal.paint('green', 'VERIFIED')}  ${plural(period.decisions, 'decision')}, and none is missing`);
+  terminal.line(
+    `${terminal.paint('green', 'VERIFIED')}  ${prefix}${plural(period.decisions, 'decision')}, and none is missing`,
+  );
   terminal.line(`  period      from ${since} until ${until}`);
   if (period.endsEarly)
     warn(
@@ -88,11 +96,15 @@ export function printPeriod(terminal: Terminal, period: VerifiedPeriod): void {
     terminal.line(`  kind        ${kind}: ${countsText(results)}`);
   if (withoutRecord !== undefined) {
     const { count, first, last } = withoutRecord;
-    warn('no record', `${count} of them, from ${first} to ${last}: deleted or withheld`);
+    warn(
+      'no record',
+      `${count} of them, from ${first} to ${last}: withheld, unless the network's retention has passed`,
+    );
   }
   const others = countsText(period.others);
   if (others !== '') terminal.line(`  besides     ${others}`);
   terminal.line(`  chain       ${period.chainId}`);
+  if (rows !== undefined) terminal.line(`  table       ${plural(rows, 'row')}`);
 }
 
 function countsText(counts: Readonly<Record<string, number>>): string {

@@ -283,7 +283,7 @@ export class PeriodReader {
     const endMs = Math.min(untilMs, timeMs);
     const period = { since: timeText(sinceMs), until: timeText(endMs), endsEarly: timeMs < untilMs, lastCommit };
     if (!((this.#options.sinceMs ?? sinceMs) >= sinceMs && (this.#options.untilMs ?? endMs) <= endMs)) {
-      const message = `The file proves only the time from ${period.since} until ${period.until}: ask for the whole period.`;
+      const message = `The file proves only the time from ${period.since} until ${period.until}: ask for the whole period, after its end.`;
       throw new PqError('PERIOD_SHORT', message, period);
     }
     return { chainId: this.#parts.verifier.chainId, ...period, ...this.#totals.result };
