@@ -5,7 +5,7 @@ import { referencePages } from '../../scripts/reference.ts';
 import { DOCS, SPECIFICATIONS, wordsOfProse } from './guides.ts';
 
 const MAX_WORDS = 52_100;
-const MAX_RELEASE_WORDS = 1200;
+const MAX_CHANGELOG_WORDS = 1500;
 
 test('the guides and the written pages of the reference stay within their budget of words', () => {
   const generated = [...referencePages().keys(), 'cli.md', 'errors.md'];
@@ -17,7 +17,7 @@ test('the guides and the written pages of the reference stay within their budget
   expect(words, 'Remove what nobody needs; do not compress sentences.').toBeLessThanOrEqual(MAX_WORDS);
 });
 
-test("the changelog's newest release stays within its budget of words", () => {
-  const [, newest] = readFileSync(`${DOCS}/../CHANGELOG.md`, 'utf8').split(/^## \d.*$/m);
-  expect(wordsOfProse(newest), 'Link to the manual; do not compress sentences.').toBeLessThanOrEqual(MAX_RELEASE_WORDS);
+test('the changelog stays within its budget of words', () => {
+  const words = wordsOfProse(readFileSync(`${DOCS}/../CHANGELOG.md`, 'utf8'));
+  expect(words, 'Link to the manual; do not compress sentences.').toBeLessThanOrEqual(MAX_CHANGELOG_WORDS);
 });
