@@ -3,6 +3,8 @@
  *
  * Some of these characters have no honest use. The others join letters, set the direction, or pad the preview of a mail. Then they stand
  * alone, or repeat one short pattern. A message needs many patterns, so the different patterns in dense groups are counted.
+ *
+ * A message counts from about five bytes if its characters stand together, and from about twelve if they are scattered.
  */
 import { hasScatteredMessage } from './scattered-marks.ts';
 

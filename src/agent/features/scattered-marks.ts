@@ -4,6 +4,9 @@
  * An honest mark follows from its visible neighbours: the same kind of place gets the same mark, such as a joiner inside a Persian word.
  * The marks of a message do not. So the places are sorted into kinds, and the marks that are unusual for their kind of place are counted.
  * Words in Latin, Cyrillic or Greek need no marks. Inside and between these plain words, the absence of a mark is a choice too.
+ *
+ * This cannot find every code. Honest texts need soft hyphens, joiners, selectors, marks of direction or of formulas, and blanks. A sender
+ * can spell a message, bit by bit, by using or omitting those.
  */
 
 /** The kinds of neighbours. Every other character is a sign. */

@@ -2,6 +2,8 @@
  * Asks a language model for its reason in words, once for each record. Words take far longer than a vote, and many servers answer one call
  * at a time. So a reason starts only while the model is idle, and is cancelled as soon as the model gets other work. With
  * `"reason": "concurrent"`, it gives way only when that work needs all of the model's `calls`.
+ *
+ * A reason is tried three times within two minutes, and stays in memory until a restart or reload. Its invisible characters become spaces.
  */
 import { hash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';

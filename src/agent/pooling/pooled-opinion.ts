@@ -1,6 +1,8 @@
 /**
  * Pooling: combines the probabilities of several models into one. Some of the models may be wrong on purpose. This folder holds
  * the pooling rule, the track record of each model on labelled proposals, and the models that consist of other models.
+ *
+ * The log-odds are clipped at ± 8. If all models agree, the limit is 8 beyond the least certain one.
  */
 import { logit, sigmoid } from '../calibration.ts';
 

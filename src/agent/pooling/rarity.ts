@@ -1,6 +1,9 @@
 /**
  * The rule of rarity, by which a validator joins the forests of all members. It ranks a record among its own good records, once for each
  * forest. A rarity is at least 1, so no forest can hide a record that another one has found.
+ *
+ * A rarity is at least 1, so a liar cannot cancel the others. Only a validator's own forest is trusted to give rarities beyond those of
+ * its good records.
  */
 import { scaledToVote, type Thresholds } from '../thresholds.ts';
 import type { AlarmBudget } from '../training/alarm-budget.ts';

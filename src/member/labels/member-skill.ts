@@ -3,6 +3,9 @@
  *
  * Few catches alone do not show that. Chargebacks come only for approved records, on which honest members catch few too. So the member
  * must also have approved records that the others stopped. One other member is not enough for that, because it could reject everything.
+ *
+ * A member that has stopped none of the newest 50 bad records must have approved 20 records against most others since its last rejection.
+ * Records that this node has labelled good do not count.
  */
 
 /** One letter for each member: A approves, R rejects, U abstains. A dash, or no letter, is a vote that was not counted. */

@@ -1,6 +1,9 @@
 /**
  * A liar can plant a back door in a shared model, or in its first weights. So a member trains the same features again, from blank weights
  * and on its own labels alone. This copy never leaves the machine, and can only withhold an approval.
+ *
+ * It learns for 300 rounds, and again when the rows of a label have grown by a fifth. It doubts a score above both the share of bad labels
+ * and 98 % of the held-out good records' scores.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { sigmoid } from '../../agent/calibration.ts';

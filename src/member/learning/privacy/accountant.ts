@@ -1,6 +1,8 @@
 /**
  * Differential privacy for a member's gradients (DP-SGD). This folder holds the accounting, the noise, and the record of spent budgets.
  * This file computes how much noise an ε needs.
+ *
+ * Tests check the accounting against Google's dp-accounting.
  */
 import { PqError } from '../../../errors.ts';
 
