@@ -1,4 +1,9 @@
-/** Two thresholds that turn a model's probability into a vote. Where bad records are rare, both lie far below one half. */
+/**
+ * Two thresholds that turn a model's probability into a vote. Where bad records are rare, both lie far below one half.
+ *
+ * If several models score a record, their thresholds are averaged in log-odds. The joint verdict is never milder than the mildest model's,
+ * or stricter than the strictest one's.
+ */
 import { PqError } from '../errors.ts';
 import { POOLED_MARGIN } from '../protocol/constants.ts';
 import { ANY_KIND, KIND_NAME } from '../records/proposals.ts';

@@ -1,3 +1,6 @@
+/**
+ * When there is no room, the address with the most connections or sessions loses one. Members are never disconnected to make room.
+ */
 interface Place {
   readonly host: string;
 }

@@ -1,4 +1,8 @@
-/** One session of a client. Sessions from the same network address share what that address may take. */
+/**
+ * One session of a client. Sessions from the same network address share what that address may take.
+ *
+ * A proposal counts before its signature is checked.
+ */
 export interface ClientName {
   readonly session: number;
   readonly host: string;

@@ -1,4 +1,9 @@
-/** The transport of a validator: sessions with the other members of the committee, and with clients. */
+/**
+ * The transport of a validator: sessions with the other members of the committee, and with clients.
+ *
+ * A session ends with its connection. A new handshake takes a few milliseconds. Resuming a session would save one round trip, but needs
+ * more rules.
+ */
 import { equalBytes } from '../crypto/bytes.ts';
 import { type Identity, nodeIdOf } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';

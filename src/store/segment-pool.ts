@@ -20,7 +20,12 @@ export interface OpenSegment {
   readonly header: SegmentHeader;
 }
 
-/** The files of the log: numbered `.wal` segments in use, and `.spare` ones waiting to be used again. */
+/**
+ * The files of the log: numbered `.wal` segments in use, and `.spare` ones waiting to be used again.
+ *
+ * A segment of the log is reused when LMDB has all its other data, and none of its blocks is kept any more. New segments are filled with
+ * zeros first, because writes into an existing part of a file need fewer syncs.
+ */
 export class SegmentPool {
   readonly #directory: string;
   readonly #segmentBytes: number;

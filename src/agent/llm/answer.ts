@@ -1,4 +1,8 @@
-/** Reads P(yes) from the first choice of a chat completion. */
+/**
+ * Reads P(yes) from the first choice of a chat completion.
+ *
+ * If yes and no together are less likely than 0.1, the model has failed on that record.
+ */
 import { PqError } from '../../errors.ts';
 
 /** The parts of a choice that are read. The server is not trusted to keep these types. */

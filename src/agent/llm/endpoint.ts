@@ -1,4 +1,9 @@
-/** One call to an OpenAI-compatible `/chat/completions`: the request, and the reading of its answer. */
+/**
+ * One call to an OpenAI-compatible `/chat/completions`: the request, and the reading of its answer.
+ *
+ * The statuses 429, 503 and 529 are tried up to eight times while the window lasts, following `Retry-After`. Other server errors and lost
+ * connections are retried twice.
+ */
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { NextStep } from '../call-queue.ts';

@@ -4,6 +4,8 @@
  * `"reason": "concurrent"`, it gives way only when that work needs all of the model's `calls`.
  *
  * A reason is tried three times within two minutes, and stays in memory until a restart or reload. Its invisible characters become spaces.
+ *
+ * Without `"reason": true`, an explanation tries up to 32 changed records instead.
  */
 import { hash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';

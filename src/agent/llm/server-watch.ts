@@ -1,6 +1,9 @@
 /**
  * Finds out whether the server of a language model is out of service. A record without an answer only raises a doubt, because the record may
  * be to blame. Probes settle it. They have no record, and go on until one is answered.
+ *
+ * At the start and after a late answer, the validator sends an empty record and waits up to two minutes. This lets a server such as Ollama
+ * load its model.
  */
 import { isPqError } from '../../errors.ts';
 import { Retry } from '../call-queue.ts';

@@ -1,4 +1,9 @@
-/** Names of the classes of a classifier, in the order of its columns. */
+/**
+ * Names of the classes of a classifier, in the order of its columns.
+ *
+ * One `reject` serves all models. If it also names classes of other models, a model with obvious names, such as `spam`, still rejects all
+ * its harmful classes.
+ */
 import type { NodeProto } from 'onnx-buf';
 import { attributeOf, textsOf, type Wiring } from './wiring.ts';
 

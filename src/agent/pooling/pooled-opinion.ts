@@ -3,6 +3,10 @@
  * the pooling rule, the track record of each model on labelled proposals, and the models that consist of other models.
  *
  * The log-odds are clipped at ± 8. If all models agree, the limit is 8 beyond the least certain one.
+ *
+ * Of n models, ⌊(n − 1)/3⌋ may be wrong on purpose, so the mean leaves out the highest and the lowest scores.
+ *
+ * The models of each list are averaged with those of the whole record. With at most four lists, each combination of lists is averaged too.
  */
 import { logit, sigmoid } from '../calibration.ts';
 

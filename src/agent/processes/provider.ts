@@ -2,6 +2,9 @@
  * Decides which models a graphics provider may run. Such a provider turns NaN into a number and accepts any index, so it would score
  * records on which the processor abstains. A record's numbers can cause both, so models of tables stay on the processor. A text gives
  * the model only token ids and a length, so the processor first tries the largest of both.
+ *
+ * If the provider is lost after the start, the models are down until a new process starts. With a provider, elapsed time alone makes a run
+ * late.
  */
 import type { InferenceSession } from 'onnxruntime-web';
 import { PqError } from '../../errors.ts';

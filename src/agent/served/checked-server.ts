@@ -1,4 +1,11 @@
-/** Gets scores from a server, and checks with rows of the sample in each call that the right model gave them. */
+/**
+ * Gets scores from a server, and checks with rows of the sample in each call that the right model gave them.
+ *
+ * Four rows of a call come from the sample, or half of them if `batch` is below 8.
+ *
+ * If the server is down or fails the sample, the sample is tried at most once a second. After 30 seconds without an answer, or with only
+ * the statuses 429 and 503, the sample must agree again.
+ */
 import { isPqError, PqError } from '../../errors.ts';
 import type { Row } from '../../records/fields.ts';
 import { type Calibration, calibrate } from '../calibration.ts';

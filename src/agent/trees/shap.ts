@@ -1,6 +1,9 @@
 /**
  * TreeSHAP (Lundberg, Erion and Lee 2018, arXiv:1802.03888, algorithm 2): the exact Shapley value of each column. A column that is left out
  * sends a row down both sides of its splits, in the shares of the training rows.
+ *
+ * `pq model score --contributions` uses TreeSHAP, before any calibration. Unlike LightGBM's figures, its shares include `sigmoid` and a
+ * random forest's mean.
  */
 
 import { childOf } from '../../kernels/twin/leaf-sums.ts';

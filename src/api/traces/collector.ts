@@ -1,4 +1,9 @@
-/** Sends spans to an OpenTelemetry collector. The SDK reads its address, headers, service name and sampler from the variables `OTEL_…`. */
+/**
+ * Sends spans to an OpenTelemetry collector. The SDK reads its address, headers, service name and sampler from the variables `OTEL_…`.
+ *
+ * Up to 4 096 spans wait for the collector, which always has two seconds to answer. Otherwise spans are dropped, and the log warns once
+ * with `TRACES_LOST`.
+ */
 import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent } from 'node:http';
 import { globalAgent, Agent as HttpsAgent } from 'node:https';

@@ -3,6 +3,9 @@
  *
  * A condition is true, false, or cannot be computed. So the proof is about one result: whenever the first condition has it, the second has
  * it too. It follows `!`, `&&`, `||` and loops down to the comparisons and look-ups. All other parts must be equal.
+ *
+ * Tighter limits, longer lists to block, shorter lists to allow, further alternatives and further demands of a schema count as stricter.
+ * Other changes do not, such as those to a window or to the choices of `anyOf`.
  */
 import type { EntryList } from '../../records/rules/entry-list.ts';
 import { constantOf } from '../../records/rules/roles.ts';

@@ -1,6 +1,7 @@
 /**
  * This folder compares two policies. This file lets one of the two policies judge a table, as the
  * member that gets all rows. The old policy goes first. The windows of the new one then count each row as the old one has decided it.
+ * Otherwise a stricter rule would leave room in a limit, and seem to approve more.
  */
 import { basename } from 'node:path';
 import { GAP } from '../../agent/assessment.ts';

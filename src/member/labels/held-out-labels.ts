@@ -1,4 +1,9 @@
-/** A shared model votes only while held-out labels confirm it. The agent keeps them in memory, so a start gives them to it again. */
+/**
+ * A shared model votes only while held-out labels confirm it. The agent keeps them in memory, so a start gives them to it again.
+ *
+ * At a start, the member's own models judge up to 500 of the reported records again. Meanwhile, or if they fail on these records, the
+ * member abstains on records that the shared model doubts.
+ */
 import { MAX_HELD_OUT, MIN_HELD_OUT } from '../../agent/pooling/shared-or-own.ts';
 import type { LabelOrigin } from '../../agent/pooling/track-record.ts';
 import type { Problem } from '../../node/problem.ts';

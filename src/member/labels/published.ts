@@ -1,4 +1,9 @@
-/** This folder publishes a member's labels as records, and reads those of all members. This file tells which ones are authentic. */
+/**
+ * This folder publishes a member's labels as records, and reads those of all members. This file tells which ones are authentic.
+ *
+ * Published labels travel in records of the reserved kind `pq.labels`, and validators check only their signature. Lists show these records
+ * only to a caller that asks for their kind.
+ */
 import { LABELS_KIND, labelsDigest, type MemberLabels, readLabels } from '../../app/labels-format.ts';
 import { LEARNING_CONTEXT } from '../../app/learning/learning-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';

@@ -1,4 +1,8 @@
-/** Warns when the network approves a record that a rule of this member has stopped. The API then says `YES`, so nothing else would show it. */
+/**
+ * Warns when the network approves a record that a rule of this member has stopped. The API then says `YES`, so nothing else would show it.
+ *
+ * Beyond 20 records a minute, the log gets summaries.
+ */
 import type { Basis } from '../../agent/reasons/grounds.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';

@@ -1,4 +1,8 @@
-/** The findings that people have given at this member. They belong to records, so they outlive cases, and they move to a home with new keys. */
+/**
+ * The findings that people have given at this member. They belong to records, so they outlive cases, and they move to a home with new keys.
+ *
+ * Cases need no backup, because every member derives the same cases from its archive. A finding exists only at the member that gave it.
+ */
 import type { Answer } from '../../app/ruling-format.ts';
 import type { Store } from '../../store/store.ts';
 import { type Case, REVIEW_FORMAT, readCases, recordName } from './case-book.ts';

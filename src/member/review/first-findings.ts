@@ -1,4 +1,9 @@
-/** Gives a new case the finding that this member has already: that of a person on the same record, or its first vote. */
+/**
+ * Gives a new case the finding that this member has already: that of a person on the same record, or its first vote.
+ *
+ * A member that missed the vote judges the record when it returns, and shows the result as "At the vote". Its windows may still have been
+ * unknown at that moment.
+ */
 import { equalBytes, toHex } from '../../bytes.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';

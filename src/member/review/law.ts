@@ -3,6 +3,8 @@
  *
  * A case has three lists of objections: those at its vote, those of today's rules, and the last answer of its checks and models. An approval
  * with an unseen objection is not deleted, but counts as no finding. All functions here are pure; `objections.ts` keeps the lists up to date.
+ *
+ * Each new failure or request for a person is an objection. An outage takes back no objection.
  */
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
 import type { CaseCause } from '../../client/review.ts';

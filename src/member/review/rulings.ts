@@ -1,4 +1,9 @@
-/** Finds rulings in the archive. Its answers follow from final decisions alone, so they are the same at every member. */
+/**
+ * Finds rulings in the archive. Its answers follow from final decisions alone, so they are the same at every member.
+ *
+ * A ruling is a record of the reserved kind `pq.ruling`, on which the validators vote by their findings. If an approving ruling is
+ * rejected, every finding becomes "reject".
+ */
 import { recordKindOf } from '../../app/decision-rules.ts';
 import { type JsonRecord, RULING_KIND, recordKey, recordText, SALT_BYTES, saltIn } from '../../app/record-format.ts';
 import { beginRecord, CLIENT_OVERFLOW, type Ruling, readRuling, rulingRecord } from '../../app/ruling-format.ts';

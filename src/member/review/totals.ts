@@ -1,6 +1,12 @@
 /**
  * Tells a reviewer the windows by which a rule judges a case now. The reasons of the vote lack the cases that were approved since.
  * A window counts other clients' records too, so these sentences are added to single answers, and are never stored or logged.
+ *
+ * The cause of a rule or veto ends with the present values of its windows, unless the client's scope hides them. A total that has fallen
+ * since the vote keeps its earlier value.
+ *
+ * A veto may have fired only because of records that were undecided at the vote. The total that it shows leaves those records out, so it
+ * can be below the limit.
  */
 import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
 import { decimalSum } from '../../records/windows/decimal-sum.ts';

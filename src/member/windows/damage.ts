@@ -1,4 +1,8 @@
-/** The error for damaged windows. They need no new keys, because the archive and the imported rows can fill them again. */
+/**
+ * The error for damaged windows. They need no new keys, because the archive and the imported rows can fill them again.
+ *
+ * The validator rebuilds damaged windows once in each run.
+ */
 import { isPqError, PqError } from '../../errors.ts';
 
 export const REBUILT =

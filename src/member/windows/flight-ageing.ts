@@ -1,6 +1,8 @@
 /**
  * Ends the flights of records that were never decided. A clock cannot tell when that is safe: after an outage, old votes still decide a
  * record, at a commit time before its expiry. So flights age by commit time, and only as far as the windows have read the decisions.
+ *
+ * A record that times out before any commit has it may count for a minute of commit time, or until 20 seconds after its expiry.
  */
 import { cursorBehind } from '../../node/archive/reader.ts';
 import { compareCursors } from '../../node/archive/segment.ts';

@@ -1,6 +1,12 @@
 /**
  * The one state of missing history. Whatever the archive should have and lacks is wanted, whether the node never had it or a file has lost it.
  * It stays wanted until it is restored, until the operator's retention passes it, or until the operator gives it up.
+ *
+ * A validator checks up to 400 decisions a second for damage. A sealed segment or a record can come from one member, or from several whose
+ * copies are damaged in different places. The kinds and models of decisions must come from members with more than a third of the stake.
+ * Until then, a vote names no model, and shows the confidence of its whole block.
+ *
+ * With `keepDecisions`, a validator stops asking for old decisions that all other members have deleted.
  */
 import type { WantedHistory } from '../../client/messages.ts';
 import { type Range, RangeSet } from './ranges.ts';

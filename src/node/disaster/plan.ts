@@ -3,6 +3,8 @@
  * they have come, one of them makes a plan, and a quorum of operators signs it offline. docs/recovery.md has the procedure.
  *
  * This file has the plan, and the rules that anybody can check without a store.
+ *
+ * A recovery ends an epoch with an ordinary closing certificate, so verifiers and signers need no second kind of proof.
  */
 
 import { equalBytes, toHex } from '../../bytes.ts';

@@ -22,6 +22,9 @@ export interface SealerParts {
  *
  * After a crash before the write, nobody knows the block. After a crash behind it, a restart finds record and block, and signs exactly that
  * block again.
+ *
+ * Writing and signing at once would save little time. `pq signer` could then sign a block that the node loses in a crash, and would rightly
+ * refuse another block of that round.
  */
 export class Sealer {
   readonly #parts: SealerParts;

@@ -1,4 +1,8 @@
-/** Snapshots of a node: the state of consensus and application after one commit, in one file. With a snapshot, the next start is short. */
+/**
+ * Snapshots of a node: the state of consensus and application after one commit, in one file. With a snapshot, the next start is short.
+ *
+ * A snapshot depends only on the commits, so it has the same bytes on every validator.
+ */
 import { type StateSnapshot, taggedPiece } from '../../app/state-view.ts';
 import { concatBytes, free } from '../../bytes.ts';
 import {

@@ -4,6 +4,9 @@
  *
  * Each block has its author's time. That time was read before the block arrived here, and after the blocks that it links were made. So
  * these two bounds hold however long a block was on its way.
+ *
+ * If the clocks of half of the signing stake are behind, commit time may stand still. The other validators are then not ready either
+ * (`CLOCK_SKEW`).
  */
 
 import { BoundedMap } from '../../bounded-map.ts';

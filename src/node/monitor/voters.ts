@@ -2,6 +2,9 @@
  * Finds out whether enough members can approve the records that this node takes. A member without a note is taken to judge every kind.
  *
  * A note only takes its author's own stake out of the count of a kind. So a liar stops no kind that it could not stop by not voting.
+ *
+ * The nodes stop counting on a member if its model has scored nothing while others approve. It counts again after a score, or after a
+ * reload that changes its policy. Only a record can bring a score, so a few records pass despite `NODE_BUSY`.
  */
 
 import { PAYMENT_DATA } from '../../app/payments-format.ts';

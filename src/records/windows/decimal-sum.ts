@@ -1,4 +1,9 @@
-/** Binary numbers do not add up as decimals do: 30.10 + 34.20 + 35.70 gives 100.00000000000001. */
+/**
+ * Binary numbers do not add up as decimals do: 30.10 + 34.20 + 35.70 gives 100.00000000000001.
+ *
+ * A rule gets a `sum` or `mean` as the nearest number with two, four or eight decimal places, if that differs by at most 10⁻¹² of the value
+ * or by at most 10⁻¹⁰.
+ */
 
 /** Two, four and eight decimal places. */
 const SCALES = [1e2, 1e4, 1e8];

@@ -1,4 +1,8 @@
-/** Keeps the versions of held lists in the home, so that a restart frees no entry. Each is a file `SHA256.list` beside the policies. */
+/**
+ * Keeps the versions of held lists in the home, so that a restart frees no entry. Each is a file `SHA256.list` beside the policies.
+ *
+ * A held list keeps the version from before the failure, and its seven newest earlier versions.
+ */
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Policy } from '../../agent/policy.ts';

@@ -1,6 +1,9 @@
 /**
  * This folder lets the kernel compute the windows of a whole block, and count the decisions of a commit. It may import the rest of
  * `src/member/windows`. The kernel stops at a record of which it is unsure. Its twin takes that record in the same memory, and the kernel goes on.
+ *
+ * That memory holds the recently used counts and the undecided records. TypeScript allocates it, and keeps the files. If the kernel
+ * crashes, a record may be only partly counted. So nothing more is stored, and the windows stay unknown until a restart.
  */
 import { PqError } from '../../../errors.ts';
 import { TAG } from '../../../kernels/record-scan.ts';

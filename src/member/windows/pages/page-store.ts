@@ -1,4 +1,9 @@
-/** Keeps pages durable, together with a head that fits them. It migrates pages of format 1, and compacts the log, a step at a time. */
+/**
+ * Keeps pages durable, together with a head that fits them. It migrates pages of format 1, and compacts the log, a step at a time.
+ *
+ * Windows are stored in sorted files, because LMDB would write a whole page for each new customer. Merging these files deletes old counts.
+ * A customer's older counts are stored apart, so a new record rewrites only the recent ones.
+ */
 import { utf8 } from '../../../bytes.ts';
 import { parseJson } from '../../../json.ts';
 import type { Heap } from '../../../kernels/region.ts';
