@@ -1,6 +1,3 @@
-/**
- * When there is no room, the address with the most connections or sessions loses one. Members are never disconnected to make room.
- */
 interface Place {
   readonly host: string;
 }
@@ -8,6 +5,8 @@ interface Place {
 /**
  * Connections or sessions that anybody may open, grouped by network address. When there are too many, the address with the most members
  * loses one. So an attacker with one machine can displace only its own members.
+ *
+ * Members of the committee are never disconnected to make room.
  */
 export class Crowd<Member extends Place> {
   /** Members by host, each in the order of {@link add} and {@link touch}. */

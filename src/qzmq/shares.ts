@@ -1,7 +1,7 @@
 /**
  * One session of a client. Sessions from the same network address share what that address may take.
  *
- * A proposal counts before its signature is checked.
+ * A proposal counts towards that share before its signature is checked.
  */
 export interface ClientName {
   readonly session: number;
