@@ -7,6 +7,9 @@
  * one more of four validators down, the others would wait for ever.
  *
  * The copy also tells an interrupted last frame of the log from a damaged one: if the copy is newer than the log, the frame was complete.
+ *
+ * A validator can still sign twice if the power fails within milliseconds of a signature, and the disk also damages the last frame of the
+ * log. Only a second durable write before each signature would rule this out.
  */
 import { PqError } from '../errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';

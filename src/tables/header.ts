@@ -1,4 +1,8 @@
-/** Gives the columns of a header the names that the caller reads, because people and programs change their capitals. */
+/**
+ * Gives the columns of a header the names that the caller reads, because people and programs change their capitals.
+ *
+ * A repeated name gets a number, as in `amount_2`. If rules or windows read only `amount`, both columns must agree.
+ */
 import { UsageError } from '../errors.ts';
 import type { GridRow } from './grid.ts';
 import { listed, quoted } from './problem.ts';

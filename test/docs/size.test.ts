@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { referencePages } from '../../scripts/reference.ts';
 import { DOCS, SPECIFICATIONS, wordsOfProse } from './guides.ts';
 
-const MAX_WORDS = 52_100;
+const MAX_WORDS = 49_000;
 const MAX_CHANGELOG_WORDS = 1500;
 
 test('the guides and the written pages of the reference stay within their budget of words', () => {

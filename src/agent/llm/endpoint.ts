@@ -3,6 +3,8 @@
  *
  * The statuses 429, 503 and 529 are tried up to eight times while the window lasts, following `Retry-After`. Other server errors and lost
  * connections are retried twice.
+ *
+ * The model abstains if the server's count of tokens shows a cut at a multiple of 500 or 512, or is absent for a prompt over 4 096 bytes.
  */
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';

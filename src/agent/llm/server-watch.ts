@@ -4,6 +4,9 @@
  *
  * At the start and after a late answer, the validator sends an empty record and waits up to two minutes. This lets a server such as Ollama
  * load its model.
+ *
+ * A model that answers nothing for 30 seconds, or only status 503 for 90, is down. After a minute of only status 429, the validator reports
+ * `MODEL_UNREACHABLE`.
  */
 import { isPqError } from '../../errors.ts';
 import { Retry } from '../call-queue.ts';

@@ -1,6 +1,8 @@
 /**
  * A model that runs in a server of its own, such as MLflow. No file shows which model that is, so its sample stands for it. This folder has
  * its settings, its protocols and its calls.
+ *
+ * If the server is down or fails the sample, a reload reports a failure. It applies all other changes if this model is unchanged.
  */
 import { readBounded } from '../../disk/read-bounded.ts';
 import { type Budget, failureText, OPERATOR } from '../../records/budget.ts';

@@ -1,6 +1,8 @@
 /**
  * Features of one column of a table, centred on means that were measured. They are agreed like those of `agreed-features.ts`, so all
  * arithmetic is on integers and powers of two.
+ *
+ * A learned model rounds a number to the decimals that it was trained with.
  */
 
 interface ColumnFeatures {

@@ -1,11 +1,6 @@
 /**
  * Finds the rows that may be newly approved, although the two results do not show it.
  *
- * `pq policy diff` also exits with 2 for changes whose effect a table cannot show. The table is an export, and the schema or an old veto
- * may have become looser. A window still counts rejections that the new policy drops; further rules alone only get a remark. An unread copy
- * differs from the file that `config.yaml` names. A refused row may now get to the vote, or a veto becomes another verdict. `late` grows, a
- * window gets `from`, or `timeoutPhase` or `review` changes. The old folder's validator has last voted by another policy.
- *
  * Only a network has forests, shared models and the slow models of reviews, so a row that they may now decide otherwise is unknown. So is a
  * row that the new policy stops for a missing column.
  */

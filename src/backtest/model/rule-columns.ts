@@ -1,4 +1,8 @@
-/** Finds the columns and cells that rules and windows read, and that a table lacks. */
+/**
+ * Finds the columns and cells that rules and windows read, and that a table lacks.
+ *
+ * A table needs no column for an optional field that a veto reads, unless it has an undeclared column, which could be a misspelling.
+ */
 
 import { UsageError } from '../../errors.ts';
 import { type DeclaredFields, declaredAt } from '../../records/declared-fields.ts';

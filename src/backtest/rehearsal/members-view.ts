@@ -1,4 +1,9 @@
-/** The rows of a table as the members see them, if all rows are sent to the first member. */
+/**
+ * The rows of a table as the members see them, if all rows are sent to the first member.
+ *
+ * Every member's windows begin with the rows and labels of `--history`, except those that overlap the table. Only the first member counts
+ * rows in a window with `"from": "own"`.
+ */
 
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';

@@ -1,4 +1,12 @@
-/** Decides by which thresholds the members of a rehearsal vote. */
+/**
+ * Decides by which thresholds the members of a rehearsal vote.
+ *
+ * Without labels, the members vote by the thresholds in the file of `--rules`, or else by those in their models' files. If all models come
+ * from plugins, a rehearsal chooses thresholds only with `--false-alarms` or `--reviews`.
+ *
+ * A window with `only` counts each row by its own decision, under the given thresholds. If the rehearsal chooses new ones, it counts by
+ * those in the models' files.
+ */
 
 export interface ThresholdFacts {
   readonly hasLabels: boolean;

@@ -1,4 +1,8 @@
-/** The times of a table's records. Windows count records as they come, so a table is sent in the order of time. */
+/**
+ * The times of a table's records. Windows count records as they come, so a table is sent in the order of time.
+ *
+ * Sorting happens in memory, so a row may move by at most 100 000 places, or fewer if records exceed 1 KiB.
+ */
 
 import type { JsonRecord } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';

@@ -1,4 +1,11 @@
-/** Compares two policies on a table. */
+/**
+ * Compares two policies on a table.
+ *
+ * `pq policy diff` also exits with 2 for changes whose effect a table cannot show. The table is an export, and the schema or an old veto
+ * may have become looser. A window still counts rejections that the new policy drops; further rules alone only get a remark. An unread copy
+ * differs from the file that `config.yaml` names. A refused row may now get to the vote, or a veto becomes another verdict. `late` grows, a
+ * window gets `from`, or `timeoutPhase` or `review` changes. The old folder's validator has last voted by another policy.
+ */
 
 import { readFileSync, statSync } from 'node:fs';
 import { LLMModel } from '../../agent/llm/llm-model.ts';

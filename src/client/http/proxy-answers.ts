@@ -1,4 +1,10 @@
-/** The meaning of an answer that comes from a proxy, and not from the node behind it. It runs in a browser too. */
+/**
+ * The meaning of an answer that comes from a proxy, and not from the node behind it. It runs in a browser too.
+ *
+ * `connect`, the Python client and the commands treat faults on the way alike. No answer in time gives `API_UNREACHABLE`, and the next try
+ * takes a new connection. A proxy's 408, 429 or 5xx, except 501 and 505, gives the same code, and the call is repeated as after a lost
+ * connection. After 413, each half of the batch is sent by itself. A record that is too large alone gets `API_BIG`.
+ */
 
 import { isPqError, PqError } from '../../errors.ts';
 

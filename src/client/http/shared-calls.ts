@@ -1,4 +1,8 @@
-/** Lets the callers of one turn of the event loop share a call. No timer holds anything back. It runs in a browser too. */
+/**
+ * Lets the callers of one turn of the event loop share a call. No timer holds anything back. It runs in a browser too.
+ *
+ * Simultaneous records are joined into one call. Only with `propagate` does each sampled trace get its own call.
+ */
 
 import { halvesAfter } from './proxy-answers.ts';
 

@@ -6,6 +6,9 @@
  *
  * A member that has stopped none of the newest 50 bad records must have approved 20 records against most others since its last rejection.
  * Records that this node has labelled good do not count.
+ *
+ * The alert fires if a member stops bad records hardly more often than good ones, while most others clearly catch them. It also fires if a
+ * member has stopped none of the newest 50 bad records, and keeps approving records against most others.
  */
 
 /** One letter for each member: A approves, R rejects, U abstains. A dash, or no letter, is a vote that was not counted. */

@@ -1,4 +1,9 @@
-/** Compares a new mask with the records that this member has sent before. A home from a backup has no other trace of a lost secret. */
+/**
+ * Compares a new mask with the records that this member has sent before. A home from a backup has no other trace of a lost secret.
+ *
+ * A new mask gets `MASK_CHANGED` if it cannot reproduce the member's newest approved record of the kind. Deleted decisions escape this
+ * check.
+ */
 import { MASK_FIELD } from '../../app/masked-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';

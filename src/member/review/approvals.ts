@@ -1,6 +1,9 @@
 /**
  * Decides whether an approving finding counts now, and takes people's answers. `findingOn` and `shown` only read. An amount is reserved only
  * for a person's approval, for a vote on a ruling, and for the sender's own ruling.
+ *
+ * A case is in flight at all members while an approving ruling on it is being decided. Under a veto, a case is also in flight for a minute
+ * after this member has approved it.
  */
 import type { Answer } from '../../app/ruling-format.ts';
 import type { Refusal } from '../../client/messages.ts';

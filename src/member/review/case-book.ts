@@ -1,4 +1,8 @@
-/** The open cases of a node, in memory and in its store, and the notes that it keeps of ended ones. */
+/**
+ * The open cases of a node, in memory and in its store, and the notes that it keeps of ended ones.
+ *
+ * A member that fetches its history after the records were deleted cannot tell which ids had the same record. It shows a case for each id.
+ */
 import type { Answer } from '../../app/ruling-format.ts';
 import { toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';

@@ -1,4 +1,11 @@
-/** Prepares the windows for a reload of the policy. */
+/**
+ * Prepares the windows for a reload of the policy.
+ *
+ * A reload gives up after four minutes, but the filling goes on, so a later reload can succeed.
+ *
+ * A start or reload fails if a window or computed field is gone that the policy still reads, because a client could then set that field.
+ * `pq model reload --force` allows it.
+ */
 import { PqError } from '../../errors.ts';
 import { judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts';
 import { KindWindows } from './kind-windows.ts';

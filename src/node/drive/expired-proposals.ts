@@ -4,6 +4,9 @@
  *
  * To a clock that is ahead, new proposals look expired too. So an opinion waits until the network shows which is true: commit time passes
  * the expiry, or the clocks of other members contradict this one.
+ *
+ * Reloads and explanations do not judge a skipped record either, and its review waits for a person. At a member without code of its own,
+ * such as a plugin, this holds only for records that ended as `TIMEOUT`.
  */
 import { fromHex, toHex } from '../../bytes.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';

@@ -1,4 +1,8 @@
-/** Refuses the records that could only expire. */
+/**
+ * Refuses the records that could only expire.
+ *
+ * If the other members cannot judge some kinds, a validator stays ready, and refuses those kinds after five seconds.
+ */
 import { crc32 } from 'node:zlib';
 import { BoundedMap } from '../../bounded-map.ts';
 import type { Refusal } from '../../client/messages.ts';

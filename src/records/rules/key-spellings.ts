@@ -1,4 +1,9 @@
-/** Notices keys that a condition misses only by their spelling, such as `Owner` in `card.exists(k, k.startsWith("own"))`. */
+/**
+ * Notices keys that a condition misses only by their spelling, such as `Owner` in `card.exists(k, k.startsWith("own"))`.
+ *
+ * If a loop looks for the key `owner` and meets `Owner` or `owner.name`, the rule does not help to approve. Patterns that only describe a
+ * form, such as `^[A-Z]{3}$`, still distinguish capitals.
+ */
 import { RE2JS } from '@bufbuild/re2';
 import { foldedName } from '../names.ts';
 import { hasPart } from './text-search.ts';

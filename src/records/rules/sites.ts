@@ -1,4 +1,9 @@
-/** Reads hosts, IP addresses, URLs and mail addresses by the URL standard, as a browser does. */
+/**
+ * Reads hosts, IP addresses, URLs and mail addresses by the URL standard, as a browser does.
+ *
+ * The first host of a list needs a dot, unless it is `localhost`, because a bare word suggests a wrong column. A URL needs a scheme, and an
+ * entry in a list of names must be more than a number.
+ */
 import { isIPv6 } from 'node:net';
 import { ipRangeOf } from './ip-ranges.ts';
 import { MAX_HOST_LENGTH, MAX_URL_LENGTH } from './limits.ts';

@@ -1,4 +1,9 @@
-/** Computed fields: values that follow from a record and its windows by an expression in CEL. */
+/**
+ * Computed fields: values that follow from a record and its windows by an expression in CEL.
+ *
+ * For a model, a module, `by`, `for`, `value` and `pq model features`, a field is also unknown if its result depends on stray blanks, or on
+ * a list that has the value only in another spelling.
+ */
 import { PqError } from '../../errors.ts';
 import type { Field } from '../fields.ts';
 import type { ReadRecord } from '../reader.ts';
