@@ -1,4 +1,8 @@
-/** The columns of `pq propose --reasons`: why a validator did not approve a row. */
+/**
+ * The columns of `pq propose --reasons`: why a validator did not approve a row.
+ *
+ * `pq propose --reasons` asks a node that rejected the row, or else one that abstained. It skips rows with a ruling.
+ */
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { EXPLANATION_MS } from '../../agent/reasons/explanation.ts';
