@@ -11,7 +11,7 @@ import { isCaller, type LinkTls, openLinkTls } from './link-tls.ts';
 export interface TlsServerOptions {
   /** Folder with the files for TLS. */
   readonly tls?: string | undefined;
-  /** Names or fingerprints of the certificates that may call. Default: all that `ca.crt` accepts. */
+  /** Names or fingerprints of the certificates that may call. Default: the self-signed ones in `ca.crt`, because an authority also serves others. */
   readonly callers?: readonly string[] | undefined;
   /** Gets the failure of each call and of each TLS handshake, and warnings about the certificates. */
   readonly onFailure: (error: PqError) => void;
@@ -39,20 +39,16 @@ export function tlsServer(
   });
 
   const admitted = new WeakSet<object>();
-  let hasWarned = false;
   server.prependListener('secureConnection', (socket: TLSSocket) => {
     const certificate = socket.getPeerX509Certificate()!;
     const names = certificate.subjectAltName ?? certificate.subject;
-    if (callers.length > 0 && !callers.some((caller) => isCaller(certificate, caller))) {
+    const isPinned = callers.length === 0 && certificate.verify(certificate.publicKey);
+    if (!isPinned && !callers.some((caller) => isCaller(certificate, caller))) {
       const message = `A caller is refused, because no --caller names its certificate: ${JSON.stringify(names)}, fingerprint ${certificate.fingerprint256}.`;
       onFailure(new PqError('SIGNER_CALLER', message));
       return void socket.destroy();
     }
     admitted.add(socket);
-    if (callers.length > 0 || hasWarned || certificate.issuer === certificate.subject) return;
-    hasWarned = true;
-    const message = `Every certificate from the authorities in ca.crt can get signatures. Name the validator's with --caller. This caller has ${JSON.stringify(names)}.`;
-    onFailure(new PqError('SIGNER_ANY_CALLER', message));
   });
   server.on('tlsClientError', (cause: NodeJS.ErrnoException, { authorizationError }) => {
     const message = `A TLS handshake failed (${authorizationError ?? cause.code}). If this was the validator, compare the certificates.`;

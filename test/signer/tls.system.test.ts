@@ -83,7 +83,7 @@ test('both sides of the link use renewed certificates and a new authority withou
 test('a caller loses its open connection when the signer no longer trusts it', async (context) => {
   const issuer = authority(context, 100);
   const atSigner = install(issuer, 'signer');
-  const alice = (await signerWith(atSigner)).call(install(issuer, 'alice'));
+  const alice = (await signerWith(atSigner, ['alice'])).call(install(issuer, 'alice'));
   await alice.check();
   cpSync(authority(context).ca, join(atSigner, 'ca.crt'));
   await expect(alice.check()).rejects.toMatchObject({ code: 'SIGNER_UNREACHABLE' });
@@ -117,9 +117,9 @@ test("only the named certificates of a company's authority get signatures", asyn
   expect(named.codes().filter((code) => code !== 'SIGNER_TLS')).toEqual(['SIGNER_CALLER', 'SIGNER_CALLER']);
   for (const name of ['', '.example', '*.example']) expect(() => callerName(name)).toThrow(/one whole name/);
 
-  const open = await signerWith(atSigner!);
-  await open.call(carol!).check();
-  expect(open.codes()).toEqual(['SIGNER_ANY_CALLER']);
+  const unnamed = await signerWith(atSigner!);
+  await expect(unnamed.call(carol!).check()).rejects.toMatchObject({ code: 'SIGNER_UNREACHABLE' });
+  expect(unnamed.codes()).toContain('SIGNER_CALLER');
 });
 
 test('the log warns of a certificate daily, from three weeks before its end', () => {

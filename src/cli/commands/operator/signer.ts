@@ -60,7 +60,7 @@ export function addSignerCommand(program: Command): void {
     .option('--tls <folder>', "folder with tls.crt, tls.key, and ca.crt for the validator's certificate")
     .option(
       '--caller <name>',
-      'name or SHA-256 fingerprint of a certificate that may call; repeat it for several',
+      'name or SHA-256 fingerprint of a certificate that may call, unless it is self-signed; repeat it for several',
       (text, earlier: string[] = []) => [...earlier, callerName(text)],
     )
     .action((options) => start(options).catch(exitIfTokenHangs));
