@@ -11,6 +11,7 @@ import { type Endpoint, formatEndpoint, parseEndpoint } from './qzmq/endpoint.ts
 import { Group } from './qzmq/topics/group.ts';
 import { identityOf, keysOf, membersOf } from './qzmq/topics/identities.ts';
 import type { Qzmq, QzmqIdentity } from './qzmq/topics/qzmq.ts';
+import { type NamesOf, requireKnown } from './spelling.ts';
 
 export { isPqError, PqError } from './errors.ts';
 export type { Qzmq, QzmqIdentity, QzmqMessage } from './qzmq/topics/qzmq.ts';
@@ -38,6 +39,8 @@ export interface QzmqOptions {
   readonly peers?: readonly string[];
 }
 
+const OPTIONS: NamesOf<QzmqOptions> = { identity: true, members: true, network: true, listen: true, peers: true };
+
 /**
  * Listens, and keeps a session with every other member until `close`. A peer that cannot be reached is dialed again, and reported as a
  * warning of the process.
@@ -57,6 +60,7 @@ export interface QzmqOptions {
  */
 export async function openQzmq(options: QzmqOptions): Promise<Qzmq> {
   const { identity, members, network, listen, peers = [] }: Partial<QzmqOptions> = options ?? {};
+  requireKnown('openQzmq', options ?? {}, OPTIONS);
   if (typeof network !== 'string' || network === '') throw badOption('network', 'a name that all members share');
   if (typeof listen !== 'string') throw badOption('listen', 'HOST:PORT, for example 127.0.0.1:5001');
   if (!isTexts(members)) throw badOption('members', 'a list with the publicKey of each member');

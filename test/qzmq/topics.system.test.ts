@@ -141,6 +141,7 @@ it('wrong options and messages get a code', async () => {
     [{ listen: a.address }, 'QZMQ_PORT_IN_USE'],
   ];
   for (const [options, code] of wrong) await expect(open(1, options), code).rejects.toMatchObject({ code });
+  await expect(open(1, { peer: [] })).rejects.toMatchObject({ code: 'CONFIG_UNKNOWN' });
   await expect(open(1, { peers: ['tcp://127.0.0.1:0'] })).rejects.toThrow('Only listen takes port 0');
   for (const [topic, bytes] of [
     ['é'.repeat(128), new Uint8Array(0)],
