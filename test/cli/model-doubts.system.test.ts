@@ -6,7 +6,9 @@ import { temporaryDirectory } from '../node/temporary.ts';
 import { runPq } from './members.ts';
 import { Running } from './running.ts';
 
-const LIMIT = '[{when: amount > 100, verdict: reject}, {otherwise: approve}]';
+const LIMIT = '[{when: tries > 3, verdict: reject}, {otherwise: approve}]';
+const REPLAY = { time: 'time', late: 'any', windows: { tries: { by: 'card', over: '1d', value: 'count' } } };
+const WINDOWS = 'windows: [order.json, lease.json]';
 
 test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
   'the status, the doctor, a reload and a metric show a doubt of %s until the card settles it',
@@ -26,10 +28,12 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     await pq('genesis create alice/validator.json --chain loans');
     copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), join(folder, 'model.json'));
     writeFileSync(join(folder, 'model.json.json'), '{"kind": "*", "colour": "red"}');
-    writeFileSync(join(folder, 'alice/config.yaml'), `${setting}\napi: ${api}\nrules: {order: ${LIMIT}}\n`);
+    for (const kind of ['order', 'lease'])
+      writeFileSync(join(folder, `${kind}.json`), JSON.stringify({ kind, ...REPLAY }));
+    writeFileSync(join(folder, 'alice/config.yaml'), `${setting}\n${WINDOWS}\napi: ${api}\nrules: {order: ${LIMIT}}\n`);
     const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json'], folder);
     onTestFinished(async () => void (await node.stop('SIGINT')));
-    await node.says(/"code":"POLICY_DOUBTFUL".*order has no schema/);
+    await node.says(/"code":"POLICY_DOUBTFUL".*windows of order .*false times/);
     const logged = node.output.split('\n').filter((line) => line.includes('MODEL_DOUBT'));
     expect(logged.map((line) => JSON.parse(line))).toMatchObject([
       { level: 'warn', code: 'MODEL_DOUBT', message: expect.stringContaining('"colour"') },
@@ -62,7 +66,7 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     renameSync(join(folder, 'card'), join(folder, 'model.json.json'));
     writeFileSync(
       join(folder, 'alice/config.yaml'),
-      `models: [model.json]\nreview: {loan: {models: [gone.json], within: 1h}}\nrules: {order: ${LIMIT}, lease: ${LIMIT}}`,
+      `models: [model.json]\n${WINDOWS}\nreview: {loan: {models: [gone.json], within: 1h}}\nrules: {order: ${LIMIT}, lease: ${LIMIT}}`,
     );
     for (const command of ['status', 'doctor'])
       await expect
@@ -70,8 +74,8 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
         .toMatch(/POLICY_CHANGED: .*config\.yaml/);
     const reloaded = await pq('model reload --home alice');
     expect(reloaded).toContain('A restart is needed');
-    expect(reloaded).toMatch(/^warn POLICY_DOUBTFUL: The kind lease has no schema/m);
-    await node.says(/"warn","code":"POLICY_DOUBTFUL".*lease has no schema/);
+    expect(reloaded).toMatch(/^warn POLICY_DOUBTFUL: Rules limit windows of lease/m);
+    await node.says(/"warn","code":"POLICY_DOUBTFUL".*windows of lease /);
     expect(await pq('status --home alice')).not.toContain('POLICY_CHANGED');
     expect(await pq('doctor --home alice')).toContain('gone.json');
   },

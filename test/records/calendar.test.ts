@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { openLimitsOf } from '../../src/records/open-limits.ts';
-import { policyAdvice } from '../../src/records/policy-check.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { reachMsOf } from '../../src/records/windows/series.ts';
 import { readWindowSets, retentionMisfit } from '../../src/records/windows/window-set.ts';
@@ -80,12 +79,3 @@ test.each([31, 32, 33, 64, 90, 365])(
     expect(retentionMisfit(sets, days * DAY)).toBeUndefined();
   },
 );
-
-test('a kind without a schema gets a warning only if it has a limit', async () => {
-  const adviceOn = async (when) => {
-    const rulebook = await Rulebook.of([{ kind: 'tick', name: 'tick.1', when, verdict: 'approve' }], new Map());
-    return policyAdvice({ models: [], rulebook, windows: [], schemas: new Map() });
-  };
-  expect(await adviceOn('otherwise')).toEqual([]);
-  expect(await adviceOn('amount < 5')).toEqual([expect.stringContaining('has no schema')]);
-});

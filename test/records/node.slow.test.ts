@@ -205,9 +205,9 @@ describe('a schema', () => {
     expect(advice).toEqual(Array(count).fill(expect.stringContaining('false times')));
   });
 
-  test('is advised for a kind with windows, and a misspelt kind is named', async () => {
+  test('is not demanded for a kind with windows, and a misspelt kind is named', async () => {
     const windows = [parseWindowSet(SET)];
-    expect(policyAdvice(await policy({ windows, schemas: new Map() }))).toHaveLength(1);
+    expect(policyAdvice(await policy({ windows, schemas: new Map() }))).toEqual([]);
     expect(checkPolicy(await policy({ models: [model('amount', 'cards')] }))).toEqual([
       expect.stringContaining('kind card,'),
     ]);

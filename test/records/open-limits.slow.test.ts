@@ -143,6 +143,20 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
     expect(await inTurn(node, [900, -5000, 5000, 100])).toEqual(['YES', 'RECORD_SCHEMA', 'NO', 'YES']);
   });
 
+  test.each(['reject', 'veto'])(
+    'without a schema, a client cannot pass a %s by leaving a field out',
+    async (verdict) => {
+      const file = fileOf({ ...APPROVED, where: 'type == "pay"' });
+      const node = await start(file, [{ when: LIMIT, verdict }, APPROVE], { kernels });
+      expect(await inTurn(node, [900])).toEqual(['YES']);
+      for (const field of ['card', 'amount', 'type', 'time'])
+        for (const value of [undefined, null, '', [], {}])
+          expect(await node.act(payment(200, { [field]: value })), `${field}: ${JSON.stringify(value)}`).toEqual(
+            NO_YES,
+          );
+    },
+  );
+
   test('a negative amount makes no room as a text, or through a computed field', async () => {
     const file = fileOf({ ...APPROVED, value: 'sum(eur)' }, { fields: { eur: 'amount * 0.5' } });
     const schemas = schemaWith({ type: ['number', 'string'] });
