@@ -70,7 +70,8 @@ test('after four members replace a model as the guide says, its fraud is stopped
   for (const name of NAMES) await enter(`pq propose ${name}-payments.csv --key ref --home ${name} --out ${name}.csv`);
   const report = (name) => run(`pq report ${name}-labels.csv --key ref --home ${name}`);
   for (const name of NAMES) await report(name);
-  const client = await connect(`http://127.0.0.1:${ports[NAMES.length]}`);
+  const [token] = /\S{32,}/.exec(await run('pq clients add tester --role propose,read --home alice'));
+  const client = await connect(`http://127.0.0.1:${ports[NAMES.length]}`, { token });
   const act = async (km) => (await client.propose({ kind: 'card', data: { amount: 100, km } })).act;
   await expect.poll(() => act(950), LEARNED).toBe('NO');
 
