@@ -13,3 +13,12 @@ export function withHash<Module extends object>(sha256: string, module: Module):
   pinned.set(module, sha256);
   return module;
 }
+
+/** A function that throws once `signal` is aborted, and has the hash of the given one. Any other value is returned as it is. */
+export function failingAfter<Given>(signal: AbortSignal | undefined, given: Given): Given {
+  if (typeof given !== 'function') return given;
+  return withHash(hashOfModule(given), (...values: unknown[]) => {
+    signal?.throwIfAborted();
+    return given(...values);
+  }) as Given;
+}

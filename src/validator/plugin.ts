@@ -11,7 +11,7 @@ export interface PluginContext {
 
 /** The part of a plugin that runs beside the validator. A `Replica` is one. */
 export interface PluginService {
-  /** Called when the node has started. If it throws, the validator reports `PLUGIN_STOPPED`, and goes on voting. */
+  /** Called when the node has started. If it throws, the validator reports `PLUGIN_STOPPED`, and the plugin's checks and modules fail. */
   run?(node: OwnNode): unknown;
   /** Called when the node has stopped. It has five seconds. */
   close?(): unknown;

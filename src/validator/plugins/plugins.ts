@@ -23,6 +23,8 @@ interface Loaded {
   readonly path: string;
   readonly code: PluginCode;
   readonly service: PluginService;
+  /** Aborted when `run` has failed. */
+  readonly life: AbortController;
 }
 
 export class Plugins {
@@ -50,8 +52,9 @@ export class Plugins {
         const { policy } = agent;
         const entry = entryOf(path);
         const plugin = await importPlugin(entry);
-        const service: PluginService = (await plugin({ agent: agent.forPlugin(entry), dataFolder })) ?? {};
-        this.#loaded.push({ path, code: codeOf(entry), service });
+        const life = new AbortController();
+        const service: PluginService = (await plugin({ agent: agent.forPlugin(entry, life.signal), dataFolder })) ?? {};
+        this.#loaded.push({ path, code: codeOf(entry), service, life });
         if (Object.hasOwn(service, 'verdict'))
           throw new Error('It exports a module. Export ({ agent }) => agent.addModule(name, module, kinds) instead.');
         if (service.run === undefined && typeof service === 'function' && agent.policy === policy)
@@ -75,12 +78,13 @@ export class Plugins {
     void stopping.then(() => {
       isStopping = true;
     });
-    const runOne = async ({ path, service }: Loaded): Promise<void> => {
+    const runOne = async ({ path, service, life }: Loaded): Promise<void> => {
       try {
         await service.run?.(node);
       } catch (error) {
         if (isStopping && isPqError(error, 'NODE_STOPPED')) return;
         const message = `The plugin ${join(basename(dirname(path)), basename(path))} has stopped${causeOf(error)}`;
+        life.abort(new PqError('PLUGIN_STOPPED', 'Its plugin has stopped: mend the error in the log, and restart.'));
         this.problems.push({ code: 'PLUGIN_STOPPED', level: 'error', about: 'plugins', message });
         this.#log({ level: 'error', code: 'PLUGIN_STOPPED', message });
       }

@@ -80,7 +80,8 @@ test('a plugin votes under pq start, through failures, a reload, a backup and a 
   expect((await pq('status --home a')).stdout).toContain('PLUGIN_STOPPED');
   expect((await fetch(`${members.apiOf('a')}/readyz`)).status).toBe(503);
   expect((await fetch(`${members.apiOf('a')}/readyz?for=consensus`)).status).toBe(200);
-  expect(await client.propose(order({ amount: 2 }))).toMatchObject({ act: 'YES' });
+  expect(await client.propose(order({ amount: 2 }))).toMatchObject({ decision: 'EXPIRED' });
+  expect(await client.propose({ kind: 'loan', data: { amount: 2 } })).toMatchObject({ act: 'YES' });
 
   expect(await pq('backup --home a --out saved')).toMatchObject({
     code: 0,
