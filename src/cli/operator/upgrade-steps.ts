@@ -32,13 +32,15 @@ function tokenStep({ home, settings: { clientAuth, apiTokenFile, openApi } }: Lo
       : [`The QZMQ port will ask for a token too. Give its clients the one in ${apiTokenFile}.`];
   if (openApi) return [];
   return [
-    `Both ports will ask for a token. Commands with --home need nothing. Give each other program its own: pq clients add NAME --role propose,read --home ${shellWord(home)}. Prometheus needs only the role metrics, and the page only read. If a proxy on this machine checks the API's callers, set PQ_OPEN_API=true instead.`,
+    `Both ports will ask for a token. Commands with --home need nothing. Give each other program its own: pq clients add NAME --role propose,read --home ${shellWord(home)}. Prometheus needs only the role metrics, and the page only read. The running validator asks for tokens as soon as the first one exists, so be ready to give them out. If a proxy on this machine checks the API's callers, set PQ_OPEN_API=true instead.`,
   ];
 }
 
 function gradientStep({ home, settings: { privacy, plainGradients }, genesis }: LoadedHome): string[] {
   if (privacy || plainGradients || !genesis || sharedModelsIn(knownTerms(genesis, home)).length === 0) return [];
-  return [NO_GRADIENTS];
+  const notice =
+    'With privacy, the log will show PRIVACY_BUDGET_UNKNOWN once, because earlier gradients had no budget.';
+  return [`${NO_GRADIENTS} ${notice}`];
 }
 
 /** Each gives its messages: what changes for this home, and what to do. */
