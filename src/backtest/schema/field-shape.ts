@@ -59,7 +59,7 @@ export class FieldShape {
     else if (typeof value === 'string' && value !== '') this.#addText(value);
     else if (isObject(value) && this.#depth < MAX_RECORD_DEPTH) {
       this.#counts.objects++;
-      for (const [name, inner] of Object.entries(value)) this.#child(name).add(inner);
+      for (const name of Object.keys(value)) this.#child(name).add(value[name]!);
     }
   }
 
@@ -135,8 +135,10 @@ export class FieldShape {
   }
 
   #child(name: string): FieldShape {
-    if (!this.#inner.has(name))
-      this.#inner.set(name, new FieldShape(this.#depth === 0 ? name : `${this.#path}.${name}`, this.#depth + 1));
-    return this.#inner.get(name)!;
+    let child = this.#inner.get(name);
+    if (child !== undefined) return child;
+    child = new FieldShape(this.#depth === 0 ? name : `${this.#path}.${name}`, this.#depth + 1);
+    this.#inner.set(name, child);
+    return child;
   }
 }
