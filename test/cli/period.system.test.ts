@@ -105,7 +105,9 @@ test('after deleted records, masked ones, reviews and new keys, four validators 
   expect(rows[0]).toMatchObject({ kind: '', data: '', act: 'YES' });
   expect(rowsOf("'=1+1")).toMatchObject([{ act: 'YES', proposer: 'alice', votes: expect.stringContaining('APPROVE') }]);
   expect(rowsOf('no')).toMatchObject([{ decision: 'EXPIRED', act: 'NO', ruling: 'REJECT' }]);
-  expect(rowsOf('yes')).toMatchObject([{ act: '', ruling: 'APPROVE' }, { act: 'YES' }]);
+  // Each member may send an approved record once more, and only one of these copies gets the key.
+  expect(rowsOf('yes')[0]).toMatchObject({ act: '', ruling: 'APPROVE' });
+  expect(rowsOf('yes').filter(({ act }) => act === 'YES')).toHaveLength(1);
   expect(rowsOf('').at(-1)).toMatchObject({ kind: 'loan', act: 'YES', ruling: 'APPROVE' });
   expect(rowsOf('late')).toMatchObject([{ act: 'YES', proposer: '', votes: '' }]);
   expect(rowsOf('open')).toMatchObject([{ act: '', ruling: '' }]);

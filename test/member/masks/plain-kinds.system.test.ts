@@ -27,11 +27,12 @@ test('only a kind whose plain records release 0.3.0 has approved stays plain', a
     program = used;
     return network.restart(0).then(() => network.nodes[0].ready?.());
   };
-  const { id } = await propose(payment('a', {}, OLD));
-  await propose(vectors.records[0].masked);
-  await expect(propose(payment('a'))).rejects.toMatchObject({ code: 'RECORD_UNMASKED' });
-  expect(await network.call(0, 'Propose', { record: payment('a'), wait: '30s' })).toMatchObject({ act: 'YES' });
-  await propose(payment('a', { amount: 5000 }, 'masked.rejected'));
+  // Today's client does not work with a node of that release.
+  const send = (record) => network.call(0, 'Propose', { record, wait: '30s' });
+  const { id } = await send(payment('a', {}, OLD));
+  await send(vectors.records[0].masked);
+  expect(await send(payment('a'))).toMatchObject({ act: 'YES' });
+  await send(payment('a', { amount: 5000 }, 'masked.rejected'));
   await network.nodes[0].stop();
 
   const copy = temporaryDirectory();
@@ -45,7 +46,7 @@ test('only a kind whose plain records release 0.3.0 has approved stays plain', a
 
   await restartWith(undefined);
   await restartWith(released);
-  expect(await propose(payment('a', {}, 'masked.later'))).toMatchObject({ act: 'YES' });
+  expect(await send(payment('a', {}, 'masked.later'))).toMatchObject({ act: 'YES' });
   await restartWith(undefined);
   expect(await propose(payment('a', {}, OLD))).toMatchObject({ id });
   const client = await createRequire(released)('../connect.js').connect(network.urls, { genesis: network.genesis });
