@@ -20,6 +20,7 @@ export class FieldShape {
   readonly #depth: number;
   readonly #inner = new Map<string, FieldShape>();
   readonly #types = new Set<string>();
+  #lastType = '';
   readonly #order: DayOrder;
   readonly #counts = { filled: 0, objects: 0, noTimes: 0 };
   readonly #has = {
@@ -51,15 +52,18 @@ export class FieldShape {
 
   add(value: Json): void {
     if (value === null) return;
-    this.#types.add(Array.isArray(value) ? 'array' : typeof value);
+    const type = Array.isArray(value) ? 'array' : typeof value;
+    if (type !== this.#lastType) this.#types.add(type);
+    this.#lastType = type;
     if (value === '') this.#has.emptyText = true;
     else this.#counts.filled++;
-    this.#has.negative ||= typeof value !== 'object' && Number(value) < 0;
-    if (typeof value === 'number') this.#has.fraction ||= !Number.isInteger(value);
-    else if (typeof value === 'string' && value !== '') this.#addText(value);
+    if (typeof value === 'number') {
+      this.#has.negative ||= value < 0;
+      this.#has.fraction ||= !Number.isInteger(value);
+    } else if (typeof value === 'string' && value !== '') this.#addText(value);
     else if (isObject(value) && this.#depth < MAX_RECORD_DEPTH) {
       this.#counts.objects++;
-      for (const name of Object.keys(value)) this.#child(name).add(value[name]!);
+      for (const name in value) this.#child(name).add(value[name]!);
     }
   }
 
@@ -118,8 +122,9 @@ export class FieldShape {
 
   #addText(text: string): void {
     const has = this.#has;
+    has.negative ||= text.includes('-') && Number(text) < 0;
     has.digits ||= DIGITS.test(text);
-    has.leadingZero ||= /^0\d+$/.test(text);
+    has.leadingZero ||= text[0] === '0' && /^0\d+$/.test(text);
     has.noDate ||= !DATE.test(text);
     if (has.otherText) return;
     if (isNoTime(text)) {

@@ -46,22 +46,23 @@ export async function firstSchema(
   const [record, problems] = [new FieldShape(), new ProblemSummary()];
   const wantedKind = options.kind ?? set?.kind;
   let [kind, count] = [wantedKind, 0];
-  for await (const row of table.rows(names.filter((name) => !leftOut.includes(name)))) {
-    kind ??= kindIn(row);
-    if ((kindIn(row) ?? kind) !== kind) {
-      if (wantedKind !== undefined) continue;
-      throw new UsageError(
-        'USAGE_KIND',
-        `A schema is for one kind, and line ${row.line} is not of the kind ${quoted(kind!)}: give --kind.`,
-      );
+  for await (const batch of table.batches(names.filter((name) => !leftOut.includes(name))))
+    for (const row of batch) {
+      kind ??= kindIn(row);
+      if ((kindIn(row) ?? kind) !== kind) {
+        if (wantedKind !== undefined) continue;
+        throw new UsageError(
+          'USAGE_KIND',
+          `A schema is for one kind, and line ${row.line} is not of the kind ${quoted(kind!)}: give --kind.`,
+        );
+      }
+      const problem = row.problems.find(({ field }) => !leftOut.includes(field!));
+      if (problem !== undefined) problems.add(problem);
+      else {
+        record.add(leftOut.reduce(without, row.data));
+        count++;
+      }
     }
-    const problem = row.problems.find(({ field }) => !leftOut.includes(field!));
-    if (problem !== undefined) problems.add(problem);
-    else {
-      record.add(leftOut.reduce(without, row.data));
-      count++;
-    }
-  }
   for (const line of problems.lines()) say(line);
   if (count === 0 || leftOut.length === names.length)
     throw new UsageError(
