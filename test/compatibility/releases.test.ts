@@ -15,8 +15,8 @@ function expectEverywhere(root, version) {
   expect(read(root, 'CHANGELOG.md')).toContain(`\n## ${version}\n`);
 }
 
-test('the changelog or the page for old homes names the commit of each release', () => {
-  const tables = read(ROOT, 'CHANGELOG.md') + read(ROOT, 'docs/reference/old-homes.md');
+test("the changelog or the fixtures' README names the commit of each release", () => {
+  const tables = read(ROOT, 'CHANGELOG.md') + read(ROOT, 'test/compatibility/fixtures/README.md');
   for (const { version, commit } of RELEASES) expect(tables).toContain(`| ${version} | ${commit} |`);
 });
 
