@@ -116,7 +116,7 @@ test('the doctor and the start agree on a wrong value of every setting', async (
 
   expect(await findingsWith(LEARNING)).toEqual([]);
   expect(await findingsWith({ thresholds: { loans: { approveBelow: 0.1, rejectAbove: 0.9 } } })).toMatchObject([
-    { about: 'thresholds', isWarning: true },
+    { about: 'kinds' },
   ]);
   const cases = wrongSettings(port, api);
   expect(new Set(cases.map((changes) => Object.keys(changes)[0]))).toEqual(new Set(SETTING_NAMES));

@@ -112,7 +112,9 @@ describe('errors', () => {
   it('are one line with a code, and end with 2 when the usage is wrong, else with 1', () => {
     const usage = new UsageError('RECORD_NONE', 'give\nrecords');
     expect([errorLine(usage), exitCodeOf(usage)]).toEqual(['error RECORD_NONE: give·records', 2]);
-    expect(exitCodeOf(new PqError('GENESIS_FIELD', ''))).toBe(2);
+    for (const code of ['GENESIS_FIELD', 'LIMIT_OPEN', 'POLICY_IGNORED']) {
+      expect(exitCodeOf(new PqError(code, '')), code).toBe(2);
+    }
     expect(exitCodeOf(new PqError('CLIENT_DISCONNECTED', ''))).toBe(1);
     const system = Object.assign(new Error('listen EADDRINUSE: address already in use'), { code: 'EADDRINUSE' });
     expect(errorLine(system)).toContain('error EADDRINUSE: the port is in use');

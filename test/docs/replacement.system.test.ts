@@ -61,7 +61,8 @@ test('after four members replace a model as the guide says, its fraud is stopped
     write(`${name}-payments.csv`, rows, 0, 3);
     write(`${name}-labels.csv`, rows, 0, 4);
     await run(`pq init --home ${name} --name ${name} --address 127.0.0.1:${ports[i]}`);
-    writeFileSync(join(folder, name, 'config.yaml'), `api: ${ports[NAMES.length + i]}\nmodels: [learned.json]\n`);
+    const settings = `api: ${ports[NAMES.length + i]}\nmodels: [learned.json]\nplainGradients: true\n`;
+    writeFileSync(join(folder, name, 'config.yaml'), settings);
   }
   await run(`pq genesis create {${NAMES}}/validator.json --chain cards --shared-model learned.json`);
   for (const name of NAMES) await run(inBackground(`pq start --home ${name} --genesis genesis.json`, name));

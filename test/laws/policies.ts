@@ -28,9 +28,9 @@ export const STOPPING_RULES = [
 ];
 /** Each names an id by which a window groups. That id has used up most of the limit, and another spelling would begin at nothing. */
 export const NAMING_RULES = [
-  { when: 'payee == "0x77ef" && spentOn + amount <= 3500', verdict: 'approve' },
-  { when: 'channel in [2, 4] && spentVia + amount <= 3500', verdict: 'approve' },
-  { when: 'channel >= 2 && channel < 9 && spentVia + amount <= 3500', verdict: 'approve' },
+  { when: 'payee == "0x77ef" && spentOn <= 3500', verdict: 'approve' },
+  { when: 'channel in [2, 4] && spentVia <= 3500', verdict: 'approve' },
+  { when: 'channel >= 2 && channel < 9 && spentVia <= 3500', verdict: 'approve' },
 ];
 const APPROVING_RULES = [...NAMING_RULES, { when: 'amount < 100', verdict: 'approve' }, { otherwise: 'approve' }];
 
