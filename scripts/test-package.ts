@@ -48,7 +48,7 @@ function oldestNode(): string {
   const home = join(folder, 'oldest');
   mkdirSync(home);
   writeFileSync(join(home, 'package.json'), '{}');
-  npm(home, ['install', `node@${engines.node.replace('>=', '')}`]);
+  npm(home, ['install', `node@${engines.node.replace('>=', '')}.0`]);
   return join(home, 'node_modules/.bin/node');
 }
 

@@ -1,21 +1,11 @@
 /** Byte strings: comparison, concatenation, hex at the edges. */
 import { PqError } from './errors.ts';
 
-const HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 const encoder = new TextEncoder();
-
-/** The engine's own, where it has one (Node 25 and later): three times as fast. */
-interface NativeHex {
-  toHex?(): string;
-}
 
 /** Lower-case hex, two digits a byte. */
 export function toHex(bytes: Uint8Array): string {
-  const native = (bytes as NativeHex).toHex;
-  if (native) return native.call(bytes);
-  let text = '';
-  for (let i = 0; i < bytes.length; i++) text += HEX[bytes[i]!];
-  return text;
+  return bytes.toHex();
 }
 
 /**
@@ -42,7 +32,7 @@ function nibble(hex: string, position: number): number {
 
 /** Lexicographic order: negative, zero or positive. A prefix comes before what it begins. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const shared = a.length < b.length ? a.length : b.length;
+  const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {
     const difference = a[i]! - b[i]!;
     if (difference !== 0) return difference;

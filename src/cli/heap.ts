@@ -16,13 +16,10 @@ const STEADY_HEAP_FLAGS = [
   '--memory-reducer-delay-ms=600000',
   '--retain-maps-for-n-gc=100',
 ];
-/** Older versions of Node.js may not know these flags, and would print an error. */
-const FIRST_MAJOR_WITH_FLAGS = 26;
 
 /** Sets the flags above in this process. V8 reads them at each full collection. */
 export function collectGarbageLessOften(): void {
   setFlagsFromString(HEAP_GROWTH_FLAG);
-  if (Number.parseInt(process.versions.node, 10) < FIRST_MAJOR_WITH_FLAGS) return;
   for (const flag of STEADY_HEAP_FLAGS) setFlagsFromString(flag);
 }
 

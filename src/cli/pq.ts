@@ -3,8 +3,7 @@
  * The `pq` program. This file imports nothing before it has checked the version of Node.js. An old version must be able to read
  * the file, and to print which version is needed.
  */
-const OLDEST_MAJOR = 22;
-const OLDEST_MINOR = 12;
+const OLDEST_MAJOR = 26;
 
 // The kernel drops signals to process 1, as in a container, unless it listens to them. Commands that stop in order add their own listener.
 if (process.pid === 1) {
@@ -18,12 +17,11 @@ if (process.pid === 1) {
   }
 }
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-if (major > OLDEST_MAJOR || (major === OLDEST_MAJOR && minor >= OLDEST_MINOR)) {
+if (Number.parseInt(process.versions.node, 10) >= OLDEST_MAJOR) {
   import('./main.ts');
 } else {
   console.error(
-    `error NODE_VERSION: pq needs Node.js ${OLDEST_MAJOR}.${OLDEST_MINOR} or newer, and this is ${process.versions.node}: install a newer one.`,
+    `error NODE_VERSION: pq needs Node.js ${OLDEST_MAJOR} or newer, and this is ${process.versions.node}: install a newer one.`,
   );
   process.exitCode = 1;
 }

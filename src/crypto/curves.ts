@@ -16,12 +16,6 @@ export const CURVE_KEY_BYTES = 32;
 export const ED25519_SIGNATURE_BYTES = 64;
 const CACHED_KEYS_MAX = 1024;
 
-/** PrivateKeyInfo prefixes of RFC 8410 §7. */
-const PKCS8_PREFIX = {
-  ed25519: Buffer.from('302e020100300506032b657004220420', 'hex'),
-  x25519: Buffer.from('302e020100300506032b656e04220420', 'hex'),
-} as const;
-
 const ed25519Keys = new KeyCache(CACHED_KEYS_MAX, 'ed25519');
 
 export interface Ed25519KeyPair {
@@ -42,15 +36,12 @@ function privateKey(seed: Uint8Array, curve: 'ed25519' | 'x25519'): KeyObject {
   if (seed.length !== CURVE_KEY_BYTES) {
     throw new PqError('CRYPTO_SEED_SIZE', 'pass a seed of 32 bytes', { length: seed.length });
   }
-  const der = Buffer.concat([PKCS8_PREFIX[curve], seed]);
-  const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
-  der.fill(0);
-  return key;
+  const key = Buffer.from(seed.buffer, seed.byteOffset, seed.length);
+  return createPrivateKey({ key, format: 'raw-private', asymmetricKeyType: curve });
 }
 
 function rawPublic(key: KeyObject): Uint8Array {
-  const spki = createPublicKey(key).export({ format: 'der', type: 'spki' });
-  return new Uint8Array(spki.subarray(spki.length - CURVE_KEY_BYTES));
+  return new Uint8Array(createPublicKey(key).export({ format: 'raw-public' }));
 }
 
 /** Throws `CRYPTO_SEED_SIZE` unless the seed has 32 bytes. */
@@ -79,7 +70,7 @@ export function isX25519Key(publicKey: Uint8Array): boolean {
   return agree(generateKeyPairSync('x25519').privateKey, publicKey) !== undefined;
 }
 
-/** Runs on the calling thread (0.1 ms), because `diffieHellman` with a callback needs Node.js 23.11. */
+/** Runs on the calling thread (0.1 ms). */
 function agree(key: KeyObject, peer: Uint8Array): Uint8Array | undefined {
   // Not cached, because most of these keys are used for one handshake only.
   const publicKey = importRaw(peer, 'x25519');

@@ -25,20 +25,10 @@ export class KeyCache {
   }
 }
 
-/** SubjectPublicKeyInfo prefixes of RFC 8410 §4: older Node imports these two curves as DER only. */
-const SPKI_PREFIX = {
-  ed25519: Buffer.from('302a300506032b6570032100', 'hex'),
-  x25519: Buffer.from('302a300506032b656e032100', 'hex'),
-} as const;
-
 /** Returns the key object, or undefined when the bytes are not a key of this type. */
 export function importRaw(raw: Uint8Array, type: RawKeyType): KeyObject | undefined {
   try {
-    if (type === 'ml-dsa-65') {
-      return createPublicKey({ key: Buffer.from(raw), format: 'raw-public', asymmetricKeyType: type });
-    }
-    if (raw.length !== 32) return undefined;
-    return createPublicKey({ key: Buffer.concat([SPKI_PREFIX[type], raw]), format: 'der', type: 'spki' });
+    return createPublicKey({ key: Buffer.from(raw), format: 'raw-public', asymmetricKeyType: type });
   } catch {
     // The bytes came from outside and are not a key. That is a normal answer, not an error.
     return undefined;

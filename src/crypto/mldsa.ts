@@ -1,6 +1,6 @@
 /**
- * ML-DSA-65 (FIPS 204, "pure", with a context string) on two back ends: OpenSSL through node:crypto where raw keys can be
- * imported (Node 26), else @noble/post-quantum. Tests check that both give the same results.
+ * ML-DSA-65 (FIPS 204, "pure", with a context string) on two back ends: OpenSSL through node:crypto where it has this
+ * algorithm (OpenSSL 3.5), else @noble/post-quantum. Tests check that both give the same results.
  */
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
@@ -129,7 +129,7 @@ function nativeWorks(): boolean {
     const { publicKey } = nativeMlDsa.keyPair(new Uint8Array(ML_DSA_SEED_BYTES));
     return importedKeys.get(publicKey) !== undefined;
   } catch {
-    // Node before 26 refuses the key format or does not know the algorithm, so the native back end does not work.
+    // Node.js can be built with a system's older OpenSSL, which does not know the algorithm.
     return false;
   }
 }

@@ -117,7 +117,7 @@ function nativeWorks(): boolean {
   try {
     return importPublic(nativeMlKem.keyPair(new Uint8Array(ML_KEM_SEED_BYTES)).publicKey) !== undefined;
   } catch {
-    // Node before 26 refuses the key format, so the native back end does not work.
+    // Node.js can be built with a system's older OpenSSL, which does not know the algorithm.
     return false;
   }
 }

@@ -41,7 +41,7 @@ export function signerSetting(text: string): SignerSetting {
 /** A warning if the signer `openssl` falls back to JavaScript on this Node.js. Null if OpenSSL really signs. */
 export function signerFallback(): LogLine | null {
   if (mlDsa.name === 'native') return null;
-  const message = `Node.js ${process.versions.node} cannot sign with OpenSSL's ML-DSA, so @noble/post-quantum signs. It is slower, has no independent audit, and does not promise constant time. Use Node.js 26 for real keys.`;
+  const message = `Node.js ${process.versions.node} cannot sign with OpenSSL's ML-DSA, so @noble/post-quantum signs. It is slower, has no independent audit, and does not promise constant time. Use an official build of Node.js for real keys.`;
   return { level: 'warn', code: 'SIGNER_FALLBACK', message };
 }
 

@@ -47,7 +47,7 @@ describe('the API with TLS', () => {
     await expect(new HttpNode(api.url, TOKEN).call('Status', {}, 0)).rejects.toThrow(/NODE_EXTRA_CA_CERTS/);
   });
 
-  it.skipIf(Number.parseInt(process.versions.node, 10) < 26)('accepts a post-quantum key exchange', async (context) => {
+  it('accepts a post-quantum key exchange', async (context) => {
     const { ca, issue } = authority(context);
     const api = await testApi({ tls: issue('node') });
     expect(await askSecurely(api, '/healthz', { ca }, { ecdhCurve: 'X25519MLKEM768' })).toMatchObject({

@@ -18,11 +18,11 @@ const JAVASCRIPT = `
   import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
   import { W3CTraceContextPropagator } from '@opentelemetry/core';
   import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-  import { BasicTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+  import { TracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace';
   import { connect } from './src/connect.ts';
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   propagation.setGlobalPropagator(new W3CTraceContextPropagator());
-  const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(new OTLPTraceExporter())] });
+  const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: new OTLPTraceExporter() })] });
   const network = await connect(process.argv[1], { propagate: (headers) => propagation.inject(context.active(), headers) });
   await provider.getTracer('shop').startActiveSpan('checkout', async (span) => {
     const { id } = await network.propose({ kind: 'loan', data: { amount: 5 } });

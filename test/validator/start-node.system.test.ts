@@ -36,10 +36,10 @@ test('a node whose API port is no number is refused, and no other port is opened
 });
 
 test('a node in a version of Node.js that is too old names the version that it needs', async () => {
-  const { withResolvers } = Promise;
-  Reflect.deleteProperty(Promise, 'withResolvers');
+  const { versions } = process;
+  Object.defineProperty(process, 'versions', { value: { node: '24.11.0' } });
   const started = startNode({ agent: limitingAgent() });
-  Promise.withResolvers = withResolvers;
+  Object.defineProperty(process, 'versions', { value: versions });
   await expect(started).rejects.toMatchObject({ code: 'NODE_VERSION' });
 });
 

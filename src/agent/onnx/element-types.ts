@@ -52,7 +52,7 @@ export function float64Imputer(imputer: NodeProto): NodeProto[] {
   ];
 }
 
-/** Makes float32 of the inputs and outputs of type float16, for which Node.js 22 has no array. Returns their names. */
+/** Makes float32 of the inputs and outputs of type float16, so that both runtimes take the same arrays. Returns their names. */
 export function widenFloat16(graph: GraphProto): string[] {
   const constants = new Set(graph.initializer.map(({ name }) => name));
   const inputs = graph.input.filter((value) => typeOf(value) === FLOAT16 && !constants.has(value.name));

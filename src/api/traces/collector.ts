@@ -1,5 +1,5 @@
 /**
- * Sends spans to an OpenTelemetry collector. The SDK reads its address, headers, service name and sampler from the variables `OTEL_…`.
+ * Sends spans to an OpenTelemetry collector. Its address, the headers, the service name and the sampler come from the variables `OTEL_…`.
  *
  * Up to 4 096 spans wait for the collector, which always has two seconds to answer. Otherwise spans are dropped, and the log warns once
  * with `TRACES_LOST`.
@@ -9,19 +9,14 @@ import { Agent as HttpAgent } from 'node:http';
 import { globalAgent, Agent as HttpsAgent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Tracer } from '@opentelemetry/api';
-import { getBooleanFromEnv, getStringFromEnv } from '@opentelemetry/core';
+import { getStringFromEnv } from '@opentelemetry/core';
 import { OTLPExporterBase } from '@opentelemetry/otlp-exporter-base';
 import { convertLegacyHttpOptions, createOtlpHttpExportDelegate } from '@opentelemetry/otlp-exporter-base/node-http';
 import { ProtobufTraceSerializer, TraceExporterMetricsHelper } from '@opentelemetry/otlp-transformer';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
-import {
-  AlwaysOffSampler,
-  BasicTracerProvider,
-  BatchSpanProcessor,
-  type SpanExporter,
-  type SpanProcessor,
-} from '@opentelemetry/sdk-trace-base';
+import { BatchSpanProcessor, type SpanExporter, type SpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import type { Log } from '../../node/log.ts';
+import { samplerFromEnv } from './sampler.ts';
 
 /** Spans that wait for the collector. Further ones are dropped. */
 export const MAX_QUEUED_SPANS = 4096;
@@ -52,10 +47,9 @@ export function openCollector(log: Log, sender: Promise<string>): Collector {
   const tls = { ca: fileOf('CERTIFICATE'), cert: fileOf('CLIENT_CERTIFICATE'), key: fileOf('CLIENT_KEY') };
   const secure = new HttpsAgent({ ...options, ...tls });
   const own = resourceFromAttributes({ 'service.name': NAME, 'service.instance.id': sender });
-  const isOff = getBooleanFromEnv('OTEL_SDK_DISABLED') || /^\s*none\s*$/i.test(process.env.OTEL_TRACES_EXPORTER ?? '');
-  const provider = new BasicTracerProvider({
+  const provider = new TracerProvider({
     resource: own.merge(detectResources({ detectors: [envDetector] })),
-    ...(isOff && { sampler: new AlwaysOffSampler() }),
+    sampler: samplerFromEnv(),
     spanProcessors: [spanQueue((protocol) => (protocol === 'http:' ? plain : secure), log)],
   });
   // The queue has warned of a failure already.
@@ -120,7 +114,10 @@ function spanQueue(agentOf: AgentOf, log: Log): SpanProcessor {
     });
   };
   const limits = { maxQueueSize: MAX_QUEUED_SPANS, scheduledDelayMillis: EXPORT_EVERY_MS };
-  const batches = new BatchSpanProcessor({ export: send, shutdown: () => exporter.shutdown() }, limits);
+  const batches = new BatchSpanProcessor({
+    exporter: { export: send, shutdown: () => exporter.shutdown() },
+    ...limits,
+  });
   return {
     onStart: () => undefined,
     onEnd(span) {

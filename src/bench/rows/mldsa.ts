@@ -32,7 +32,7 @@ function column<Item>(all: readonly Item[], isValid: (item: Item) => boolean): C
   return { run: () => all.map(isValid) };
 }
 
-/** Older versions of Node.js have no ML-DSA, or cannot import its raw keys. */
+/** A Node.js that is built with an older OpenSSL has no ML-DSA. */
 function ifNative(make: () => Column): (() => Column) | null {
   return mlDsa.name === 'native' ? make : null;
 }

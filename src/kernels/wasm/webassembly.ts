@@ -1,5 +1,5 @@
 /**
- * Types for the parts of the WebAssembly JavaScript API that this folder uses. The `es2024` library has none, and the `dom`
+ * Types for the parts of the WebAssembly JavaScript API that this folder uses. The ECMAScript library has none, and the `dom`
  * library would add all globals of a browser. These types fit Node and browsers, and conflict with neither library.
  */
 declare const moduleBrand: unique symbol;

@@ -26,9 +26,6 @@ export function entryOf(path: string): string {
 }
 
 export async function importPlugin(entry: string): Promise<Plugin> {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if ((major === 22 && minor < 18) || module.registerHooks === undefined)
-    throw new Error(`Plugins need Node.js 22.18 or newer, and this is ${process.versions.node}: install a newer one.`);
   if (sources.size === 0) module.registerHooks({ resolve, load });
   const url = pathToFileURL(entry).href;
   note(url);
