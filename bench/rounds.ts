@@ -48,7 +48,7 @@ async function startAfter(started: readonly Committee[]): Promise<void> {
   if (size === undefined) return measure(started);
   await RecordsNetwork.run(wholePolicy(THIS_BUILD, size), async (network) => {
     const client = await RecordsClient.connect(network, 'rounds');
-    for (let done = 0; done < warmUpRounds; ) {
+    for (let done = 0; done < warmUpRounds;) {
       const { rounds } = await client.load(RECORDS_PER_SECOND, seconds);
       if (rounds === 0) throw new Error(`The network of ${size} validators makes no rounds.`);
       done += rounds;

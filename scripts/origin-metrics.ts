@@ -6,7 +6,7 @@ export function auc(scores: readonly number[], labels: readonly number[]): numbe
   const order = scores.map((_, i) => i).sort((a, b) => (scores[a] ?? 0) - (scores[b] ?? 0));
   let positives = 0;
   let rankSum = 0;
-  for (let from = 0; from < order.length; ) {
+  for (let from = 0; from < order.length;) {
     let to = from + 1;
     while (to < order.length && scores[order[to] ?? 0] === scores[order[from] ?? 0]) to += 1;
     for (let i = from; i < to; i += 1) {

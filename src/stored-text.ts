@@ -11,7 +11,7 @@ export function storedText(bytes: Uint8Array): string | null {
   const text = strictly(bytes, encoding);
   if (text !== null || encoding !== 'utf-8' || bytes.includes(0)) return text;
   const lines: string[] = [];
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const line = bytes.subarray(from, bytes.indexOf(0x0a, from) + 1 || bytes.length);
     // Without `stream`, some versions of Node.js decode Latin-1 instead.
     lines.push(strictly(line, 'utf-8') ?? new TextDecoder('windows-1252').decode(line, { stream: true }));

@@ -41,7 +41,7 @@ export async function decideOne({ service }: Node): Promise<void> {
 /** Decides records until the node has written a new snapshot. */
 export async function decideUntilSnapshot(node: Node, home: string): Promise<void> {
   const newest = (): number | undefined => SnapshotFiles.openToRead(homePaths(home).snapshots).indexes[0];
-  for (const before = newest(); newest() === before; ) await decideOne(node);
+  for (const before = newest(); newest() === before;) await decideOne(node);
 }
 
 /**

@@ -38,7 +38,7 @@ export function printMemory({ records, validators, firstPort }: MemoryRun): Prom
   const policy = { trees: 100, isNative: true, hasWindows: true, prepare: useRecordTimes };
   return RecordsNetwork.run({ pq: PQ, validators, firstPort, ...policy }, async (network) => {
     const client = await RecordsClient.connect(network, 'memory', recordOf);
-    for (let sent = 0; sent < records; ) {
+    for (let sent = 0; sent < records;) {
       const count = Math.min(LINE_RECORDS, records - sent);
       const readings = [network.anonymousMb()];
       const timer = setInterval(() => readings.push(network.anonymousMb()), READING_MS);

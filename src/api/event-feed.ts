@@ -82,7 +82,7 @@ export async function* eventFeed(
   const onAbort = (): void => wake();
   signal.addEventListener('abort', onAbort);
   try {
-    for (let [dueMs, progressDueMs] = [0, Number.POSITIVE_INFINITY]; !signal.aborted; ) {
+    for (let [dueMs, progressDueMs] = [0, Number.POSITIVE_INFINITY]; !signal.aborted;) {
       if (isSlow)
         throw new PqError('READER_SLOW', `More than ${MAX_UNREAD_EVENTS} events were unread: take fewer topics.`);
       const events: FeedEvent[] = [];

@@ -181,7 +181,7 @@ function encodeEntry(pair: Uint8Array): Uint8Array {
 /** The encoded pairs in a piece of a snapshot, as views. */
 function* splitPairs(state: Uint8Array): Generator<Uint8Array> {
   const view = new DataView(state.buffer, state.byteOffset, state.byteLength);
-  for (let at = 0; at < state.length; ) {
+  for (let at = 0; at < state.length;) {
     const keyLength = at + 4 < state.length ? state[at + 4]! : refuseSnapshot('length');
     const end = at + 5 + keyLength + view.getUint32(at, true);
     const pair = state.subarray(at + 4, end);

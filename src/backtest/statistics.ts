@@ -64,7 +64,7 @@ export function areaUnderCurve(judgements: readonly Pick<Judgement, 'positive' |
   const sorted = [...judgements].sort((a, b) => a.score - b.score);
   let rankSum = 0;
   let positives = 0;
-  for (let from = 0; from < sorted.length; ) {
+  for (let from = 0; from < sorted.length;) {
     let to = from;
     while (to < sorted.length && sorted[to]!.score === sorted[from]!.score) to += 1;
     // Ranks start at 1; tied ones share the mean of theirs.

@@ -21,7 +21,7 @@ export function filesIn(folder: string): string[] {
 export function* chunksOf(path: string): Generator<Buffer> {
   const file = fs.openSync(path, 'r');
   try {
-    for (let left = fs.fstatSync(file).size; left > 0; ) {
+    for (let left = fs.fstatSync(file).size; left > 0;) {
       const chunk = Buffer.allocUnsafe(Math.min(left, CHUNK_BYTES));
       const length = fs.readSync(file, chunk);
       if (length === 0) return;

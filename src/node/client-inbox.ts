@@ -60,7 +60,7 @@ export class ClientInbox {
     const startMs = this.#nowMs();
     this.#creditMs = Math.min(BURST_MS, this.#creditMs + (startMs - this.#creditedMs) * TIME_SHARE);
     this.#creditedMs = startMs;
-    for (let nowMs = startMs; nowMs - startMs < TURN_MS && this.#creditMs > 0; ) {
+    for (let nowMs = startMs; nowMs - startMs < TURN_MS && this.#creditMs > 0;) {
       const message = this.#queue.shift();
       if (message === undefined) return;
       const { client, bytes } = message;

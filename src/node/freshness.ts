@@ -124,7 +124,7 @@ export class Freshness {
   /** Waits a little until the node {@link isCurrent}, or with `timeMs` for a commit after that time. */
   async catchUp(timeMs?: number): Promise<void> {
     const { clock, isServing } = this.#parts;
-    for (const endMs = clock.now() + WAIT_MS; isServing() && clock.now() < endMs; ) {
+    for (const endMs = clock.now() + WAIT_MS; isServing() && clock.now() < endMs;) {
       if (timeMs === undefined ? this.isCurrent : this.#isPast(timeMs)) return;
       this.#askForRounds();
       await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));

@@ -208,8 +208,7 @@ export interface Certificate {
 
 /** The conflict keys of a proposal, 32 bytes each; not well-formed if the application cannot read it. They depend on the proposal alone. */
 export type ProposalKeys =
-  | { readonly wellFormed: false }
-  | { readonly wellFormed: true; readonly keys: readonly Uint8Array[] };
+  { readonly wellFormed: false } | { readonly wellFormed: true; readonly keys: readonly Uint8Array[] };
 /** How a proposal is decided: by a quorum of equal verdicts, or by the pooled score of all votes. */
 export type DecisionRule = 'quorum' | 'pooled';
 /** The rules of decision by kind of data, from the genesis document. A kind that is not named is decided by quorum. */

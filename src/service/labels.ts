@@ -129,7 +129,7 @@ export class LabelService {
   async #findSome(labels: readonly NamedLabel[], options: ReportOptions): Promise<((GivenLabel & Origin) | PqError)[]> {
     const { freshness } = this.#parts;
     const found: ((GivenLabel & Origin) | PqError)[] = [];
-    for (let weight = 0; weight < LABELS_PER_TURN && found.length < labels.length; ) {
+    for (let weight = 0; weight < LABELS_PER_TURN && found.length < labels.length;) {
       if (!freshness.isCurrent) freshness.require('no decision has this id');
       const each = await this.#find(labels[found.length]!, options).catch(problemOf);
       found.push(each);

@@ -71,7 +71,7 @@ export class ArchiveDirectory implements ArchiveDisk {
     this.#do(name, 'write', () => {
       const fd = this.#fd(name, true)!;
       this.#unsynced.add(name);
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         done += fs.writeSync(fd, bytes, done, bytes.length - done, position + done);
       }
     });

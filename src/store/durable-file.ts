@@ -129,7 +129,7 @@ export class PromptFile {
   /** Blocks for about 20 µs, and does not wait for the disk. The sync starts in the next turn of the event loop. */
   async writeAt(bytes: Uint8Array, position: number): Promise<void> {
     try {
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         done += fs.writeSync(this.#fd, bytes, done, bytes.length - done, position + done);
       }
       await nextTurn();
@@ -146,7 +146,7 @@ export class PromptFile {
 
 /** Writes all bytes. The kernel may write fewer at once, on a nearly full disk or after a signal. The next call then writes the rest, or fails. */
 async function writeAll(fd: number, bytes: Uint8Array, position: number): Promise<void> {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const { bytesWritten } = await writeFile(fd, bytes, done, bytes.length - done, position + done);
     done += bytesWritten;
   }
@@ -165,7 +165,7 @@ export function rewriteFile(path: string, length: number): void {
   changeFile(path, 'write', (fd) => {
     const bytes = Buffer.allocUnsafeSlow(length);
     fs.readSync(fd, bytes, 0, length, 0);
-    for (let done = 0; done < length; ) done += fs.writeSync(fd, bytes, done, length - done, done);
+    for (let done = 0; done < length;) done += fs.writeSync(fd, bytes, done, length - done, done);
   });
 }
 

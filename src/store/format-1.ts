@@ -60,7 +60,7 @@ export function* format1Writes(index: SortedReads, directory: string): Generator
 /** The frames whose checksums are right. Frames begin at multiples of 8 bytes. */
 function* framesOf(segment: Buffer): Generator<{ readonly sequence: number; readonly payload: Buffer }> {
   const salt = segment.readUInt32LE(SALT_AT);
-  for (let at = SEGMENT_HEADER_BYTES; at + FRAME_HEADER_BYTES <= segment.length; ) {
+  for (let at = SEGMENT_HEADER_BYTES; at + FRAME_HEADER_BYTES <= segment.length;) {
     const hasHeader =
       segment.toString('latin1', at, at + 4) === 'PFRM' &&
       segment.readUInt32LE(at + 20) === crc32c(segment.subarray(at, at + 20), salt);

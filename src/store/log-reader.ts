@@ -136,7 +136,7 @@ function readSegment(path: string): FoundSegment {
 
 /** `position`: that of the payload in its segment. */
 function* splitRecords(payload: Buffer, position: number): Generator<readonly [Buffer, number]> {
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     const from = at + RECORD_HEADER_BYTES;
     at = from + payload.readUInt32LE(at);
     yield [payload.subarray(from, at), position + from];

@@ -45,7 +45,7 @@ export class MergedView {
    * reached.
    */
   *range(from: Key, to: Key): Generator<readonly [key: Buffer, value: Uint8Array]> {
-    for (let start: Buffer = Buffer.from(from); ; ) {
+    for (let start: Buffer = Buffer.from(from); ;) {
       const page = this.#page(start, to);
       for (const entry of page.entries) yield entry;
       if (!page.next) return;
@@ -55,7 +55,7 @@ export class MergedView {
 
   /** As {@link range}, without the values. */
   *keys(from: Key, to: Key): Generator<Buffer> {
-    for (let start: Buffer = Buffer.from(from); ; ) {
+    for (let start: Buffer = Buffer.from(from); ;) {
       const page = this.#page(start, to, false);
       for (const [key] of page.entries) yield key;
       if (!page.next) return;

@@ -48,7 +48,7 @@ export function encodeOperations(operations: Iterable<WrittenOperation>): Uint8A
 /** The operations that {@link encodeOperations} wrote, as views. Only for bytes that are known to be whole. */
 export function* decodeOperations(bytes: Uint8Array): Generator<WrittenOperation> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const kind = bytes[at];
     const keyEnd = at + HEADER_BYTES + bytes[at + 1]!;
     const end = keyEnd + view.getUint32(at + 2, true);

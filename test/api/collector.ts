@@ -8,7 +8,7 @@ import { onTestFinished, vi } from 'vitest';
 /** The values of a protobuf message, as lists by field number. */
 function fieldsOf(bytes) {
   const fields = {};
-  for (const reader = new BinaryReader(bytes); reader.pos < reader.len; ) {
+  for (const reader = new BinaryReader(bytes); reader.pos < reader.len;) {
     const [number, type] = reader.tag();
     const read = { [WireType.Varint]: 'uint32', [WireType.Bit64]: 'fixed64', [WireType.Bit32]: 'fixed32' }[type];
     fields[number] ??= [];

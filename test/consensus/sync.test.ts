@@ -67,7 +67,7 @@ describe('commit sync', () => {
   }
   /** Answers whatever is asked for until nothing is. */
   function serve(consensus: ConsensusDriver, until = last): void {
-    for (let done = 0; done < requests(consensus).length && consensus.consensus.status().executedIndex < until; ) {
+    for (let done = 0; done < requests(consensus).length && consensus.consensus.status().executedIndex < until;) {
       done = requests(consensus).length;
       if (requests(consensus).at(-1)?.message.kind === 'fetchCommits') reply(consensus);
       else sendBlocks(consensus);

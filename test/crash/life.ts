@@ -31,9 +31,7 @@ export interface ToldDecision {
 
 /** What the node is asked for. */
 export type Asked =
-  | { readonly submit: readonly string[] }
-  | { readonly follow: readonly string[] }
-  | { readonly stop: true };
+  { readonly submit: readonly string[] } | { readonly follow: readonly string[] } | { readonly stop: true };
 
 /** What the node says. */
 export type Told =

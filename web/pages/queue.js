@@ -28,7 +28,7 @@ const END_OF_QUEUE = '999999999999999.0';
  * @param {{ openCases?: number | undefined }} network @param {() => boolean} isShown @param {AbortSignal} signal
  */
 export async function countCases(network, isShown, signal) {
-  for (let isRefused = false; !isRefused && !signal.aborted; ) {
+  for (let isRefused = false; !isRefused && !signal.aborted;) {
     if (isShown()) {
       network.openCases = await ask('ListReviews', { after: END_OF_QUEUE }).then(
         (/** @type {Queue} */ { open = 0 }) => open,

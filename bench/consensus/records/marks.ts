@@ -294,7 +294,7 @@ export class RecordsBench {
   /** One network has a full table of keys, and the other gets its first keys. Both take the same loads in turn. */
   async #keys(full: RecordsClient, fresh: RecordsClient, highest: number): Promise<void> {
     const share = this.#options.quick ? 0.01 : 1;
-    for (let keys = 0; keys < share * MAX_RECORD_KEYS; ) {
+    for (let keys = 0; keys < share * MAX_RECORD_KEYS;) {
       keys += shown(full, await full.load(Math.round(1.25 * highest), this.#seconds(30))).approved;
     }
     const rate = Math.round(0.7 * highest);

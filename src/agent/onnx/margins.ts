@@ -13,13 +13,7 @@ import { attributeOf, operatorOf, textOf, type Wiring } from './wiring.ts';
  * - `unknown`: the operator does not tell.
  */
 export type ScoreKind =
-  | 'probability'
-  | 'log-probability'
-  | 'mirrored-softmax'
-  | 'margin'
-  | 'second-margin'
-  | 'margins'
-  | 'unknown';
+  'probability' | 'log-probability' | 'mirrored-softmax' | 'margin' | 'second-margin' | 'margins' | 'unknown';
 
 const PROBABILITY_MAKERS = new Set(['Sigmoid', 'Softmax']);
 /** Leaves are stored as float32. */

@@ -9,13 +9,7 @@ export type Plan = ScorePlan | TreePlan;
 
 /** Data of a tensor as the runtime takes it. */
 export type TensorData =
-  | Float32Array
-  | Float64Array
-  | Int32Array
-  | BigInt64Array
-  | Uint8Array
-  | Int8Array
-  | readonly string[];
+  Float32Array | Float64Array | Int32Array | BigInt64Array | Uint8Array | Int8Array | readonly string[];
 
 export interface TensorMessage {
   /** `float32`, `float64`, `int32`, `int64`, `uint8`, `int8`, `bool`, `string`. */

@@ -24,7 +24,7 @@ export async function scoreEach(
   const p = new Float64Array(rows.length).fill(Number.NaN);
   // After a late run, the child itself takes the rows one by one: on a busy node, a message for each would take longer than the window.
   let isStepwise = false;
-  for (let from = 0, suspectsEnd = 0; from < rows.length; ) {
+  for (let from = 0, suspectsEnd = 0; from < rows.length;) {
     if (signal.aborted) return null;
     const watch: Watch = { budget, isExclusive: from < suspectsEnd, ranAlone: false, steps: [] };
     const most = Math.min(pace.runOf(owner), pace.rowsWithin(RUN_SHARE * limitMs));

@@ -45,7 +45,7 @@ const MAX_LINES = 2 * MAX_TREE_COLUMNS;
 
 /** The header, and then each tree. Throws `MODEL_TREES_UNSUPPORTED`, `MODEL_TREES_DAMAGED`. */
 export function* sectionsOf(text: string): Generator<Section, undefined> {
-  for (let from = 0; from >= 0; ) {
+  for (let from = 0; from >= 0;) {
     const next = text.indexOf('\nTree=', from + 1);
     const section = new Map<string, string>();
     for (const line of linesOf(text.slice(from, next < 0 ? undefined : next))) {

@@ -17,7 +17,7 @@ export function frames(items: readonly Uint8Array[]): Uint8Array {
 export function unframe(bytes: Uint8Array): Uint8Array[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const items: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const from = at + LENGTH_BYTES;
     const end = from <= bytes.length ? from + view.getUint32(at, true) : refuseSnapshot('length');
     if (end > bytes.length) refuseSnapshot('length');

@@ -46,7 +46,7 @@ export function deepSpecOf(
   notes.push(...causes.map((cause) => `--deep leaves out the local steps and the finer bins, because ${cause}.`));
   if (causes.length > 0) return { spec: plain, notes };
   let features = coarse;
-  for (let fit = LAYERED_BINS, tooMany = MOST_BINS + 1; tooMany - fit > 1; ) {
+  for (let fit = LAYERED_BINS, tooMany = MOST_BINS + 1; tooMany - fit > 1;) {
     const bins = Math.floor((fit + tooMany) / 2);
     const finer = featuresOf(measured, items.length, bins, hidden);
     if (rowLength(finer) > longestRow(hidden)) tooMany = bins;

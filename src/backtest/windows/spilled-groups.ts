@@ -40,7 +40,7 @@ export class SpilledGroups {
     try {
       const root = this.#root ?? openUnlinked();
       this.#root = root;
-      for (let isDone = false; !isDone; ) isDone = root.transactionSync(() => this.#writeSome(root, groups));
+      for (let isDone = false; !isDone;) isDone = root.transactionSync(() => this.#writeSome(root, groups));
     } catch (cause) {
       const message = `The windows do not fit the memory, and ${tmpdir()} is full or unusable (${errorText(cause)}). The output is incomplete: free space there, or name another folder in TMPDIR.`;
       throw new PqError('WINDOWS_DISK', message, { path: tmpdir() }, cause);

@@ -61,7 +61,7 @@ function* linesOf(kernels: Kernels, { disk, files }: StoredArchive, { first, las
     const segment = whole(name, open);
     const seal = part && readSeal(disk, part.first);
     const startOf = (commit: number): number => whole(name, () => segment.countBefore({ commit, position: 0 }));
-    for (let start = startOf(first), end = startOf(last + 1); start < end; ) {
+    for (let start = startOf(first), end = startOf(last + 1); start < end;) {
       const { commit } = whole(name, () => cursorIn(segment.rows(start, start + 1)[0]!));
       const rows = whole(name, () => segment.rows(start, startOf(commit + 1)));
       const certificate = seal ? undefined : kept.of(commit);

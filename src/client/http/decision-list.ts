@@ -38,7 +38,7 @@ export async function* listNodes(
 
   /** The decisions of one node's turn. Returns true if the node has no more. */
   async function* turnOf(source: DecisionSource): AsyncGenerator<FinalOutcome, boolean> {
-    for (let pages = 0; witness === undefined || pages <= PAGES_PER_TURN; ) {
+    for (let pages = 0; witness === undefined || pages <= PAGES_PER_TURN;) {
       signal?.throwIfAborted();
       const listing = listings.get(source) ?? new Listing(source, direction, true);
       listings.set(source, listing);

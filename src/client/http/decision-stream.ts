@@ -149,7 +149,7 @@ async function* eventsOf(
   const events = source.open(cursor, until)[Symbol.asyncIterator]();
   let next: Promise<IteratorResult<SourceEvent>> | undefined;
   try {
-    for (let [silentMs, uncheckedMs] = [0, 0]; silentMs < SILENCE_MS; ) {
+    for (let [silentMs, uncheckedMs] = [0, 0]; silentMs < SILENCE_MS;) {
       next ??= events.next();
       const startedMs = clock.now();
       const result = await within(clock, CHECK_MS - uncheckedMs, signal, next);

@@ -27,7 +27,7 @@ export async function* lapsedOf(
     onRetry?.(error);
   };
   try {
-    for (let hasMore = true; hasMore || follow; ) {
+    for (let hasMore = true; hasMore || follow;) {
       if (!hasMore) await within(REAL_CLOCK, POLL_MS, signal);
       hasMore = false;
       for (const source of sources) {

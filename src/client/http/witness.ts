@@ -204,7 +204,7 @@ export class Witness {
     const { clock, signal } = this.#parts;
     const startedMs = clock.now();
     let behindSinceMs: number | undefined;
-    for (let pauses = 0; listing.rows.length === 0 && !listing.covers(target); ) {
+    for (let pauses = 0; listing.rows.length === 0 && !listing.covers(target);) {
       const isBehind = behindSinceMs !== undefined && clock.now() - behindSinceMs >= BEHIND_MS;
       if (isBehind || clock.now() - startedMs >= CONFIRM_MS) {
         const message = `${listing.source.name} has not reached the decision at ${target}.`;
@@ -225,7 +225,7 @@ export class Witness {
   /** Reads for a short time, until the listing has a row, covers `target` or ends. */
   async #look(listing: Listing, target?: string): Promise<void> {
     const { clock } = this.#parts;
-    for (const untilMs = clock.now() + LOOK_MS; listing.rows.length === 0 && clock.now() < untilMs; ) {
+    for (const untilMs = clock.now() + LOOK_MS; listing.rows.length === 0 && clock.now() < untilMs;) {
       await this.#read(listing);
       if (!listing.hasMore || (target !== undefined && listing.covers(target))) return;
     }

@@ -201,7 +201,7 @@ function secondOf(expiryMs: number): number {
 /** Reads records that {@link DecidedIds.records} gave. They are views of `bytes`. Throws the codes of {@link SszReader}. */
 export function* readDecidedIds(bytes: Uint8Array): Generator<DecidedId> {
   const reader = new SszReader(bytes);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const keysAt = at + RECORD_BYTES;
     reader.enter(at, Math.max(at, bytes.length), RECORD_BYTES);
     const id = reader.vector(DIGEST_BYTES) as ProposalId;

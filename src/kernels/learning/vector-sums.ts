@@ -23,7 +23,7 @@ export function areBounded(vector: Float32Array, limit: number): boolean {
 export function sumOfSquares(vector: Float32Array, at: number, length: number): number {
   const end = at + length;
   let total = 0;
-  for (let i = at; i < end; ) {
+  for (let i = at; i < end;) {
     const blockEnd = Math.min(i + BLOCK, end);
     let sum0 = 0;
     let sum1 = 0;

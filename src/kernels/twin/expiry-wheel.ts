@@ -61,7 +61,7 @@ export class ExpiryWheel {
 
   #sweep(bucket: number, now: number, gone: (entry: number) => void): void {
     let last = -1;
-    for (let next = this.#heads[bucket]!; next !== 0; ) {
+    for (let next = this.#heads[bucket]!; next !== 0;) {
       const entry = next - 1;
       next = this.#links[entry]!;
       if (this.#expiries[entry]! >= now) {

@@ -32,7 +32,7 @@ export function merkleOver(sha3_256: Kernels['sha3_256']): MerkleKernels {
   const merkleRootOfHashes = (leafHashes: readonly Uint8Array[]): Uint8Array => {
     checkDigests(leafHashes);
     const level = [...leafHashes];
-    for (let width = level.length; width > 1; ) width = fold(level, width);
+    for (let width = level.length; width > 1;) width = fold(level, width);
     return rootOf(leafHashes.length, level[0] ?? new Uint8Array(DIGEST_BYTES));
   };
 

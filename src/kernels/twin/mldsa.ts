@@ -93,7 +93,7 @@ function expand(publicKey: Uint8Array): ExpandedKey {
 export function sampleUniform(rho: Uint8Array, s: number, r: number): Int32Array {
   const stream = new Shake(128, rho, Uint8Array.of(s, r));
   const polynomial = new Int32Array(N);
-  for (let j = 0; j < N; ) {
+  for (let j = 0; j < N;) {
     const candidate = stream.next() | (stream.next() << 8) | ((stream.next() & 127) << 16);
     if (candidate < Q) polynomial[j++] = candidate;
   }

@@ -43,7 +43,7 @@ export function absorb(state: Int32Array, rate: number, suffix: number, parts: r
   state.fill(0);
   let held = 0;
   for (const part of parts) {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const count = Math.min(rate - held, part.length - at);
       block.set(count === part.length ? part : part.subarray(at, at + count), held);
       at += count;
@@ -60,7 +60,7 @@ export function absorb(state: Int32Array, rate: number, suffix: number, parts: r
 
 /** Fills `output`, permuting between blocks. */
 export function squeeze(state: Int32Array, rate: number, output: Uint8Array): void {
-  for (let at = 0; at < output.length; ) {
+  for (let at = 0; at < output.length;) {
     const count = Math.min(rate, output.length - at);
     for (let word = 0; 4 * word < count; word += 2) {
       const even = state[word]!;

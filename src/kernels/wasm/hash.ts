@@ -39,7 +39,7 @@ export class WasmHash {
   sha3_256Each(prefix: Uint8Array, items: readonly Uint8Array[]): Uint8Array[] {
     const staging = this.#staging;
     const digests = new Array<Uint8Array>(items.length);
-    for (let first = 0; first < items.length; ) {
+    for (let first = 0; first < items.length;) {
       const portion = staging.portion(prefix.length, items, first);
       if (portion.count === 0) {
         digests[first] = this.#streamed([prefix, items[first]!]);

@@ -58,7 +58,7 @@ export class WasmVerifier implements SignatureVerifier {
 
   verifyEach(checks: readonly SignatureCheck[]): boolean[] {
     const answers = new Array<boolean>(checks.length).fill(false);
-    for (let next = 0; next < checks.length; ) {
+    for (let next = 0; next < checks.length;) {
       const { staged, end } = this.#stageJobs(checks, next);
       this.#instance.exports.mldsaVerifyEach(this.#batchAt + BATCH_JOBS, staged.length, this.#batchAt);
       const { u8 } = this.#instance;

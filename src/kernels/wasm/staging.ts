@@ -62,7 +62,7 @@ export class Staging {
     instance.reserve(this.at + portion + rate);
     let held = 0;
     for (const part of parts) {
-      for (let at = 0; at < part.length; ) {
+      for (let at = 0; at < part.length;) {
         const taken = Math.min(part.length - at, portion - held);
         instance.u8.set(part.subarray(at, at + taken), this.at + held);
         at += taken;

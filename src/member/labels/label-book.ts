@@ -259,7 +259,7 @@ function crcOf(disk: ArchiveDisk, bytes: number): number {
 
 /** Pieces of the file that end with a line, unless damage has made a line too long. */
 function* chunksOf(disk: ArchiveDisk, from: number, to = disk.size(LABELS_FILE)): Generator<Buffer> {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const chunk = Buffer.alloc(Math.min(CHUNK_BYTES, to - at));
     disk.read(LABELS_FILE, at, chunk);
     const end = chunk.lastIndexOf(NEWLINE) + 1;

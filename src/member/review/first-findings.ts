@@ -89,7 +89,7 @@ export class FirstFindings {
     if (this.#known?.epoch === later.epoch) return this.#known.fromMs;
     const { epoch } = later;
     let fromMs = 0;
-    for (; later.epoch > 0 && fromMs === 0; ) {
+    for (; later.epoch > 0 && fromMs === 0;) {
       const before = this.#parts.committeeOf(later.epoch - 1);
       const key = before?.validators.find((each) => each.name === name)?.publicKey;
       if (before !== undefined && key === undefined) break;

@@ -31,7 +31,7 @@ export async function checkWindows(home: string, depth: Depth): Promise<string[]
   try {
     readLog(join(windows, 'log'), 0, () => undefined);
     await withStoredWindows(home, ({ runs }) => {
-      for (const run of runs) for (const cursor = new RunCursor(run); !cursor.isDone; ) cursor.skipChunk();
+      for (const run of runs) for (const cursor = new RunCursor(run); !cursor.isDone;) cursor.skipChunk();
     });
   } catch (error) {
     if (!isPqError(error, 'STORE_MISSING')) refuseWindows(windows, error);

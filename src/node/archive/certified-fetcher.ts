@@ -77,7 +77,7 @@ export class CertifiedFetcher {
   async #rowsOf(commit: Commit, rows: PeerRows, validators: number): Promise<Row[] | undefined> {
     const { kernels } = this.#context;
     const sent: Row[] = [];
-    for (let weight = 0; weight < MAX_COMMIT_ROWS; ) {
+    for (let weight = 0; weight < MAX_COMMIT_ROWS;) {
       const row = await rows.from({ commit: commit.index, position: sent.length });
       if (row === undefined || cursorIn(Buffer.from(row.entry)).commit !== commit.index) break;
       sent.push(row);

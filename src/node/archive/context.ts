@@ -47,7 +47,7 @@ export function segmentOf(
 
 /** The rows from a cursor up to commit `last`, for one turn of the event loop. Ends early at a commit that the archive lacks. */
 export function* rowsFrom(archive: Archive, from: Cursor, last: number): Generator<readonly [Segment, Buffer]> {
-  for (let next = from; next.commit <= last; ) {
+  for (let next = from; next.commit <= last;) {
     const segment = archive.segmentAt(next.commit);
     if (segment === undefined) return;
     for (const row of segment.walk(segment.countBefore(next))) {
@@ -70,7 +70,7 @@ export async function forEachRow(
   { first, last }: Range,
   take: (segment: Segment, row: Buffer) => void,
 ): Promise<void> {
-  for (let next: Cursor | undefined = { commit: first, position: 0 }; next !== undefined; ) {
+  for (let next: Cursor | undefined = { commit: first, position: 0 }; next !== undefined;) {
     const from = next;
     next = undefined;
     let count = 0;

@@ -114,7 +114,7 @@ export class KeptCertificates {
       held.last - held.first < MAX_CERTIFICATE_COMMITS &&
       held.length > 0 &&
       held.start + held.length <= size;
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const held = this.#headAt(file, at);
       const end = isPlausible(held) ? held.start + held.length : at;
       if (isPlausible(held) && (end === size || isPlausible(this.#headAt(file, end)) || this.#read(file, held))) {

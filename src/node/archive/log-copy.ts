@@ -59,7 +59,7 @@ export async function copyFromLog(context: ArchiveContext, onChanged: () => void
 async function copyRange(context: ArchiveContext, range: Range, onChanged: () => void): Promise<void> {
   const { archive } = context;
   const log = new LogRows(context);
-  for (let first = range.first; first <= range.last; ) {
+  for (let first = range.first; first <= range.last;) {
     const { committee, last: end } = segmentOf(context, first);
     const last = Math.min(range.last, end);
     const writer = archive.newFile(first, committee.size);

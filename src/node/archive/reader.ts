@@ -172,7 +172,7 @@ export class ArchiveReader {
    */
   *after(cursor: Cursor, upTo = this.finalCommit): Generator<ArchivedDecision> {
     let next = this.#next(cursor);
-    for (const last = Math.min(upTo, this.finalCommit); next.commit <= last; ) {
+    for (const last = Math.min(upTo, this.finalCommit); next.commit <= last;) {
       const segment = this.#segmentAt(next.commit);
       if (segment === undefined) throw this.#pruned(next.commit);
       // A file may have damaged rows that the operator has given up.

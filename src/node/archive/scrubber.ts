@@ -40,7 +40,7 @@ export class Scrubber {
     if (this.#pass === undefined) this.#passWork = 0;
     const pass = this.#pass ?? this.#all();
     this.#pass = undefined;
-    for (let [done, paused] = [0, 0]; done < LOOK_WORK; ) {
+    for (let [done, paused] = [0, 0]; done < LOOK_WORK;) {
       const { value: work, done: isOver } = await pass.next();
       if (isOver) {
         this.#restUntilMs = clock.now() + Math.min(LONGEST_REST_MS, REST_MS_PER_WORK * this.#passWork);
@@ -87,7 +87,7 @@ export class Scrubber {
     yield FILE_WORK;
     // Rows that are written meanwhile wait for the next pass, so that this one ends under any load.
     const rows = archive.segmentAt(first)?.footer.rows ?? 0;
-    for (let from = 0; from < rows; ) {
+    for (let from = 0; from < rows;) {
       const segment = archive.segmentAt(first);
       if (segment?.head.first !== first || from >= segment.footer.rows) return;
       let next = from;

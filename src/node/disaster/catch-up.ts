@@ -28,7 +28,7 @@ export function requireCatchUp({ committees, next, reports, firstCommitIndex, la
     const epoch = committees.findLastIndex(({ origin }) => origin.index <= commitOf(member));
     return commitOf(member) + 1 >= firstCommitIndex && committees.slice(epoch).every(isServed);
   };
-  for (let count = -1; holders.length > count; ) {
+  for (let count = -1; holders.length > count;) {
     count = holders.length;
     holders.push(...next.validators.filter((each) => !holders.includes(each) && canReplay(each)));
   }

@@ -74,7 +74,7 @@ export class ExpiredProposals {
   /** To a clock that is behind, usual expiries look too far until the next commit. Returns false if the node has stopped. */
   async awaitNear(expiryMs: number, limitMs: number): Promise<boolean> {
     const { clock, isStopped } = this.#parts;
-    for (const endMs = clock.now() + limitMs; clock.now() < endMs && !isStopped() && this.isTooFar(expiryMs); )
+    for (const endMs = clock.now() + limitMs; clock.now() < endMs && !isStopped() && this.isTooFar(expiryMs);)
       await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
     return !isStopped();
   }

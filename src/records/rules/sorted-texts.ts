@@ -43,7 +43,7 @@ export class TextIndex {
   /** The place of the text. If it is absent, the complement of the place that it would have. */
   #search(text: string): number {
     let low = 0;
-    for (let high = this.size; low < high; ) {
+    for (let high = this.size; low < high;) {
       const middle = (low + high) >>> 1;
       const order = this.#compare(middle, text);
       if (order === 0) return middle;

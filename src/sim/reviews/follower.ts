@@ -138,7 +138,7 @@ export class Follower {
         ask((service) => calls[method]!(service, request)) as Promise<Answer>,
       async *events({ after = BEGINNING }, signal) {
         const event = (type: string, data: object): string => `event: ${type}\ndata: ${JSON.stringify(data)}\n\n`;
-        for (let cursor = after; !signal?.aborted; ) {
+        for (let cursor = after; !signal?.aborted;) {
           const read = await ask(
             (service) => ({ ...service.finder.read(QUERY, cursor), ...service.networkStatus() }),
             READ_MS,
@@ -179,7 +179,7 @@ export class Follower {
 function streamOf({ finder }: NodeService): FinalOutcome[] {
   const rows: FinalOutcome[] = [];
   try {
-    for (let read = { hasMore: true, cursor: BEGINNING }; read.hasMore; ) {
+    for (let read = { hasMore: true, cursor: BEGINNING }; read.hasMore;) {
       const next = finder.read({ kind: QUERY.kind }, read.cursor);
       rows.push(...next.outcomes);
       read = next;

@@ -399,7 +399,7 @@ describe('under rules 3, the last author of each round', () => {
     let waited = 0;
     for (let round = 2, nowMs = 0; round <= 60; round++, nowMs += 60 + waited) {
       bench.add(round, [0, 1, 2]);
-      for (waited = 0; bench.ask(round + 1, nowMs + waited) !== true && waited < lateMs; ) waited++;
+      for (waited = 0; bench.ask(round + 1, nowMs + waited) !== true && waited < lateMs;) waited++;
       bench.add(round, [3]);
       bench.pacemaker.created(nowMs + waited);
       bench.pacemaker.committed();

@@ -70,7 +70,7 @@ export function accounts(): Labelled | undefined {
 export function areaUnderCurve(scores: ArrayLike<number>, targets: Float32Array): number {
   const order = Array.from(targets, (_, i) => i).sort((a, b) => scores[a]! - scores[b]!);
   let [rankSum, positives] = [0, 0];
-  for (let first = 0; first < order.length; ) {
+  for (let first = 0; first < order.length;) {
     let end = first;
     while (end < order.length && scores[order[end]!] === scores[order[first]!]) end++;
     for (let i = first; i < end; i++) {

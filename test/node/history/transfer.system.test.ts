@@ -60,7 +60,7 @@ test('a validator that was away for longer than anybody keeps history fetches a 
   const oldest = () => Math.min(...[0, 1, 2].map((i) => said(i, 'PRUNED')?.data.first ?? 0));
   // The blocks of two seconds and of 60 rounds before the oldest commit stay too, and a round has up to four commits.
   let last = missed;
-  for (const untilMs = Date.now() + 1.5 * GC_DEPTH_MS; Date.now() < untilMs; ) last = await order(0);
+  for (const untilMs = Date.now() + 1.5 * GC_DEPTH_MS; Date.now() < untilMs;) last = await order(0);
   while (oldest() < last.commit + 4 * 70) await order(0);
 
   await start(3, [0]);

@@ -16,7 +16,7 @@ function watched(offsets: number[]) {
     watch.record({ type: 'accepted', block: block as unknown as AcceptedBlock });
   };
   const makeRounds = () => {
-    for (const end = round + 2; round < end; ) {
+    for (const end = round + 2; round < end;) {
       round += 1;
       for (const [author, offsetMs] of offsets.entries()) accept(author, time.now() + offsetMs);
     }

@@ -311,7 +311,7 @@ describe('cookies and slots', () => {
     const responder = await responderOf(1, { hostOf: (connection) => (connection === CONNECTION ? 'a' : 'b') });
     let connection = 100;
     const flood = async (nowMs: number): Promise<void> => {
-      for (let begun = true; begun; ) {
+      for (let begun = true; begun;) {
         const stranger = new Initiator(party(undefined), CLIENT_TARGET, nowMs);
         const cookie = expectStep(responder.onHello(stranger.hellos[0]!, ++connection, nowMs), 'reply').frame;
         const init = expectStep(await stranger.receive(cookie), 'reply').frame;

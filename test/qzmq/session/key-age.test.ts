@@ -50,7 +50,7 @@ function connection() {
     return session;
   };
   const run = (ms: number, each = deliver) => {
-    for (const endMs = state.nowMs + ms; state.nowMs < endMs; ) {
+    for (const endMs = state.nowMs + ms; state.nowMs < endMs;) {
       state.nowMs += 500;
       for (const { link } of [initiator, responder]) link.tick(state.nowMs);
       each();

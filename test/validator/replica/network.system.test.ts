@@ -98,7 +98,7 @@ async function leaveBehind(members) {
   const oldest = () =>
     Math.min(...others.map(({ logs }) => logs.findLast(({ code }) => code === 'PRUNED')?.data.first ?? 0));
   // The blocks of 60 rounds before the oldest commit stay too, and a round has up to four commits.
-  for (const untilMs = Date.now() + 1.5 * GC_DEPTH_MS; Date.now() < untilMs; ) last = await accepted(members[0].node);
+  for (const untilMs = Date.now() + 1.5 * GC_DEPTH_MS; Date.now() < untilMs;) last = await accepted(members[0].node);
   while (oldest() < last.commit + 4 * 70) await accepted(members[0].node);
 }
 

@@ -26,7 +26,7 @@ export class QueuedStore implements BudgetStore {
 
   /** Resolves when all earlier writes survive a crash. After an error of the store, the next call goes on. */
   async sync(): Promise<void> {
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const portion = this.#queue.slice(0, PORTION);
       for (const [name, value] of portion) this.#store.setMeta(name, value);
       for (const [name, value] of this.#queue.splice(0, portion.length))

@@ -55,7 +55,7 @@ export class Merge {
 
   /** Reads about so many bytes. Returns true when all entries are written. */
   step(bytes: number, expiry: Expiry): boolean {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const cursor = this.#entries.peek();
       if (cursor === undefined) return true;
       this.#take(cursor, expiry);

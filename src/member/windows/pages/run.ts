@@ -86,7 +86,7 @@ class SlotList {
 /** Cuts the index of a run of format 2 into those of chunks, which share its filter. */
 function slotsOfFormat2(guide: Buffer, filterBytes: number, blockBytes: number): Buffer {
   const slots = new SlotList();
-  for (let first = filterBytes, at = first; at < guide.length; ) {
+  for (let first = filterBytes, at = first; at < guide.length;) {
     at = keyEnd(guide, at + INDEX_KEY_AT);
     const position = at === guide.length ? blockBytes : positionAt(guide, at);
     if (at < guide.length && position - positionAt(guide, first) < CHUNK_BYTES) continue;
@@ -164,7 +164,7 @@ export class Run {
     const prefix = prefixOf(key, at);
     const prefixes = this.#prefixes;
     let low = 0;
-    for (let high = prefixes.length; low < high; ) {
+    for (let high = prefixes.length; low < high;) {
       const middle = (low + high) >>> 1;
       const order =
         prefixes[middle]! - prefix || compareKeys(this.#slots, this.#places[middle]! + SLOT_KEY_AT, key, at);
@@ -212,7 +212,7 @@ export class Run {
     const length = this.#guidePositionOf(chunk) - position;
     const bytes = length <= room.buffer.length ? room : new EntryBytes(length);
     if (!this.#disk.read(this.#name, position, bytes.buffer.subarray(0, length))) throw runDamaged(this.facts);
-    for (let item = first, end = first + this.#indexBytesOf(chunk), from = 0; item < end; ) {
+    for (let item = first, end = first + this.#indexBytesOf(chunk), from = 0; item < end;) {
       const next = keyEnd(index, item + INDEX_KEY_AT);
       const to = next < end ? positionAt(index, next) - position : length;
       if (crc32(bytes.buffer.subarray(from, to)) !== index.readUInt32LE(item + CRC_AT)) throw runDamaged(this.facts);

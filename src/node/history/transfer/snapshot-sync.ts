@@ -228,7 +228,7 @@ export class SnapshotSync {
   }
 
   async #followEpochs(peer: PeerNumber): Promise<void> {
-    for (let isNewer = true; isNewer && this.#isRunning; ) {
+    for (let isNewer = true; isNewer && this.#isRunning;) {
       const request = { kind: 'epochs', epoch: this.newest.committee.epoch } as const;
       isNewer = (await this.#ask(peer, request, (chain) => this.newest.follow(chain))) ?? false;
     }
