@@ -61,9 +61,9 @@ test('after every founder has new keys, the printed commands still work, and all
   writeFileSync(join(folder, 'd/config.yaml'), config);
   await succeeds('backup --home d --out backup');
   const startNew = await rotate('d', `--home backup --endpoint ${endpointOf('b')}`);
-  await start('d', `${startNew} --retain all`).says(/"HISTORY_PRUNED".*retain: all/);
+  await start('d', `${startNew} --retain all`).says(/"HISTORY_PRUNED".*retain: all.*retain: 1000000/);
   await members.stop('d');
-  start('d', startNew);
+  start('d', `${startNew} --retain 1000000`);
   await members.ready('d');
 
   for (const name of names) await members.stop(name, name === 'b' ? 'SIGKILL' : 'SIGTERM');

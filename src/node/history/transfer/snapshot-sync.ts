@@ -277,7 +277,9 @@ export class SnapshotSync {
     this.#isUnavailable = this.isCutOff;
     if (wasUnavailable || !this.#isUnavailable) return;
     const setting = options.retain === 'all' ? 'retain: all' : 'snapshotEvery: 0';
-    const message = `No member has a key of this validator's epoch any more, so it needs a snapshot. The setting "${setting}" forbids that. Start it once without this setting; it then lacks the blocks before the snapshot.`;
+    // A home remembers `retain`, so leaving that setting out would change nothing.
+    const remedy = options.retain === 'all' ? 'with "retain: 1000000"' : 'without this setting';
+    const message = `No member has a key of this validator's epoch any more, so it needs a snapshot. The setting "${setting}" forbids that. Start it once ${remedy}; it then lacks the blocks before the snapshot.`;
     log({ level: 'warn', code: 'HISTORY_PRUNED', message, data: { setting } });
   }
 
