@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareBytes, concatBytes, equalBytes, fromHex, toHex, utf8 } from '../src/bytes.ts';
 import { codeOf } from './support/hostile.ts';
@@ -6,12 +6,12 @@ import { codeOf } from './support/hostile.ts';
 const bytes = fc.uint8Array({ maxLength: 20 });
 
 describe('hex', () => {
-  it('is that of Buffer, and comes back', () => {
+  it('is that of Buffer, and comes back', async () => {
     const property = fc.property(bytes, (value) => {
       expect(toHex(value)).toBe(Buffer.from(value).toString('hex'));
       expect(fromHex(toHex(value))).toEqual(value);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it.each([
@@ -27,13 +27,13 @@ describe('hex', () => {
 });
 
 describe('byte strings', () => {
-  it('compare as Buffer.compare does', () => {
+  it('compare as Buffer.compare does', async () => {
     const property = fc.property(bytes, bytes, (a, b) => {
       expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(a, b));
       expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0);
       expect(equalBytes(a, a.slice())).toBe(true);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('are joined in order, into an array of their own', () => {

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openModel } from '../src/agent/model-file.ts';
 import { readRecord, recordProposal } from '../src/app/record-format.ts';
@@ -18,10 +18,10 @@ test('an earlier text renames no field that is written with escapes', () => {
   expect(parseJson(String.raw`[{"q":1,"\n" : {"q":"\":","\"":2}}]`)).toEqual([{ q: 1, '\n': { q: '":', '"': 2 } }]);
 });
 
-test('every value comes back, with the order of its names', () => {
+test('every value comes back, with the order of its names', async () => {
   const name = fc.oneof(fc.constantFrom('\\', '\n', '"', 'q', '__proto__', '\x7f0', '\ud800', '1'), fc.string());
   const object = (value) => fc.array(fc.tuple(name, value), { maxLength: 4 }).map(Object.fromEntries);
-  fc.assert(
+  await fc.assert(
     fc.property(object(fc.oneof(fc.jsonValue({ maxDepth: 1 }), object(name))), (value) => {
       const text = JSON.stringify(value);
       expect(JSON.stringify(parseJson(text))).toBe(text);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { auc, brier, committeeRates, outcomeOf, voteRates } from '../../scripts/origin-metrics.ts';
 import {
@@ -37,7 +37,7 @@ describe('calibration', () => {
     expect(calibrate({ method: 'none' }, 'probability', 1.0000001)).toBe(1);
   });
 
-  test('stays in 0 … 1 and keeps order', () => {
+  test('stays in 0 … 1 and keeps order', async () => {
     const methods: Calibration[] = [
       { method: 'none' },
       { method: 'temperature', t: 0.5 },
@@ -45,7 +45,7 @@ describe('calibration', () => {
       { method: 'isotonic', x: [0.2, 0.8], y: [0, 1] },
     ];
     const probability = fc.double({ min: 0, max: 1, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...methods), probability, probability, (method, a, b) => {
         const [low, high] = [Math.min(a, b), Math.max(a, b)].map((p) => calibrate(method, 'probability', p)) as [
           number,
@@ -122,8 +122,8 @@ describe('verdicts', () => {
     expect([0, 1e-9, 0.1, 0.5, 0.9, 1 - 1e-9, 1].map(logitByte)).toEqual([1, 1, 93, 128, 163, 255, 255]);
   });
 
-  test('come with a confidence of 5000 … 10000, whole', () => {
-    fc.assert(
+  test('come with a confidence of 5000 … 10000, whole', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.double({ min: 0, max: 1 }), { minLength: 1, maxLength: 20 }), (p) => {
         const { confidence } = opinionOf(Float64Array.from(p), 0.7);
         expect(Number.isInteger(confidence) && confidence >= 5000 && confidence <= 10_000).toBe(true);
@@ -133,9 +133,9 @@ describe('verdicts', () => {
 });
 
 describe('figures of the training script', () => {
-  test('AUC equals the share of pairs in the right order', () => {
+  test('AUC equals the share of pairs in the right order', async () => {
     const item = fc.record({ score: fc.integer({ min: 0, max: 5 }), label: fc.constantFrom(0, 1) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(item, { minLength: 2, maxLength: 40 }), (items) => {
         const [bad, good] = [items.filter(({ label }) => label === 1), items.filter(({ label }) => label === 0)];
         fc.pre(bad.length > 0 && good.length > 0);

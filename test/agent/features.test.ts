@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { allocateRows, extractorFor } from '../../src/agent/features/extractor.ts';
 import { decodeKnown, domainOf, encodeKnown } from '../../src/agent/features/known.ts';
@@ -54,8 +54,8 @@ describe('an origin', () => {
     expect(foldedOf('paypa1')).toBe(foldedOf('paypai'));
   });
 
-  test('of any text at all gives parts within bounds', () => {
-    fc.assert(
+  test('of any text at all gives parts within bounds', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 600 }), (origin) => {
         const { host, label, subdomains } = partsOf(origin);
         expect(host.length).toBeLessThanOrEqual(253);
@@ -99,8 +99,8 @@ describe('origin-ngrams/1', () => {
     expect(new Set(ids)).toEqual(new Set(grams));
   });
 
-  test('are distinct, in range, bounded, and a function of the origin alone', () => {
-    fc.assert(
+  test('are distinct, in range, bounded, and a function of the origin alone', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.domain(), fc.string({ maxLength: 400 })), (origin) => {
         const ids = originIds(origin, PARAMETERS);
         expect(ids).toEqual(originIds(origin, PARAMETERS));

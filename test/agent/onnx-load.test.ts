@@ -1,7 +1,7 @@
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { create, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   GraphProtoSchema,
   ModelProtoSchema,
@@ -235,7 +235,7 @@ describe('a file that is refused', () => {
         return copy;
       });
     await fc.assert(
-      fc.asyncProperty(fc.oneof(fc.uint8Array({ maxLength: 300 }), damaged), async (bytes) => {
+      fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), damaged), async (bytes) => {
         const result = await refusal(write(bytes));
         expect(result === 'loaded' || (isPqError(result) && result.code.startsWith('MODEL_'))).toBe(true);
       }),

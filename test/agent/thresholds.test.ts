@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { logitByte, VERDICT, verdictOf } from '../../src/agent/opinion.ts';
@@ -25,14 +25,14 @@ const codeOf = (call) => {
 };
 
 describe('thresholds', () => {
-  test('the byte of a pooled vote is beyond the margin exactly when p is beyond the threshold', () => {
+  test('the byte of a pooled vote is beyond the margin exactly when p is beyond the threshold', async () => {
     const holds = (p, thresholds) => {
       const verdict = verdictBy(p, thresholds);
       const steps = logitByte(scaledToVote(p, thresholds)) - 128;
       expect([steps <= -20, steps >= 20]).toEqual([verdict === VERDICT.APPROVE, verdict === VERDICT.REJECT]);
       expect(verdictOf(scaledToVote(p, thresholds), SCALED_THRESHOLD)).toBe(verdict);
     };
-    fc.assert(fc.property(probability, pair, holds), { seed: 1, numRuns: 2000 });
+    await fc.assert(fc.property(probability, pair, holds), { seed: 1, numRuns: 2000 });
   });
 
   test('the log-odds of a pooled vote are linear in those of the model', () => {
@@ -83,7 +83,7 @@ describe('a budget of false alarms and reviews', () => {
     });
   });
 
-  test('is never exceeded, also when many scores are equal', () => {
+  test('is never exceeded, also when many scores are equal', async () => {
     const score = fc.oneof(fc.integer({ min: 0, max: 9 }), fc.integer({ min: 0, max: 999 })).map((n) => n / 1000);
     const rows = fc.array(fc.tuple(score, fc.boolean()), { minLength: 1, maxLength: 200 });
     const percent = fc.integer({ min: 0, max: 99 });
@@ -94,7 +94,7 @@ describe('a budget of false alarms and reviews', () => {
       expect(goodRejected).toBeLessThanOrEqual(falseAlarms / 100 + 1e-9);
       expect(undecided).toBeLessThanOrEqual(reviews / 100 + 1e-9);
     };
-    fc.assert(fc.property(rows, percent, percent, holds), { seed: 2, numRuns: 500 });
+    await fc.assert(fc.property(rows, percent, percent, holds), { seed: 2, numRuns: 500 });
   });
 
   test('has larger budgets that are smaller in neither part', () => {

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { allocateRows, extractorFor } from '../../src/agent/features/extractor.ts';
@@ -193,10 +193,10 @@ describe('a learned model', () => {
     expect(new SourceReader(features).reader.missing(item(data)).length > 0).toBe(source === null);
   });
 
-  test('reads every value that the agreed rule reads in the same way, and drops no other value', () => {
+  test('reads every value that the agreed rule reads in the same way, and drops no other value', async () => {
     const value = fc.option(fc.oneof(fc.jsonValue({ maxDepth: 1 }), fc.integer(), fc.double()), { nil: undefined });
     const reader = new SourceReader(features);
-    fc.assert(
+    await fc.assert(
       fc.property(value, value, value, value, (text, amount, a, b) => {
         const data = { memo: text, loan: { amount }, a, b };
         const local = reader.read(item(data));

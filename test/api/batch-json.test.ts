@@ -1,6 +1,6 @@
 import { create, fromJsonString, ScalarType, toJson } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { answerJson } from '../../src/api/answer-json.ts';
 import { readBatch } from '../../src/api/batch-json.ts';
@@ -55,9 +55,9 @@ const request = withOthers(
   ),
 );
 
-test('a batch that is read directly is the message that the library reads', () => {
+test('a batch that is read directly is the message that the library reads', async () => {
   let direct = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(request, (text) => {
       const message = orRefused(() => readJson(ProposeManyRequestSchema, text));
       expect(message).toEqual(orRefused(() => fromJsonString(ProposeManyRequestSchema, text)));
@@ -77,8 +77,8 @@ test.each([
   expect(() => readJson(ProposeManyRequestSchema, text)).toThrow(expect.objectContaining({ code: 'API_JSON' }));
 });
 
-test('a single record that is read directly is the message that the library reads', () => {
-  fc.assert(
+test('a single record that is read directly is the message that the library reads', async () => {
+  await fc.assert(
     fc.property(record, (json) => {
       const text = `{"record":${json},"wait":"2s"}`;
       const message = orRefused(() => readJson(ProposeRequestSchema, text));
@@ -109,9 +109,9 @@ function messagesOf({ name, fields }) {
   return fc.record(Object.fromEntries(entries), { requiredKeys: [] });
 }
 
-test('answers are written as the library writes them', () => {
+test('answers are written as the library writes them', async () => {
   const schema = ProposeManyResponseSchema;
-  fc.assert(
+  await fc.assert(
     fc.property(messagesOf(schema), (answer) => {
       expect(JSON.stringify(answerJson(schema, answer))).toBe(JSON.stringify(toJson(schema, create(schema, answer))));
     }),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeTerms, withPart } from '../../src/app/amendment.ts';
 import { Modules } from '../../src/app/modules.ts';
@@ -103,7 +103,7 @@ describe('the rules for values', () => {
     expect(amend(terms, { maxRecordBytes: 9_000 }).count).toBe(1);
   });
 
-  test('any text gives new terms or a coded error', () => {
+  test('any text gives new terms or a coded error', async () => {
     const spec = fc.dictionary(fc.constantFrom(...Object.keys(LARGE), 'steps'), fc.jsonValue(), { maxKeys: 2 });
     const fields = {
       keepBodiesMs: fc.jsonValue(),
@@ -125,7 +125,10 @@ describe('the rules for values', () => {
         return isPqError(error);
       }
     };
-    expect(fc.check(fc.property(texts, isHandled), { seed: 1, numRuns: 500 })).toMatchObject({ failed: false });
+    await fc.assert(
+      fc.property(texts, (text) => void expect(isHandled(text)).toBe(true)),
+      { seed: 1, numRuns: 500 },
+    );
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { receiptName } from '../../src/app/application.ts';
 import { CREATE_KIND, encodePair, KeyValue, SET_KIND } from '../../src/app/kv.ts';
@@ -87,13 +87,13 @@ test('genesis is checked', () => {
   expect(() => app.initChain([])).toThrow(expect.objectContaining({ code: 'APP_INITIALISED' }));
 });
 
-test('any history equals a map; the root is that of all entries at once; a snapshot brings all of it back', () => {
+test('any history equals a map; the root is that of all entries at once; a snapshot brings all of it back', async () => {
   const write = fc.record({
     kind: fc.constantFrom(SET_KIND, CREATE_KIND),
     key: fc.constantFrom('a', 'b', 'c', 'dd', 'eee'),
     value: fc.string({ maxLength: 4 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(write, { maxLength: 5 }), { maxLength: 6 }), (commits) => {
       let app = fresh();
       const model = new Map<string, string>();
@@ -176,7 +176,7 @@ test('a snapshot is the state when it was taken, whatever is written while it is
   expect([...abandoned.pieces]).toHaveLength(1);
 });
 
-test('a payload is opaque exactly if every proposal passes the check', () => {
+test('a payload is opaque exactly if every proposal passes the check', async () => {
   const app = fresh();
   const anyProposal = fc
     .record({
@@ -191,7 +191,7 @@ test('a payload is opaque exactly if every proposal passes the check', () => {
       return identifyProposal(kernels, encodeProposal(proposal));
     });
   const seen = new Set<boolean>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyProposal, { maxLength: 4 }), (proposals) => {
       const payload = Payload.read(kernels, Payload.of(kernels, proposals).bytes);
       const areGood = proposals.every((each) => app.checkTx(each).ok);

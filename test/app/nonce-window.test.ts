@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NonceWindow } from '../../src/app/nonce-window.ts';
 
-test('behaves like the set of all used nonces and the highest of them', () => {
+test('behaves like the set of all used nonces and the highest of them', async () => {
   const nonce = fc.oneof(fc.nat(1100), fc.integer({ min: 900, max: 2200 }), fc.nat(Number.MAX_SAFE_INTEGER));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(nonce, { maxLength: 200 }), (nonces) => {
       const window = new NonceWindow();
       const used = new Set<number>();

@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodePair } from '../../src/app/kv.ts';
 import { PairTable } from '../../src/app/pair-table.ts';
 import { Slabs } from '../../src/app/slabs.ts';
 import { toHex } from '../../src/bytes.ts';
 
-test('a copy in a slab keeps its bytes while other copies are released and made', () => {
+test('a copy in a slab keeps its bytes while other copies are released and made', async () => {
   const step = fc.record({ length: fc.nat(300), released: fc.nat(20) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 400, size: 'max' }), (steps) => {
       const slabs = new Slabs();
       const held: { copy: Uint8Array; text: string }[] = [];
@@ -43,14 +43,14 @@ test('strings that grow little by little leave at most as much free room behind 
   expect(bytes / (count * longest)).toBeLessThan(2.5);
 });
 
-test('a pair table finds the same pairs as a map with text as keys, whatever the seed', () => {
+test('a pair table finds the same pairs as a map with text as keys, whatever the seed', async () => {
   const byte = fc.constantFrom(0, 1, 255);
   const key = fc.oneof(
     fc.array(byte, { minLength: 1, maxLength: 9 }).map((bytes) => Uint8Array.from(bytes)),
     fc.uint8Array({ minLength: 1, maxLength: 255 }),
   );
   const seed = fc.uint8Array({ minLength: 16, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(key, { minLength: 1, maxLength: 300, size: 'max' }), seed, (keys, bytes) => {
       const table = new PairTable(bytes);
       const positions = new Map<string, number>();

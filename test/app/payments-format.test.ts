@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeTransfer, readPayment, TRANSFER_KIND, type Transfer } from '../../src/app/payments-format.ts';
 import { SszReader } from '../../src/protocol/ssz.ts';
@@ -27,14 +27,14 @@ function quickly(body: Uint8Array): Transfer | null {
   return { nonce, to, amount, fee, origin };
 }
 
-test('transfers are read and refused exactly as by the general SSZ reader', () => {
+test('transfers are read and refused exactly as by the general SSZ reader', async () => {
   const number = fc.maxSafeNat();
   const to = fc.uint8Array({ minLength: 32, maxLength: 32 });
   const origin = fc.string({ unit: 'binary', maxLength: 90 });
   const transfer = fc.record({ nonce: number, to, amount: number, fee: fc.oneof(fc.nat(9), number), origin });
   const edit = fc.record({ at: fc.nat(400), byte: fc.nat(255) });
   let read = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(transfer, fc.array(edit, { maxLength: 2 }), fc.nat(400), fc.boolean(), (wish, edits, end, isCut) => {
       const body = encodeTransfer(wish);
       for (const { at, byte } of edits) if (at < body.length) body[at] = byte;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type ReceiptName, receiptName } from '../../src/app/application.ts';
 import { Payments } from '../../src/app/payments.ts';
@@ -78,7 +78,7 @@ class Model {
 }
 
 test('every history gives the receipts and balances of the model, conserves money, and uses no nonce twice', async () => {
-  const run = fc.asyncProperty(history, async (commits) => {
+  const run = fc.property(history, async (commits) => {
     const { app } = payments(BALANCES);
     const model = new Model();
     const spent = new Set<string>();
@@ -106,7 +106,7 @@ test('every history gives the receipts and balances of the model, conserves mone
 });
 
 test('the root and the snapshot depend on the history alone: not on commits, checks, restores or the way there', async () => {
-  const run = fc.asyncProperty(history, fc.nat(8), async (commits, restart) => {
+  const run = fc.property(history, fc.nat(8), async (commits, restart) => {
     const [straight, checked] = [payments(BALANCES).app, payments(BALANCES).app];
     let resumed = payments(BALANCES).app;
     for (const [at, steps] of commits.entries()) {

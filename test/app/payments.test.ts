@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RECEIPT, type ReceiptName, receiptName } from '../../src/app/application.ts';
 import { Payments } from '../../src/app/payments.ts';
@@ -183,7 +183,7 @@ describe('keys', () => {
       signature: fc.oneof(bytes(10), fc.constant(good.signature)),
     });
     let made = 0;
-    const run = fc.asyncProperty(fc.oneof(near, cut, wild), async (proposal) => {
+    const run = fc.property(fc.oneof(near, cut, wild), async (proposal) => {
       const identified = {
         id: kernels.sha3_256(Uint8Array.of(made & 255, made++ >> 8)),
         bytes: new Uint8Array(0),

@@ -1,5 +1,5 @@
 /** Validators must agree on which bodies are records. So the reader is compared with that of release 0.1.0-b, which parses and encodes again. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { KeyTable } from '../../src/app/key-table.ts';
 import { checkedKindOf, type JsonRecord, readRecord, recordKey, recordText } from '../../src/app/record-format.ts';
@@ -84,8 +84,8 @@ const anyRecord = fc.record(
 const anyByte = fc.oneof(fc.constantFrom(...utf8('{}[]",:\\01.-+eEu ')), fc.nat(255));
 const anyEdit = fc.record({ at: fc.nat(), removed: fc.nat(2), added: fc.array(anyByte, { maxLength: 2 }) });
 
-test('records and damaged records are read as release 0.1.0-b reads them, and get the same text', () => {
-  fc.assert(
+test('records and damaged records are read as release 0.1.0-b reads them, and get the same text', async () => {
+  await fc.assert(
     fc.property(anyRecord, fc.array(anyEdit, { minLength: 8, maxLength: 8 }), (record, edits) => {
       const text = orNull(() => releasedText(record));
       expect(orNull(() => recordText(record))).toBe(text);

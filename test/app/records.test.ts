@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RECEIPT } from '../../src/app/application.ts';
 import { pooledKindsOf } from '../../src/app/decision-rules.ts';
@@ -80,8 +80,8 @@ test('a record that nobody could judge is refused with a code', () => {
   expect(codeOf(() => recordProposal(kernels, misspelt, new Uint8Array(16), 0))).toBe('RECORD_FIELD');
 });
 
-test('every JSON object comes back from its proposal as it was, and the same one has the same id', () => {
-  fc.assert(
+test('every JSON object comes back from its proposal as it was, and the same one has the same id', async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.string({ unit: 'grapheme' }), fc.jsonValue({ maxDepth: 3 })), (value) => {
       const record = { kind: 'any', data: JSON.parse(JSON.stringify(value)) as JsonRecord['data'] };
       fc.pre(codeOf(() => recordText(record)) === undefined);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Judgement, percentiles, qualityOf, quantile, recallAt } from '../../src/backtest/statistics.ts';
 import { summarize } from '../../src/cli/summary.ts';
@@ -26,8 +26,8 @@ const judgements = fc.array(
 );
 
 describe('quality', () => {
-  it('has the area under the curve that counting pairs gives', () => {
-    fc.assert(
+  it('has the area under the curve that counting pairs gives', async () => {
+    await fc.assert(
       fc.property(judgements, (list) => {
         const positives = list.filter((one) => one.positive);
         const negatives = list.filter((one) => !one.positive);
@@ -44,7 +44,7 @@ describe('quality', () => {
     );
   });
 
-  it('at equal false alarms has the best recall of all thresholds that give as many', () => {
+  it('at equal false alarms has the best recall of all thresholds that give as many', async () => {
     const recallsAt = fc.property(judgements, fc.integer({ min: 0, max: 10 }), (list, tenths) => {
       const [positives, negatives] = [list.filter((one) => one.positive), list.filter((one) => !one.positive)];
       fc.pre(positives.length > 0 && negatives.length > 0);
@@ -57,7 +57,7 @@ describe('quality', () => {
       const best = Math.max(...thresholds.map((threshold) => above(positives, threshold)));
       expect(recallAt(list, falseAlarms)).toBeCloseTo(best, 6);
     });
-    fc.assert(recallsAt);
+    await fc.assert(recallsAt);
   });
 
   it('counts an undecided record as wrong, and not as a rejection', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes } from '../../src/bytes.ts';
 import { encodeNodeMessage, NodeMessageReader } from '../../src/client/answers.ts';
@@ -115,8 +115,8 @@ function codeOf(run: () => unknown): string | null {
 }
 
 describe('messages of a client', () => {
-  it('come out as they went in', () => {
-    fc.assert(
+  it('come out as they went in', async () => {
+    await fc.assert(
       fc.property(clientMessages, (message) => {
         const bytes = encodeClientMessage(message);
         expect(decodeClientMessage(bytes)).toEqual(message);
@@ -125,8 +125,8 @@ describe('messages of a client', () => {
     );
   });
 
-  it('are refused with a code when they are cut, lengthened or random, and never crash', () => {
-    fc.assert(
+  it('are refused with a code when they are cut, lengthened or random, and never crash', async () => {
+    await fc.assert(
       fc.property(clientMessages, fc.nat(), (message, at) => {
         const bytes = encodeClientMessage(message);
         // A submit ends with the payload, which the node checks when it takes the proposals.
@@ -136,7 +136,9 @@ describe('messages of a client', () => {
         expect(codeOf(() => decodeClientMessage(Uint8Array.from([...bytes, 0])))).toMatch(/^CLIENT_/);
       }),
     );
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 500 }), (bytes) => void codeOf(() => decodeClientMessage(bytes))));
+    await fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 500 }), (bytes) => void codeOf(() => decodeClientMessage(bytes))),
+    );
   });
 
   it('are refused for what they say', () => {
@@ -153,8 +155,8 @@ describe('messages of a client', () => {
 });
 
 describe('messages of a node', () => {
-  it('come out as they went in, long ones in parts that fit', () => {
-    fc.assert(
+  it('come out as they went in, long ones in parts that fit', async () => {
+    await fc.assert(
       fc.property(nodeMessages, (message) => {
         const reader = new NodeMessageReader();
         const parts = encodeNodeMessage(message);
@@ -172,8 +174,8 @@ describe('messages of a node', () => {
     expect(new NodeMessageReader().read(bytes!)).toEqual({ kind: 'event', requestId: 7, event });
   });
 
-  it('of any bytes give a message, nothing yet, or a code', () => {
-    fc.assert(
+  it('of any bytes give a message, nothing yet, or a code', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 20 }),
         fc.integer({ min: 60, max: 80 }),

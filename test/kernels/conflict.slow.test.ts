@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NaiveConflictSet } from '../../src/bench/naive/conflict.ts';
 import type { ConflictKernel } from '../../src/kernels/kernels.ts';
@@ -143,8 +143,8 @@ describe('the conflict set in all its forms', () => {
     size: 'max',
   });
 
-  test('any claims and expiries give the answers of a map of strings, whatever the seed', () => {
-    fc.assert(
+  test('any claims and expiries give the answers of a map of strings, whatever the seed', async () => {
+    await fc.assert(
       fc.property(steps, fc.uint8Array({ minLength: 16, maxLength: 16 }), (list, seed) => {
         const naive = new NaiveConflictSet();
         const sets = variants.map((kernels) => kernels.createConflictSet({ maxKeys: 10_000, seed }));

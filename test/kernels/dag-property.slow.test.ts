@@ -1,6 +1,6 @@
 /** The DAG kernel in all its forms does the same as the rules word by word (src/bench/naive), on DAGs that nobody chose. */
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NaiveDag } from '../../src/bench/naive/dag.ts';
 import { type DagKernel, NO_LEADER } from '../../src/kernels/kernels.ts';
@@ -294,8 +294,8 @@ describe('the DAG kernel in all its forms', () => {
     ['across and behind the words of a set', fc.integer({ min: 4, max: 7 }), fc.constantFrom(29, 61, 64, 93, 121), 100],
     ['large committees', fc.constantFrom(33, 65), fc.constant(0), 4],
     ['the largest committee', fc.constant(128), fc.constant(0), 2],
-  ])('any steps: %s', (_, sizes, firsts, numRuns) => {
-    fc.assert(
+  ])('any steps: %s', async (_, sizes, firsts, numRuns) => {
+    await fc.assert(
       fc.property(worlds(sizes, firsts), steps, (world, list) => {
         const model = new Model(world);
         const kernels = newKernels(world);
@@ -312,8 +312,8 @@ describe('the DAG kernel in all its forms', () => {
     }
   });
 
-  test('asked after every block, as a node asks', () => {
-    fc.assert(
+  test('asked after every block, as a node asks', async () => {
+    await fc.assert(
       fc.property(worlds(fc.integer({ min: 3, max: 7 })), steps, fc.nat(9), (world, list, who) => {
         const model = new Model(world);
         const building = newKernels(world).slice(0, 1);
@@ -331,8 +331,8 @@ describe('the DAG kernel in all its forms', () => {
     );
   });
 
-  test('the order of insertion changes no decision', () => {
-    fc.assert(
+  test('the order of insertion changes no decision', async () => {
+    await fc.assert(
       fc.property(worlds(fc.integer({ min: 4, max: 7 })), steps, small, (world, list, order) => {
         const model = new Model(world);
         const building = newKernels(world).slice(0, 1);

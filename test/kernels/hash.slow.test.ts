@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { codeOf } from '../support/hostile.ts';
 import { variants } from './variants.ts';
@@ -113,9 +113,9 @@ describe.each(variants)('SHAKE of $name', (kernels) => {
 });
 
 /** Any messages, cut anywhere, give what OpenSSL gives; in batches, and for every hash. */
-test('any parts, any lengths: what node:crypto says', () => {
+test('any parts, any lengths: what node:crypto says', async () => {
   const parts = fc.array(fc.uint8Array({ maxLength: 400, size: 'max' }), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, fc.nat(500), (messages, outputBytes) => {
       const whole = Uint8Array.from(messages.flatMap((part) => [...part]));
       const [first = new Uint8Array(0), ...rest] = messages;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { MerklePath } from '../../src/kernels/kernels.ts';
 import { hashing } from '../support/hashing.ts';
@@ -122,14 +122,14 @@ describe.each(variants)('Merkle paths of $name', (kernels) => {
 describe('any tree', () => {
   const leaves = fc.array(fc.uint8Array({ maxLength: 300, size: 'max' }), { minLength: 1, maxLength: 40 });
 
-  test('has the paths of the twin, and no change to one leads to its root', () => {
+  test('has the paths of the twin, and no change to one leads to its root', async () => {
     const change = fc.record({
       at: fc.nat(),
       bit: fc.nat(255),
       place: fc.nat(),
       count: fc.integer({ min: 1, max: 50 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(leaves, fc.nat(), change, (list, at, { bit, ...other }) => {
         const position = at % list.length;
         const path = twin.merklePath(list, position);
@@ -153,7 +153,7 @@ describe('any tree', () => {
     );
   });
 
-  test('whatever somebody claims to be a path, all say the same of it', () => {
+  test('whatever somebody claims to be a path, all say the same of it', async () => {
     const number = fc.oneof(fc.nat(40), fc.integer({ min: 0, max: 2 ** 32 + 1 }), fc.constantFrom(-1, 0.5, Number.NaN));
     const path = fc.record({
       position: number,
@@ -163,7 +163,7 @@ describe('any tree', () => {
         size: 'max',
       }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), path, (leaf, claimed) => {
         const expected = twin.rootOfMerklePath(leaf, claimed);
         for (const core of cores) expect(core.rootOfMerklePath(leaf, claimed)).toEqual(expected);

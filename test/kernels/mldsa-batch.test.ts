@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { nativeMlDsa } from '../../src/crypto/mldsa.ts';
 import type { Kernels, SignatureCheck } from '../../src/kernels/kernels.ts';
@@ -87,15 +87,15 @@ describe.each(variants)('batches of ML-DSA-65 signatures for $name', (kernels) =
     expect(verifier.verifyEach([])).toEqual([]);
   });
 
-  test('any mixture, in any order', () => {
+  test('any mixture, in any order', async () => {
     const mixtures = fc.array(fc.constantFrom(...cases), { maxLength: 20 });
     const holds = fc.property(mixtures, (mixture) => {
       expect(verifier.verifyEach(mixture)).toEqual(oneByOne(mixture));
     });
-    fc.assert(holds, { numRuns: RUNS[kernels.name] });
+    await fc.assert(holds, { numRuns: RUNS[kernels.name] });
   });
 
-  test('never throws on any bytes', () => {
+  test('never throws on any bytes', async () => {
     const bytes = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });
     const check: fc.Arbitrary<SignatureCheck> = fc.record({
       publicKey: fc.oneof(bytes(1952), fc.uint8Array({ maxLength: 40 }), fc.constant(valid[0]!.publicKey)),
@@ -106,7 +106,7 @@ describe.each(variants)('batches of ML-DSA-65 signatures for $name', (kernels) =
     const holds = fc.property(fc.array(check, { maxLength: 5 }), (checks) => {
       expect(verifier.verifyEach(checks)).toEqual(checks.map(() => false));
     });
-    fc.assert(holds, { numRuns: RUNS[kernels.name] });
+    await fc.assert(holds, { numRuns: RUNS[kernels.name] });
     expect(verifier.verifyEach(valid)).toEqual(valid.map(() => true));
   });
 

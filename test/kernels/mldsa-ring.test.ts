@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { highBits, lowBits } from '../../src/kernels/twin/mldsa.ts';
 import { addProduct, inverseNtt, ntt, residue, times, unpack } from '../../src/kernels/twin/mldsa-ring.ts';
@@ -41,8 +41,11 @@ test('a product mod q equals that of BigInt at the edges of its range', () => {
   expectProduct(6 * Q, -6 * Q + 1);
 });
 
-test('a product mod q equals that of BigInt for any residue and any 32-bit number', () => {
-  fc.assert(fc.property(fc.integer({ min: 0, max: Q - 1 }), fc.integer(), expectProduct), { seed: 1, numRuns: 2000 });
+test('a product mod q equals that of BigInt for any residue and any 32-bit number', async () => {
+  await fc.assert(fc.property(fc.integer({ min: 0, max: Q - 1 }), fc.integer(), expectProduct), {
+    seed: 1,
+    numRuns: 2000,
+  });
 });
 
 test.each([

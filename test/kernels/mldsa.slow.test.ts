@@ -1,6 +1,6 @@
 import { createPublicKey, verify as nodeVerify, randomBytes } from 'node:crypto';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type MlDsaKeyPair, nativeMlDsa } from '../../src/crypto/mldsa.ts';
 import type { Kernels, SignatureVerifier } from '../../src/kernels/kernels.ts';
@@ -99,7 +99,7 @@ describe.each(variants)('ML-DSA-65 verification of $name', (kernels) => {
     expect(check(valid)).toBe(true);
   });
 
-  test('answers like OpenSSL, and never throws, on any bytes', () => {
+  test('answers like OpenSSL, and never throws, on any bytes', async () => {
     const bytes = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });
     const parts = fc.record({
       publicKey: fc.oneof(bytes(1952), fc.constant(valid.publicKey), fc.constant(new Uint8Array(1952).fill(255))),
@@ -117,7 +117,7 @@ describe.each(variants)('ML-DSA-65 verification of $name', (kernels) => {
         expect(check({ ...given, signature })).toBe(byNode({ ...given, signature }));
       }
     });
-    fc.assert(holds, { numRuns: Math.ceil(200 / each) });
+    await fc.assert(holds, { numRuns: Math.ceil(200 / each) });
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodePayload, Payload, PROPOSAL_LIMITS } from '../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposals } from '../../src/protocol/blocks/proposal.ts';
@@ -20,8 +20,8 @@ const proposal = fc
 const payload = fc.array(proposal, { maxLength: 20 });
 
 describe.each(variants)('$name reads a payload', (kernels) => {
-  test('as the decoder of single proposals does', () => {
-    fc.assert(
+  test('as the decoder of single proposals does', async () => {
+    await fc.assert(
       fc.property(payload, (proposals) => {
         const table = kernels.readPayload(encodePayload(proposals), PROPOSAL_LIMITS)!;
         const expected = identifyProposals(hashing, proposals);
@@ -76,10 +76,10 @@ function orUndefined<Value>(read: () => Value): Value | undefined {
   }
 }
 
-test('the kernels accept exactly the payloads that the reader of single proposals and an independent SSZ accept', () => {
+test('the kernels accept exactly the payloads that the reader of single proposals and an independent SSZ accept', async () => {
   // Without a table, every payload is read piece by piece.
   const pieceByPiece = Object.assign(Object.create(hashing), { readPayload: () => undefined }) as typeof hashing;
-  fc.assert(
+  await fc.assert(
     fc.property(damaged, (hostile) => {
       const isRead = twin.readPayload(hostile, PROPOSAL_LIMITS) !== undefined;
       expect(orUndefined(() => Payload.read(pieceByPiece, hostile)) !== undefined).toBe(isRead);
@@ -90,8 +90,8 @@ test('the kernels accept exactly the payloads that the reader of single proposal
   );
 });
 
-test('every core refuses what the twin refuses, and reads the same from everything else', () => {
-  fc.assert(
+test('every core refuses what the twin refuses, and reads the same from everything else', async () => {
+  await fc.assert(
     fc.property(damaged, (hostile) => {
       const expected = twin.readPayload(hostile, PROPOSAL_LIMITS);
       for (const core of cores) expect(core.readPayload(hostile, PROPOSAL_LIMITS)).toEqual(expected);

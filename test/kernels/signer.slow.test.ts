@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { loadSigner } from '../../src/kernels/load.ts';
 import { CoreSigner } from '../../src/kernels/signer.ts';
@@ -30,14 +30,16 @@ afterEach(() => {
 });
 
 describe.each(KINDS)('ML-DSA-65 signing of %s', (kind) => {
-  test('makes the same bytes as noble from the same key, message hash and randomness', { timeout: 60_000 }, () => {
+  test('makes the same bytes as noble from the same key, message hash and randomness', {
+    timeout: 60_000,
+  }, async () => {
     const isSame = (seed: Uint8Array, messageHash: Uint8Array, random: Uint8Array): void => {
       const { secretKey } = ml_dsa65.keygen(seed);
       const expected = ml_dsa65.internal.sign(messageHash, secretKey, { externalMu: true, extraEntropy: random });
       const signer = loadSigner(secretKey, { kind });
       expect(signer.sign(messageHash, random)).toEqual(expected);
     };
-    fc.assert(fc.property(bytes(32), bytes(64), bytes(32), isSame), { numRuns: RUNS[kind] });
+    await fc.assert(fc.property(bytes(32), bytes(64), bytes(32), isSame), { numRuns: RUNS[kind] });
     isSame(randomBytes(32), randomBytes(64), NO_RANDOM);
   });
 

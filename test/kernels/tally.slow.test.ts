@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NaiveTally } from '../../src/bench/naive/tally.ts';
 import { pseudoRandom } from '../../src/bench/rows/kernels.ts';
@@ -194,9 +194,9 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 );
 
 describe('the tally in all its forms', () => {
-  test('any steps give the sums, opinions, verdicts and medians of the naive one', () => {
+  test('any steps give the sums, opinions, verdicts and medians of the naive one', async () => {
     const sizes = fc.constantFrom(1, 4, 7, 64, 65, 128);
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.constantFrom(1, 3, Number.MAX_SAFE_INTEGER), steps, (size, unit, list) => {
         // Weights 1, 2, 3, 1, …; the largest unit is what their sum can bear.
         const weight = Math.min(unit, Math.floor(Number.MAX_SAFE_INTEGER / (3 * size)));
@@ -217,7 +217,7 @@ describe('the tally in all its forms', () => {
 const TOTALS = [15, 16, 17, 24, 31, 32, 52].flatMap((bits) => [-1, 0, 1].map((more) => 2 ** bits + more));
 
 describe('the tally near its thresholds', () => {
-  test('stakes on both sides of each limit give the verdicts and medians of the naive tally, on runs that begin anywhere', () => {
+  test('stakes on both sides of each limit give the verdicts and medians of the naive tally, on runs that begin anywhere', async () => {
     const drawn = fc.record({
       total: fc.constantFrom(...TOTALS, 200, Number.MAX_SAFE_INTEGER),
       authors: fc.constantFrom(1, 3, 4, 5, 10, 90, 128),
@@ -227,7 +227,7 @@ describe('the tally near its thresholds', () => {
       offsets: fc.tuple(fc.integer({ min: -1, max: 1 }), fc.integer({ min: -1, max: 1 })),
       seed: fc.nat(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(drawn, ({ total, authors, isEqual, first, length, offsets, seed }) => {
         const next = pseudoRandom(seed);
         const share = Math.floor(total / authors);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { hashing } from '../support/hashing.ts';
 import { codeOf } from './codes.ts';
@@ -8,9 +8,9 @@ import { variants } from './variants.ts';
 const BIG_BYTES = 300_000;
 
 describe.each(variants)('a tree of $name', (kernels) => {
-  test('has the root and the paths of a tree that is made anew, after any changes in any order', () => {
+  test('has the root and the paths of a tree that is made anew, after any changes in any order', async () => {
     const change = fc.record({ at: fc.nat(80), data: fc.uint8Array({ maxLength: 300 }), look: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 120 }), (changes) => {
         const tree = kernels.createTree();
         const leaves: Uint8Array[] = [];

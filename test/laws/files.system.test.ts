@@ -1,7 +1,7 @@
 /** Law 10, with the real commands. Windows, labels and forests depend on a validator's history, so these policies have none. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connect } from '../../src/connect.ts';
@@ -68,7 +68,7 @@ async function startValidator(folder, flags = []) {
 
 const verdictsIn = (rows) => rows.map(({ decision }) => VERDICTS[decision]);
 
-test.for(fc.sample(fc.tuple(inFiles, records), { numRuns: POLICIES, unbiased: true }))(
+test.for(await fc.sample(fc.tuple(inFiles, records), { numRuns: POLICIES, plugins: [fc.unbiased()] }))(
   'law 10: a rehearsal, a validator, its reload and its restart vote alike by drawn policy %$',
   async ([drawn, some]) => {
     const { kind } = drawn;

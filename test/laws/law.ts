@@ -2,7 +2,7 @@
  * Runs one law on drawn policies, each with 24 records. Law 10 runs the real commands, in the part `system`. For a longer search, set
  * `LAW_POLICIES=2000` and `PROPERTY_SEED=random`, and run `npm test -- test/laws/parts test/laws/records`.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { code, policy, records } from './policies.ts';
 
@@ -27,15 +27,14 @@ export function law(title, exceptions, check) {
       unused.delete(exception);
     };
     const drawn = fc.record({ policy, records: fc.noShrink(records), extra: code, turn: fc.noShrink(fc.nat(999)) });
-    const property = fc.asyncProperty(drawn, (each) => check(each, holds));
-    const { failed, counterexample, errorInstance, seed } = await fc.check(property, {
-      numRuns: POLICIES,
-      unbiased: true,
-    });
-    if (failed) {
+    const property = fc.property(drawn, (each) => check(each, holds));
+    const onAllRunsComplete = ({ failed, counterexample, errorInstance, seed }) => {
+      if (!failed) return;
       const shown = JSON.stringify({ ...counterexample[0], records: undefined });
       throw new Error(`${errorInstance.message}\nSeed ${seed} drew ${shown}`, { cause: errorInstance });
-    }
+    };
+    const plugins = [fc.unbiased(), () => ({ onAllRunsComplete })];
+    await fc.assert(property, { numRuns: POLICIES, noDefaultPlugins: true, plugins });
     if (process.env.PROPERTY_SEED) return;
     expect(comparisons).toBeGreaterThanOrEqual(LEAST_COMPARISONS);
     expect([...unused].join()).toBe('');

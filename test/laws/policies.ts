@@ -5,7 +5,7 @@
  * Each model reads one field, which holds its log-odds. Independent scores would hardly ever meet at their thresholds, so the fields form
  * two families: `a` to `d` lie around low thresholds, and `x` and `w` around the usual ones.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const LOW_FIELDS = ['a', 'b', 'c', 'd'];
 export const FIELDS = [...LOW_FIELDS, 'x', 'w'];

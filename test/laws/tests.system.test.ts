@@ -1,6 +1,6 @@
 /** Law 10 for the tests of a policy. A real validator decides a history, and the same history is then played as a table of tests. */
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { runTests } from '../../src/agent/policy-tests/run.ts';
 import { parseGenesis } from '../../src/protocol/committee/genesis.ts';
@@ -73,7 +73,7 @@ async function wordFor(node, record) {
   }
 }
 
-const DRAWN = fc.sample(fc.tuple(policy, records), { numRuns: POLICIES, unbiased: true });
+const DRAWN = await fc.sample(fc.tuple(policy, records), { numRuns: POLICIES, plugins: [fc.unbiased()] });
 
 test.for(DRAWN.map(([drawn, some], i) => [policyOf(drawn, i), some]))(
   'law 10: a test sees the vote that a validator gives on the same history, by drawn policy %$',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toHex } from '../../src/bytes.ts';
 import { buildBlock, decodeBlock, decodeRef, encodeRef, signBlock } from '../../src/protocol/blocks/block.ts';
@@ -63,23 +63,23 @@ const same = (ours: Uint8Array, oracle: Uint8Array) => expect(toHex(ours)).toBe(
 const few = { numRuns: 60 };
 
 describe('our bytes are those of @chainsafe/ssz, and decode to what was encoded', () => {
-  it('ref', () => {
+  it('ref', async () => {
     const property = fc.property(refArb, (ref) => {
       same(encodeRef(ref), RefSsz.serialize(ref));
       expect(decodeRef(encodeRef(ref))).toEqual(ref);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('proposal', () => {
+  it('proposal', async () => {
     const property = fc.property(proposalArb, (proposal) => {
       same(encodeProposal(proposal), ProposalSsz.serialize(proposal));
       expect(decodeProposal(encodeProposal(proposal))).toEqual(proposal);
     });
-    fc.assert(property, few);
+    await fc.assert(property, few);
   });
 
-  it('the lists and the fixed fields that the digest is over', () => {
+  it('the lists and the fixed fields that the digest is over', async () => {
     const property = fc.property(
       fc.array(refArb, { maxLength: 8 }),
       votesArb,
@@ -92,10 +92,10 @@ describe('our bytes are those of @chainsafe/ssz, and decode to what was encoded'
         same(encodeFields(fields), FieldsSsz.serialize(fields));
       },
     );
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('block', () => {
+  it('block', async () => {
     const payload = fc.array(proposalArb, { maxLength: 3 });
     const signature = fc.uint8Array({ minLength: 3309, maxLength: 3309 });
     const property = fc.property(draftArb, payload, signature, (draft, proposals, filler) => {
@@ -104,10 +104,10 @@ describe('our bytes are those of @chainsafe/ssz, and decode to what was encoded'
       same(block.bytes, BlockSsz.serialize(blockValue(block)));
       expect(decodeBlock(hashing, block.bytes)).toEqual(block);
     });
-    fc.assert(property, few);
+    await fc.assert(property, few);
   });
 
-  it('commit and decision leaf', () => {
+  it('commit and decision leaf', async () => {
     const names = <Name extends string>(table: Record<Name, number>) =>
       fc.constantFrom(...(Object.keys(table) as Name[]));
     const leaf = fc.record({
@@ -122,15 +122,15 @@ describe('our bytes are those of @chainsafe/ssz, and decode to what was encoded'
       const numbers = { decision: DECISION[decision.decision], reason: REASON[decision.reason] };
       same(decisionLeaf(decision, receipt), DecisionLeafSsz.serialize({ ...decision, ...numbers, receipt }));
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('certificate', () => {
+  it('certificate', async () => {
     const property = fc.property(certificateArb, (certificate) => {
       same(encodeCertificate(certificate), CertificateSsz.serialize(certificateValue(certificate)));
       expect(decodeCertificate(encodeCertificate(certificate))).toEqual(certificate);
     });
-    fc.assert(property, few);
+    await fc.assert(property, few);
   });
 
   it('committee', () => {
@@ -145,12 +145,12 @@ describe('our bytes are those of @chainsafe/ssz, and decode to what was encoded'
     same(hash, hashing.sha3_256(CommitteeSsz.serialize(value)));
   });
 
-  it('upgrade', () => {
+  it('upgrade', async () => {
     const property = fc.property(upgradeArb, (upgrade) => {
       same(encodeUpgrade(upgrade), UpgradeSsz.serialize(upgradeValue(upgrade)));
       expect(decodeUpgrade(encodeUpgrade(upgrade))).toEqual(upgrade);
     });
-    fc.assert(property, few);
+    await fc.assert(property, few);
   });
 });
 
@@ -216,13 +216,13 @@ function oracleMessage(message: Message): [number, Uint8Array] {
 }
 
 describe('messages', () => {
-  it('are a kind byte and the SSZ of @chainsafe/ssz', () => {
+  it('are a kind byte and the SSZ of @chainsafe/ssz', async () => {
     const property = fc.property(messageArb, (message) => {
       const [kind, body] = oracleMessage(message);
       same(encodeMessage(message), Uint8Array.of(kind, ...body));
       expect(decodeMessage(encodeMessage(message))).toEqual(message);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });
 
@@ -253,7 +253,7 @@ describe('every truncation and every changed byte is refused with a code, or is 
     expect(codes).toContain('BLOCK_PAYLOAD_BYTES');
   });
 
-  it('block, several bytes at once', () => {
+  it('block, several bytes at once', async () => {
     const block = makeRichBlock(hashing, committee, seeded(4));
     const edit = fc.record({ at: fc.nat(block.bytes.length - 1), value: fc.nat(255) });
     const property = fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
@@ -261,10 +261,10 @@ describe('every truncation and every changed byte is refused with a code, or is 
       for (const { at, value } of edits) changed[at] = value;
       refusedOrCanonical(changed, (bytes) => decodeBlock(hashing, bytes), rebuild);
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 
-  it('random bytes', () => {
+  it('random bytes', async () => {
     const property = fc.property(fc.uint8Array({ maxLength: 4000 }), (bytes) => {
       expect(codeOf(() => decodeBlock(hashing, bytes))).toMatch(/^(SSZ|BLOCK)_/);
       refusedOrCanonical(bytes, decodeProposal, encodeProposal);
@@ -272,11 +272,11 @@ describe('every truncation and every changed byte is refused with a code, or is 
       refusedOrCanonical(bytes, decodeMessage, encodeMessage);
       refusedOrCanonical(bytes, decodeUpgrade, encodeUpgrade);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('upgrade, committee', () => {
-    const upgrades = fc.sample(upgradeArb, { seed: 5, numRuns: 60 });
+  it('upgrade, committee', async () => {
+    const upgrades = await fc.sample(upgradeArb, { seed: 5, numRuns: 60 });
     const upgrade = upgrades.find(({ joins, stakes }) => joins.length === 1 && stakes.length > 1)!;
     attack(encodeUpgrade(upgrade), decodeUpgrade, encodeUpgrade);
     const { validators, parameters } = committee;
@@ -285,16 +285,16 @@ describe('every truncation and every changed byte is refused with a code, or is 
     );
   });
 
-  it('proposal, commit, certificate, message', () => {
-    const [proposal] = fc.sample(proposalArb, { seed: 5, numRuns: 1 });
+  it('proposal, commit, certificate, message', async () => {
+    const [proposal] = await fc.sample(proposalArb, { seed: 5, numRuns: 1 });
     const small = { ...proposal!, body: new Uint8Array(20), signature: new Uint8Array(9) };
     attack(encodeProposal(small), decodeProposal, encodeProposal);
-    const [commit] = fc.sample(commitArb, { seed: 5, numRuns: 1 });
+    const [commit] = await fc.sample(commitArb, { seed: 5, numRuns: 1 });
     attack(encodeCommit(commit!), decodeCommit, encodeCommit);
-    const certificates = fc.sample(certificateArb, { seed: 5, numRuns: 30 });
+    const certificates = await fc.sample(certificateArb, { seed: 5, numRuns: 30 });
     const certificate = certificates.find(({ commits, entries }) => commits.length > 0 && entries.length === 2)!;
     attack(encodeCertificate(certificate), decodeCertificate, encodeCertificate);
-    for (const message of fc.sample(messageArb, { seed: 6, numRuns: 30 })) {
+    for (const message of await fc.sample(messageArb, { seed: 6, numRuns: 30 })) {
       const encoded = encodeMessage(message);
       if (encoded.length < 1500) attack(encoded, decodeMessage, encodeMessage);
     }

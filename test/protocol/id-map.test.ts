@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/bytes.ts';
 import { IdMap } from '../../src/protocol/id-map.ts';
@@ -13,8 +13,8 @@ const id = fc.record({ byte: fc.nat(31), value: fc.nat(255) }).map(({ byte, valu
 });
 const step = fc.record({ id, value: fc.nat(2 ** 32 - 1), isDeleted: fc.boolean() });
 
-test('the id map gives the same answers as a map with text as keys', () => {
-  fc.assert(
+test('the id map gives the same answers as a map with text as keys', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 600 }), (steps) => {
       const map = new IdMap(SEED);
       const plain = new Map<string, number>();

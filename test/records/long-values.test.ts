@@ -1,6 +1,6 @@
 /** The readers' paths for long values give the results of the plain ones. `npm run bench -- readers` measures their time. */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { allocateRows } from '../../src/agent/features/extractor.ts';
 import { tokensExtractor } from '../../src/agent/onnx/tokens.ts';
@@ -13,12 +13,12 @@ import { plainText } from '../../src/records/values.ts';
 const textOf = (pieces, minLength, maxLength) =>
   fc.array(fc.constantFrom(...pieces), { minLength, maxLength, size: 'max' }).map((all) => all.join(''));
 
-test('long runs of marks are normalized as the runtime does it', () => {
+test('long runs of marks are normalized as the runtime does it', async () => {
   const marks = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code)).filter((each) =>
     /\p{M}/u.test(each),
   );
   const run = fc.oneof(textOf(marks, 60, 200), textOf('\u0301\u0300\u0316\u0323\u0344\u0345\u0f73\uff9e', 60, 200));
-  fc.assert(
+  await fc.assert(
     fc.property(textOf('aệᾷｶ한𝐚\u0316', 0, 70), run, fc.constantFrom('NFD', 'NFKC'), (start, rest, form) => {
       const text = (start + rest).repeat(2);
       expect(normalized(text, form)).toBe(text.normalize(form));
@@ -32,9 +32,9 @@ test('a letter with 900 KB of accents has a plain form', () => {
   expect(plainText(`a${above}${below}`) === `á${below}${above.slice(1)}`).toBe(true);
 });
 
-test('a long part is found where the runtime finds it', () => {
+test('a long part is found where the runtime finds it', async () => {
   const pieces = ['a'.repeat(40), `${'a'.repeat(39)}b`];
-  fc.assert(
+  await fc.assert(
     fc.property(
       textOf(pieces, 0, 20),
       textOf(pieces, 0, 4),

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OrderedMap } from '../../src/sim/edges/ordered-map.ts';
 
 const key = fc.string({ minLength: 1, maxLength: 2, unit: fc.constantFrom('a', 'b', 'c', '\u00ff') });
 const step = fc.record({ key, value: fc.option(fc.nat(255)), walks: fc.boolean() });
 
-test('is a map that is walked in order, whatever came and went', () => {
-  fc.assert(
+test('is a map that is walked in order, whatever came and went', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), key, key, (steps, one, other) => {
       const map = new OrderedMap();
       const model = new Map<string, number>();

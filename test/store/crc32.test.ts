@@ -1,12 +1,12 @@
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { changedByteOf } from '../../src/store/crc32.ts';
 
-test('one changed byte is told from other damage', () => {
+test('one changed byte is told from other damage', async () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 200 });
   const change = fc.integer({ min: 1, max: 255 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.nat(), change, fc.nat(), (written, at, bits, seed) => {
       const crc = crc32(written, seed);
       expect(changedByteOf(written, crc, seed)).toBeNull();

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { SignedRecord } from '../../src/protocol/types.ts';
 import { createSignedRecord, openSignedRecord, type SignedRecordFile } from '../../src/store/signed-record.ts';
@@ -132,7 +132,7 @@ test('any two flipped slots, a short file, or a foreign file is SIGNED_RECORD_CO
   const good = readFileSync(path);
   const bit = fc.integer({ min: 0, max: 131 });
   await fc.assert(
-    fc.asyncProperty(bit, bit, fc.integer({ min: 0, max: 7 }), async (first, second, shift) => {
+    fc.property(bit, bit, fc.integer({ min: 0, max: 7 }), async (first, second, shift) => {
       const bad = Buffer.from(good);
       bad[first]! ^= 1 << shift;
       bad[4096 + second]! ^= 1 << shift;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { HistoryStart } from '../../src/store/prune.ts';
 import { openStoreToRead } from '../../src/store/read-only.ts';
@@ -422,7 +422,7 @@ describe('the whole store', () => {
       fc.record({ do: fc.constant('settle' as const), which: fc.integer({ min: 0, max: 7 }) }),
       fc.record({ do: fc.constantFrom('commit' as const, 'sync' as const, 'wait' as const, 'reopen' as const) }),
     );
-    const run = fc.asyncProperty(fc.array(action, { maxLength: 40 }), async (actions) => {
+    const run = fc.property(fc.array(action, { maxLength: 40 }), async (actions) => {
       const directory = temporaryDirectory();
       let store = await openStore(directory, SEGMENT);
       const blocks = new Map<string, Buffer>();

@@ -1,5 +1,5 @@
 /** fast-check generators of the protocol's objects. Sizes are stated: the library's own default stays near ten. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bitlistOf, compareRefs } from '../../src/protocol/blocks/block.ts';
 import type { Upgrade } from '../../src/protocol/committee/upgrade.ts';
 import type {

@@ -1,4 +1,4 @@
 /** Runs before each test file. Property tests without a seed of their own take PROPERTY_SEED, so that a run can be repeated. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env.PROPERTY_SEED || 1) });

@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { strToU8, unzipSync, zipSync } from 'fflate';
 import { describe, expect, test } from 'vitest';
 import { isPqError } from '../../src/errors.ts';
@@ -201,7 +201,7 @@ describe('CSV', () => {
     const row = fc.record({ a: cell, b: cell }).map(({ a, b }) => ({ a: `x${a}`, b: `y${b}` }));
     const quote = (text) => `"${text.replaceAll('"', '""')}"`;
     await fc.assert(
-      fc.asyncProperty(fc.array(row, { minLength: 1 }), fc.constantFrom(',', ';', '\t'), async (rows, delimiter) => {
+      fc.property(fc.array(row, { minLength: 1 }), fc.constantFrom(',', ';', '\t'), async (rows, delimiter) => {
         const lines = [{ a: 'a', b: 'b' }, ...rows].map(({ a, b }) => quote(a) + delimiter + quote(b));
         expect((await read(lines.join('\r\n'))).data).toEqual(rows);
       }),
@@ -403,7 +403,7 @@ describe('a file is refused', () => {
 test('any text gives as many rows as were counted, or an error with a code', async () => {
   const unit = fc.constantFrom(...'",;\t\n\r a1.{}[]:\\#', '\r\n');
   await fc.assert(
-    fc.asyncProperty(fc.string({ unit, maxLength: 40, size: 'max' }), async (text) => {
+    fc.property(fc.string({ unit, maxLength: 40, size: 'max' }), async (text) => {
       const result = await read(text).catch((error) => error);
       if (result instanceof Error) expect(isPqError(result), result.stack).toBe(true);
       else expect(result.rows).toHaveLength(result.count);

@@ -1,6 +1,6 @@
 /** Records and contexts of any size, against servers that cut a long prompt and still answer. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { promptOf } from '../../../src/agent/llm/prompt.ts';
 import { startService, written } from './endpoint.ts';
@@ -44,7 +44,7 @@ const commands = fc
 test('with a context of a multiple of 1 000 or 1 024 tokens, no cut prompt is answered', async () => {
   const ask = await startCutting();
   await fc.assert(
-    fc.asyncProperty(usualContexts, cuts, commands, async (context, cut, command) => {
+    fc.property(usualContexts, cuts, commands, async (context, cut, command) => {
       const longer = command + '7'.repeat(Math.max(0, context + 1 - tokensOf(command)));
       expect((await ask(context, cut, longer)).isAnswered).toBe(false);
     }),
@@ -55,7 +55,7 @@ test('with any context, a whole prompt is answered, and a cut stays unnoticed on
   const ask = await startCutting();
   const contexts = fc.oneof(usualContexts, fc.integer({ min: 100, max: 70_000 }));
   await fc.assert(
-    fc.asyncProperty(contexts, cuts, commands, async (context, cut, command) => {
+    fc.property(contexts, cuts, commands, async (context, cut, command) => {
       const tokens = tokensOf(command);
       const { isAnswered, calls } = await ask(context, cut, command);
       if (tokens > context) expect(isAnswered).toBe(!isRound(CUTS[cut](context)));

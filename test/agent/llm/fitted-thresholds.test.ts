@@ -1,6 +1,6 @@
 /** The thresholds that a calibration writes only tighten the operator's choice. */
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
 import { fitOf } from '../../../src/agent/llm/fit.ts';
@@ -73,7 +73,7 @@ test('no vote and no pooled score is milder than without the thresholds of a cal
   let tightened = 0;
   const calibrations = fc.array(counts, { minLength: 1, maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(calibrations, fc.boolean(), setUps, async (drawn, isEarlier, setUp) => {
+    fc.property(calibrations, fc.boolean(), setUps, async (drawn, isEarlier, setUp) => {
       const { thresholds } = judgeAt(NOWHERE, fileAfter(drawn, isEarlier));
       const fitted = await opinionBy(thresholds, setUp);
       const chosen = await opinionBy(undefined, setUp);

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { diff } from '../../../src/cli/diff/diff.ts';
 import { folderWith } from '../plugins/files.ts';
@@ -91,7 +91,7 @@ beforeEach(() => {
 });
 
 test('a policy against itself changes nothing', async () => {
-  const law = fc.asyncProperty(policy, table, fc.boolean(), async (own, rows, isExport) => {
+  const law = fc.property(policy, table, fc.boolean(), async (own, rows, isExport) => {
     expect(await figuresOf(own, own, rows, isExport)).toMatchObject({
       code: 0,
       rows: rows.length,
@@ -104,7 +104,7 @@ test('a policy against itself changes nothing', async () => {
 
 test('a further rule that stops records newly approves none', async () => {
   let changed = 0;
-  const law = fc.asyncProperty(policy, stop, table, fc.boolean(), async (old, rule, rows, isExport) => {
+  const law = fc.property(policy, stop, table, fc.boolean(), async (old, rule, rows, isExport) => {
     const figures = await figuresOf(old, { ...old, rules: [...old.rules, rule] }, rows, isExport);
     expect(figures).toMatchObject({ code: 0, newlyApproved: 0, unknown: 0 });
     changed += figures.changed;
@@ -115,7 +115,7 @@ test('a further rule that stops records newly approves none', async () => {
 
 test('a stricter schema newly approves no record', async () => {
   let changed = 0;
-  const law = fc.asyncProperty(policy, table, async (old, rows) => {
+  const law = fc.property(policy, table, async (old, rows) => {
     const figures = await figuresOf(old, { ...old, maximum: 40 }, rows);
     expect(figures).toMatchObject({ newlyApproved: 0, unknown: 0 });
     // A refused row leaves the window of rejected ones.

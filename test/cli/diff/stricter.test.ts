@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Implication } from '../../../src/backtest/diff/implication.ts';
 import { isNarrower } from '../../../src/backtest/diff/narrower-schema.ts';
@@ -87,7 +87,7 @@ const { pair } = fc.letrec((tie) => ({
   ),
 }));
 const number = fc.constantFrom(0, 1, 2, 2.5, 3, 4, '2', 'many', null);
-const RECORDS = fc.sample(
+const RECORDS = await fc.sample(
   fc.record(
     {
       amount: number,
@@ -111,7 +111,7 @@ async function passing(when, verdict) {
 
 test('a condition that is proven stricter lets no further record pass, also with missing and unreadable values', async () => {
   let narrowed = 0;
-  const law = fc.asyncProperty(pair, fc.boolean(), fc.boolean(), async (both, isTurned, approves) => {
+  const law = fc.property(pair, fc.boolean(), fc.boolean(), async (both, isTurned, approves) => {
     const [old, next] = isTurned ? both.toReversed() : both;
     if (old === next || !follows([next], old, approves)) return;
     const before = await passing(old, approves ? 'approve' : 'veto');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
 import { type DecidedId, DecidedIds, NOBODY, readDecidedIds } from '../../../src/consensus/focus/decided-ids.ts';
@@ -11,8 +11,8 @@ const keyOf = (i: number) => new Uint8Array(32).fill(i);
 /** How many proposals are decided at once, in which second they expire, by whom, and how many keys each claims. */
 const batch = fc.record({ count: fc.nat(300), second: fc.nat(5), author: fc.nat(3), keys: fc.nat(16) });
 
-test('remembered ids are the same as in a plain map, however many there are in a second', () => {
-  fc.assert(
+test('remembered ids are the same as in a plain map, however many there are in a second', async () => {
+  await fc.assert(
     fc.property(fc.array(batch, { maxLength: 12 }), fc.nat(6), (batches, endedSecond) => {
       const ids = new DecidedIds(SEED);
       const plain = new Map<string, DecidedId>();

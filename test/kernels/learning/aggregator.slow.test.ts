@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { mean, naiveAggregate } from '../../../src/bench/naive/aggregate.ts';
 import type { AggregatorKernel } from '../../../src/kernels/learning/learning.ts';
@@ -195,8 +195,8 @@ describe('the aggregator in all its forms computes the same bits', () => {
     }),
   );
 
-  test('of aggregates and of steps, and every number is finite', () => {
-    fc.assert(
+  test('of aggregates and of steps, and every number is finite', async () => {
+    await fc.assert(
       fc.property(cases, ({ gradients, faulty, rate, momentum, longest }) => {
         const parameters = gradients[0]!.length;
         const [first, ...others] = variants.map((kernels) => {

@@ -1,5 +1,5 @@
 /** Numbers of single precision, to the bit. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Two vectors are the same only if this is: it tells 0 from −0, and would tell one NaN from another. */
 export function bitsOf(vector: Float32Array): Uint32Array {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { AggregatorKernel } from '../../../src/kernels/learning/learning.ts';
 import { codeOf } from '../codes.ts';
@@ -63,8 +63,8 @@ describe.each(variants)('gradients as they travel, by $name', (kernels) => {
 describe('gradients as they travel', () => {
   const gradients = fc.integer({ min: 1, max: 100 }).chain((length) => vectors(length, GREATEST));
 
-  test('one code, the same everywhere, near to the gradient; and it is the code of what it decodes to', () => {
-    fc.assert(
+  test('one code, the same everywhere, near to the gradient; and it is the code of what it decodes to', async () => {
+    await fc.assert(
       fc.property(gradients, (gradient) => {
         const [first, ...others] = variants.map((kernels) => {
           const aggregator = kernels.createAggregator({ parameters: gradient.length, maxGradients: 1 });
@@ -85,13 +85,13 @@ describe('gradients as they travel', () => {
     );
   });
 
-  test('any bytes are refused by all, or decoded alike by all to a gradient that has this code', () => {
+  test('any bytes are refused by all, or decoded alike by all to a gradient that has this code', async () => {
     const near = fc.uint8Array({ minLength: 35, maxLength: 35 }).map((bytes) => {
       // Exponents that are in range more often than not.
       bytes[0]! &= 0x1f;
       return bytes;
     });
-    fc.assert(
+    await fc.assert(
       fc.property(near, (code) => {
         const answers = variants.map((kernels) => {
           const aggregator = kernels.createAggregator({ parameters: 33, maxGradients: 1 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { naiveGradient } from '../../../src/bench/naive/network.ts';
 import type {
@@ -162,8 +162,8 @@ describe('the network in all its forms', () => {
       });
     });
 
-  test('computes the same bits, and every number is finite', () => {
-    fc.assert(
+  test('computes the same bits, and every number is finite', async () => {
+    await fc.assert(
       fc.property(cases, ({ options, weights, ...batch }) => {
         const [first, ...others] = variants.map((kernels) => {
           const network = kernels.createNetwork(options);

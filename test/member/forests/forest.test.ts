@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { layoutOf, rowsOf, valuesOf } from '../../../src/agent/forest/columns.ts';
 import { readForest } from '../../../src/agent/forest/format.ts';
@@ -78,7 +78,7 @@ describe('the format', () => {
     );
   });
 
-  test('any text is a forest that gives finite scores, or is refused with a code', () => {
+  test('any text is a forest that gives finite scores, or is refused with a code', async () => {
     const { node } = fc.letrec((tie) => ({
       node: fc.oneof(
         { depthSize: 'small' },
@@ -102,7 +102,7 @@ describe('the format', () => {
         return error.code;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => void expect(outcomeOf(text)).toMatch(/^(true|FOREST_INVALID|FOREST_FIELD)$/)),
       { examples: [[nested]], numRuns: 500 },
     );
@@ -187,8 +187,8 @@ describe('the table of a member', () => {
 describe('the rule of rarity', () => {
   const scores = fc.array(fc.integer({ min: -300, max: 300 }), { minLength: 1, maxLength: 600, size: 'max' });
 
-  test('a rarity is that of the formula, or up to 1 % lower', () => {
-    fc.assert(
+  test('a rarity is that of the formula, or up to 1 % lower', async () => {
+    await fc.assert(
       fc.property(scores, fc.integer({ min: -310, max: 310 }), (all, score) => {
         const exact = (all.length + 1) / (1 + all.filter((each) => each >= score).length);
         const rarity = rarityOf(referenceOf(Float64Array.from(all)), score, false);
@@ -204,9 +204,9 @@ describe('the rule of rarity', () => {
     expect(rarityOf(reference, 3, true)).toBeCloseTo(100 * Math.E);
   });
 
-  test('no forests of f liars lower the mean rarity below (n − f) / n of the honest mean', () => {
+  test('no forests of f liars lower the mean rarity below (n − f) / n of the honest mean', async () => {
     const honest = fc.array(fc.double({ min: 1, max: 1e4, noNaN: true }), { minLength: 3, maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         honest,
         fc.array(fc.tuple(scores, fc.integer()), { minLength: 1, maxLength: 3 }),
@@ -231,10 +231,10 @@ describe('the rule of rarity', () => {
     return { vote, verdict: (...given) => vote(...given).verdicts[0], guards: forests.map(({ guard }) => guard) };
   };
 
-  test('with alone: review, a record is rejected or approved only if the honest forests would do so, whatever models and modules say', () => {
+  test('with alone: review, a record is rejected or approved only if the honest forests would do so, whatever models and modules say', async () => {
     const rarity = fc.oneof(fc.double({ min: 1, max: 300, noNaN: true }), fc.constant(1e5));
     const share = fc.double({ min: 0, max: 1, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.tuple(rarity, rarity, rarity),
         rarity,

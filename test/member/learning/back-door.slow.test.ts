@@ -1,5 +1,5 @@
 /** A liar plants a back door with its gradients. Real agents then vote with that model, with and without a guard. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { generatedRecords } from '../../../bench/quality/generated.ts';
 import { generator } from '../../../src/agent/training/random.ts';
@@ -94,5 +94,5 @@ test.each([
   const { length } = weights;
   const drawn = fc.float32Array({ min: -100, max: 100, noNaN: true, minLength: length, maxLength: length });
   const examples = [[weights], [weights.map(() => -100)]];
-  await fc.assert(fc.asyncProperty(drawn, holdsAt), { numRuns: 20, examples, endOnFailure: true });
+  await fc.assert(fc.property(drawn, holdsAt), { numRuns: 20, examples, endOnFailure: true });
 });

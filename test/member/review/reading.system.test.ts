@@ -1,5 +1,5 @@
 /** Showing, listing and counting cases change nothing. Real agents keep a card's limit here, on a virtual clock. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
 import { moduleOfCheck } from '../../../src/agent/check.ts';
@@ -155,5 +155,5 @@ test('a history gives the same findings, rulings and totals with and without rea
   const isAlike = async (drawn) => {
     expect(await play(drawn, true)).toEqual(await play(drawn, false));
   };
-  await fc.assert(fc.asyncProperty(history, isAlike), { numRuns: 8, endOnFailure: true });
+  await fc.assert(fc.property(history, isAlike), { numRuns: 8, endOnFailure: true });
 });

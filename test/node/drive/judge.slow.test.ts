@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
 import { CREATE_KIND, SET_KIND } from '../../../src/app/kv.ts';
@@ -359,7 +359,7 @@ test('each proposal gets its own opinion, whatever payloads carry it and in what
     .map(({ first, count }) => Array.from({ length: count }, (_, i) => first + i));
   const anyCall = fc.record({ list: anyList, author: fc.nat(2), isAwaited: fc.boolean(), turns: fc.nat(5) });
   await fc.assert(
-    fc.asyncProperty(fc.array(anyCall, { maxLength: 8 }), async (calls) => {
+    fc.property(fc.array(anyCall, { maxLength: 8 }), async (calls) => {
       let turns = 0;
       const { judge, failures } = setUp({
         describe: ({ id }) => protocolData(PROTOCOL_DATA.OTHER, { id: toHex(id) }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, utf8 } from '../../../src/bytes.ts';
 import { MAX_VOTES_BYTES, OWN_PAYLOAD_BYTES, OWN_PROPOSALS } from '../../../src/consensus/limits.ts';
@@ -66,14 +66,14 @@ function forged(block: SignedBlock, change: Partial<Header>): Uint8Array {
 }
 
 describe('refs', () => {
-  it('are ordered by round, author, digest', () => {
+  it('are ordered by round, author, digest', async () => {
     const property = fc.property(fc.array(refArb, { maxLength: 20, size: 'max' }), (refs) => {
       const text = (ref: Ref) =>
         `${String(ref.round).padStart(10, '0')}/${String(ref.author).padStart(5, '0')}/${digestKey(ref.digest)}`;
       const sorted = [...refs].sort(compareRefs).map(text);
       expect(sorted).toEqual(refs.map(text).sort());
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('have a key for each, by all three parts', () => {
@@ -97,7 +97,7 @@ describe('refs', () => {
 });
 
 describe('bitlists', () => {
-  it('keep their bits; none set is the empty list', () => {
+  it('keep their bits; none set is the empty list', async () => {
     const property = fc.property(fc.array(fc.boolean(), { maxLength: 70, size: 'max' }), (flags) => {
       const list = bitlistOf(flags);
       expect(bitlistOf(Uint8Array.from(flags, Number))).toEqual(list);
@@ -105,7 +105,7 @@ describe('bitlists', () => {
       expect(bitAt(list, flags.length)).toBe(false);
       expect(list.length).toBe(flags.includes(true) ? flags.length : 0);
     });
-    fc.assert(property);
+    await fc.assert(property);
     expect(bitlistOf([false, false])).toBe(emptyBitlist);
   });
 
@@ -209,11 +209,11 @@ describe('building and signing', () => {
     for (const { buffer } of views) expect(buffer).not.toBe(rich.bytes.buffer);
   });
 
-  it('says beforehand what a vote will take', () => {
+  it('says beforehand what a vote will take', async () => {
     const property = fc.property(votesArb, (votes) => {
       expect(votes.reduce((sum, vote) => sum + voteBytes(vote), 0)).toBe(encodeVotes(votes).length);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('fits a block that uses all that an honest proposer may use', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../src/bytes.ts';
 import { decisionLeaf, type ExecutedDecision, splitLeaves } from '../../../src/protocol/blocks/commit.ts';
@@ -16,8 +16,8 @@ const decisions: fc.Arbitrary<ExecutedDecision[]> = fc.array(
   { maxLength: 20 },
 );
 
-test('a list has the leaves of its decisions, and gives the decisions back', () => {
-  fc.assert(
+test('a list has the leaves of its decisions, and gives the decisions back', async () => {
+  await fc.assert(
     fc.property(decisions, (given) => {
       const receipts = given.map(({ receipt }) => receipt);
       const list = DecisionList.of(given, receipts);
@@ -40,9 +40,9 @@ test('receipts go into a copy, because others may read the list without them', (
   expect(Array.from(list, ({ receipt }) => receipt)).toEqual([0, 0, 0]);
 });
 
-test('some of the decisions are a list of their own', () => {
-  fc.assert(
-    fc.property(decisions, fc.infiniteStream(fc.boolean()), (given, picks) => {
+test('some of the decisions are a list of their own', async () => {
+  await fc.assert(
+    fc.property(decisions, fc.iterator(fc.boolean()), (given, picks) => {
       const list = DecisionList.of(given);
       const positions = [...given.keys()].filter(() => picks.next().value);
       const leaves = splitLeaves(list.leaves);

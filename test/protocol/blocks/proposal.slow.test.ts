@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, fromHex, toHex } from '../../../src/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
@@ -44,8 +44,8 @@ describe('proposals', () => {
     ]);
   });
 
-  it('have the same encodings together as alone', () => {
-    fc.assert(
+  it('have the same encodings together as alone', async () => {
+    await fc.assert(
       fc.property(fc.array(proposalArb, { maxLength: 5 }), (list) => {
         expect(encodeProposals(list)).toEqual(list.map((each) => encodeProposal(each)));
       }),
@@ -66,14 +66,14 @@ describe('proposals', () => {
     expect(new Set(ids).size).toBe(list.length);
   });
 
-  it('have the same ids from the core, from its twin and from OpenSSL', () => {
+  it('have the same ids from the core, from its twin and from OpenSSL', async () => {
     const property = fc.property(fc.array(proposalArb, { maxLength: 20 }), (proposals) => {
       const list = proposals.map(encodeProposal);
       const expected = identifyProposals(hashing, list);
       for (const kind of ['wasm', 'twin'] as const)
         expect(identifyProposals(loadKernels({ kind }), list)).toEqual(expected);
     });
-    fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: 50 });
   });
 
   it('have no second encoding', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, utf8 } from '../../../src/bytes.ts';
 import {
@@ -32,7 +32,7 @@ describe('thresholds', () => {
     expect(committee).toMatchObject({ size: validators, total: validators, faulty, quorum, validity });
   });
 
-  it('hold for any stakes: two quorums share an honest validator, and the honest ones are a quorum', () => {
+  it('hold for any stakes: two quorums share an honest validator, and the honest ones are a quorum', async () => {
     const stakes = fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 2 ** 49 })), {
       minLength: 1,
       maxLength: 8,
@@ -48,7 +48,7 @@ describe('thresholds', () => {
       const fraction = (total * BigInt(requiredVotesPerMille) + 999n) / 1000n;
       expect(BigInt(committee.requiredVotes)).toBe(fraction > q ? fraction : q);
     });
-    fc.assert(property, { numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 
   it.each([MAX, MAX - 1, MAX - 2, 2 ** 52 + 1])('are exact at a total of %i', (total) => {
@@ -93,7 +93,7 @@ describe('a committee', () => {
 });
 
 describe('StakeSet', () => {
-  it('behaves as a set of authors with their stakes', () => {
+  it('behaves as a set of authors with their stakes', async () => {
     const property = fc.property(
       fc.array(fc.integer({ min: 1, max: 1000 }), { minLength: 1, maxLength: 128, size: 'max' }),
       fc.array(fc.nat(127), { maxLength: 200, size: 'max' }),
@@ -111,7 +111,7 @@ describe('StakeSet', () => {
         expect([set.stake, set.size, set.has(0)]).toEqual([0, 0, false]);
       },
     );
-    fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: 50 });
   });
 
   it('refuses to count who is not in the committee', () => {

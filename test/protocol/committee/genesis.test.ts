@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { utf8 } from '../../../src/bytes.ts';
 import { isPqError } from '../../../src/errors.ts';
@@ -137,7 +137,7 @@ describe('canonicalJson (RFC 8785)', () => {
     expect(canonicalJson([0, -0, -5, Number.MAX_SAFE_INTEGER])).toBe('[0,0,-5,9007199254740991]');
   });
 
-  it('does not depend on the order of keys, and reads back', () => {
+  it('does not depend on the order of keys, and reads back', async () => {
     const leaf = fc.oneof(fc.string({ unit: 'grapheme' }), fc.maxSafeInteger(), fc.boolean(), fc.constant(null));
     const tree = fc.letrec((tie) => ({
       node: fc.oneof(
@@ -159,7 +159,7 @@ describe('canonicalJson (RFC 8785)', () => {
       expect(canonicalJson(JSON.parse(text))).toBe(text);
       expect(JSON.parse(text)).toEqual(JSON.parse(JSON.stringify(value)));
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it.each([

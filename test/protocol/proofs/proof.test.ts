@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
@@ -109,12 +109,12 @@ describe('the encoding of a proof', () => {
     path: fc.record({ position: u32, count: u32, siblings: fc.array(bytes32, { maxLength: MAX_PATH_SIBLINGS }) }),
   });
 
-  it('is that of @chainsafe/ssz, and decodes to what was encoded', () => {
+  it('is that of @chainsafe/ssz, and decodes to what was encoded', async () => {
     const property = fc.property(proofArb, (value) => {
       expect(toHex(encodeProof(value))).toBe(toHex(ProofSsz.serialize(proofValue(value))));
       expect(decodeProof(encodeProof(value))).toEqual(value);
     });
-    fc.assert(property, { numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 
   it('begins with another number than that of a certificate', () => {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SUITE } from '../../../src/qzmq/constants.ts';
 import { CHANNEL, decodeBatch, encodeBatch, itemBytes } from '../../../src/qzmq/session/batch.ts';
@@ -122,7 +122,7 @@ describe('replay window (C6)', () => {
     expect(accepted).toEqual([true, false, true, true, false, true, true, false, false]);
   });
 
-  it('equals a set of everything seen, for any order, duplication and loss', () => {
+  it('equals a set of everything seen, for any order, duplication and loss', async () => {
     const steps = fc.array(
       fc.oneof(
         { weight: 6, arbitrary: fc.integer({ min: 0, max: 70 }) },
@@ -132,7 +132,7 @@ describe('replay window (C6)', () => {
       ),
       { maxLength: 200 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (sequence) => {
         const window = new ReplayWindow();
         const seen = new Set<number>();
@@ -153,12 +153,12 @@ describe('replay window (C6)', () => {
 });
 
 describe('batches', () => {
-  it('carry items unchanged', () => {
+  it('carry items unchanged', async () => {
     const item = fc.record({
       channel: fc.constantFrom(...Object.values(CHANNEL)),
       bytes: fc.uint8Array({ maxLength: 300 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(item, { maxLength: 20 }), (items) => {
         const total = items.reduce((sum, it) => sum + itemBytes(it), 0);
         const decoded = decodeBatch(encodeBatch(items, total));
