@@ -201,8 +201,8 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'a killed process leaves a file that lacks the last signed block',
     file: 'store/durable-file.ts',
-    from: '    try {\n      for (let done = 0; done < bytes.length; ) {\n        done += fs.writeSync',
-    to: '    try {\n      await nextTurn();\n      for (let done = 0; done < bytes.length; ) {\n        done += fs.writeSync',
+    from: '    try {\n      for (let done = 0; done < bytes.length;) {\n        done += fs.writeSync',
+    to: '    try {\n      await nextTurn();\n      for (let done = 0; done < bytes.length;) {\n        done += fs.writeSync',
     tests: ['store/last-signed'],
   },
   {
