@@ -11,7 +11,7 @@
       <extension>
         <groupId>org.apache.kafka</groupId>
         <artifactId>kafka_2.13</artifactId>
-        <version>4.1.2</version>
+        <version>4.4.0</version>
       </extension>
     </extensions>
   </build>

@@ -2,12 +2,13 @@
  * The gate's connection to its server, over standard input and output. The SDK's own transport closes after a large result and rounds
  * long numbers, although the tool has run by then.
  */
-import type { ChildProcessByStdio, spawn as nodeSpawn } from 'node:child_process';
+import type { ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
-import { createRequire } from 'node:module';
 import type { Readable, Writable } from 'node:stream';
 import type { Transport } from '@modelcontextprotocol/sdk/shared/transport.js';
 import type { JSONRPCMessage } from '@modelcontextprotocol/sdk/types.js';
+// On Windows, it also starts scripts such as `npx`.
+import { spawn } from 'cross-spawn';
 
 const MAX_MESSAGE_MB = 64;
 const MAX_MESSAGE_CHARACTERS = MAX_MESSAGE_MB * 2 ** 20;
@@ -18,8 +19,6 @@ const TOO_LARGE = `The tool has run and answered, but the gate passes on no answ
 /** A server has this long to end after its input has ended, and again after SIGTERM. Milliseconds. */
 const CLOSE_MS = 2000;
 
-/** On Windows, it also starts scripts such as `npx`. */
-const spawn: typeof nodeSpawn = createRequire(import.meta.url)('cross-spawn');
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
 /** The numbers of a result stay as they were written. */
