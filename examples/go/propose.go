@@ -1,5 +1,8 @@
 // Submits a record and prints the node's final answer. Act only if its "act" is YES. It checks no proof.
 // Usage: PQ_TOKEN=… go run propose.go [URL]
+
+//go:build go1.27
+
 package main
 
 import (
@@ -42,7 +45,7 @@ func main() {
 	if len(os.Args) > 1 {
 		url = os.Args[1]
 	}
-	for try := 0; try < maxTries; try++ {
+	for range maxTries {
 		var answer struct{ State, Reason, CopyOf string }
 		status, body, err := post(url)
 		switch {

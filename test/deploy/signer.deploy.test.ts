@@ -204,6 +204,7 @@ test('pq signer init finishes after a failed first signature, and a token that h
   const real = realpathSync(module);
   rmSync(module);
   execFileSync(installed(context, 'cc', 'kryoptic'), [
+    '-std=c23',
     '-shared',
     '-fPIC',
     `-DREAL="${real}"`,
