@@ -6,7 +6,7 @@
  *     python3 -m venv env && env/bin/pip install lightgbm xgboost pandas scikit-learn
  *     node scripts/compare-trees.ts env/bin/python [COUNT] [FIRST_SEED]
  *
- * The newest releases need Python 3.12. For the old ones, use Python 3.11 with
+ * For the oldest releases whose files a validator reads, use Python 3.11 with
  * `lightgbm==3.3.5 xgboost==1.7.6 'pandas<2' 'numpy<2' 'scikit-learn<1.4'`. The files of a failed model are kept.
  */
 import { spawn } from 'node:child_process';

@@ -105,6 +105,10 @@ WRAPPED = {
     "a frozen forest": lambda: CalibratedClassifierCV(
         FrozenEstimator(RandomForestClassifier(10, max_depth=3).fit(X, Y))
     ),
+    "a forest with unanimous trees": lambda: calibrated(RandomForestClassifier(10, random_state=0)),
+    "an ensemble of calibrated forests with unanimous trees": lambda: CalibratedClassifierCV(
+        RandomForestClassifier(10, random_state=0), cv=2
+    ),
     "frozen": lambda: FrozenEstimator(lgbm().fit(X, Y)),
     "a tuned threshold": lambda: TunedThresholdClassifierCV(lgbm(), cv=2),
     "a fixed threshold": lambda: FixedThresholdClassifier(FrozenEstimator(xgb().fit(X, Y)), threshold=0.2),
@@ -191,8 +195,7 @@ def test_a_ratio_and_an_hour_are_saved_as_computed_fields(save, pq, tmp_path):
     (tmp_path / "fields.json").write_text(json.dumps({"kind": "pay", "fields": fields}))
     RAW.assign(python_p=model.predict_proba(features)[:, 1]).to_csv(tmp_path / "raw.csv", index=False)
     printed = pq("model", "features", "raw.csv", "--windows", "fields.json").stdout
-    is_exact = tuple(map(int, pd.__version__.split(".")[:2])) >= (3, 1)
-    records = pd.read_csv(io.StringIO(printed), **({} if is_exact else {"float_precision": "round_trip"}))
+    records = pd.read_csv(io.StringIO(printed))
     assert records.signal.equals(features.signal)
     save(model, records, features)
     pq("model", "score", "model", "raw.csv", "--windows", "fields.json", "--expect", "python_p")

@@ -79,7 +79,6 @@ def is_this_machine(host: str) -> bool:
     with suppress(OSError, ValueError):
         # This also reads short forms such as 127.1, and asks no name server.
         address = ip_address(socket.getaddrinfo(name, None, flags=socket.AI_NUMERICHOST)[0][4][0])
-        address = getattr(address, "ipv4_mapped", None) or address
         return address.is_loopback or address.is_unspecified
     return False
 

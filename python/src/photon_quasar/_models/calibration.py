@@ -12,9 +12,13 @@ from .pipelines import final_step, with_final_step
 
 # A validator clips probabilities by so much before it takes their logit.
 EPSILON = 1e-7
-# Points of the table for a smooth curve, and for each slope of an isotonic one.
+# scikit-learn clips them by so much.
+SKLEARN_EPSILON = float(np.finfo(float).eps)
+# A unanimous forest has the probability 0 or 1. Its sum in float32 can miss that by so much.
+CERTAIN = 2e-6
+# The table for a smooth curve has so many points, and covers the log-odds up to this size.
 CURVE_POINTS = 1025
-SLOPE_POINTS = 33
+CURVE_MARGIN = 12
 # XGBoost and ONNX compute in float32. A validator's probability may differ from theirs by this share.
 ROUNDING = 2e-6
 
@@ -37,17 +41,22 @@ def calibration_of(model: Any, before: Array, after: Array) -> dict[str, Any]:
 
 
 def _candidates(calibrator: Any) -> list[dict[str, Any]]:
-    """scikit-learn calibrates the log-odds of a model that gives them, and the probabilities of any other."""
+    """scikit-learn fits an isotonic calibration to probabilities, and the other methods to their log-odds."""
     if hasattr(calibrator, "beta_"):
-        # For a model that gives log-odds, temperature scaling doubles them.
-        return [{"method": "temperature", "t": 1 / float(factor * calibrator.beta_)} for factor in (1, 2)]
+        return [{"method": "temperature", "t": 1 / float(calibrator.beta_)}]
     if hasattr(calibrator, "a_"):
-        grid = np.linspace(0, 1, CURVE_POINTS)
         platt = {"method": "platt", "a": -float(calibrator.a_), "b": -float(calibrator.b_)}
-        return [platt, _table(grid, calibrator.predict(grid))] if calibrator.a_ != 0 else []
+        return [platt, _sigmoid_table(calibrator)] if calibrator.a_ != 0 else []
     x, y = (np.asarray(each, dtype=float) for each in (calibrator.X_thresholds_, calibrator.y_thresholds_))
-    margins = np.unique([*x, *np.linspace(x[:-1], x[1:], SLOPE_POINTS)[:, np.diff(y) > 0].ravel()])
-    return [_table(x, y), _table(_sigmoid(margins), np.interp(margins, x, y))]
+    return [_table(x, y)]
+
+
+def _sigmoid_table(calibrator: Any) -> dict[str, Any]:
+    """For a model with probabilities of 0 or 1, whose log-odds are larger in scikit-learn than in a validator."""
+    margins = np.linspace(-CURVE_MARGIN, CURVE_MARGIN, CURVE_POINTS)
+    largest = -np.log(SKLEARN_EPSILON)
+    x = np.array([CERTAIN, *_sigmoid(margins), 1 - CERTAIN])
+    return _table(x, calibrator.predict(np.array([-largest, *margins, largest])))
 
 
 def _table(x: Array, y: Array) -> dict[str, Any]:

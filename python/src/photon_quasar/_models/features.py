@@ -21,7 +21,7 @@ UNKNOWN = "\uffff"
 class Field:
     """A column of records: its sorted distinct values, and each row's place among them. A gap has the last place."""
 
-    def __init__(self, name: str, cells: "pd.Series[Any]", was_text: bool = False) -> None:
+    def __init__(self, name: str, cells: pd.Series[Any], was_text: bool = False) -> None:
         numeric = ("integer", "floating", "mixed-integer-float", "decimal", "boolean", "empty")
         if not pd.api.types.is_numeric_dtype(cells):
             cells = cells.astype(object).mask(cells.astype(str) == "")
@@ -99,7 +99,7 @@ class Feature:
     # A field that never changes in the rows, and with which the column may compare this one.
     partner: str | None = None
 
-    def apply(self, name: str, *constants: float) -> "Feature":
+    def apply(self, name: str, *constants: float) -> Feature:
         text = f"{name}({', '.join([self.text, *map(number_text, constants)])})"
         with np.errstate(all="ignore"):
             values = FUNCTIONS[name](self.values, *constants)
@@ -107,7 +107,7 @@ class Feature:
 
     def column(self) -> Array:
         """Its value in each row."""
-        return np.append(self.values, self.gap).take(self.field.places)
+        return np.asarray(np.append(self.values, self.gap).take(self.field.places))
 
 
 def _words(name: str) -> str:

@@ -28,7 +28,7 @@ def list_input(records: pd.DataFrame, given: Any) -> ListInput | None:
     wanted = _arrays(given.to_numpy() if isinstance(given, pd.DataFrame) else without_tensor(given))
     for name in list_columns(records) if len(wanted) == len(records) else []:
         rows = _arrays(records[name])
-        if rows and all(map(_is_same, rows, wanted)):
+        if rows and all(map(_is_same, rows, wanted, strict=True)):
             return ListInput(Field(name.strip(), pd.Series([json.dumps(row.tolist()) for row in rows])), rows)
     return None
 
@@ -39,7 +39,7 @@ def _arrays(cells: Any) -> list[Array]:
         # Parquet gives nested lists as arrays of arrays.
         rows = [np.array(list(without_tensor(cell))) for cell in cells]
         return rows if all(row.size and np.isfinite(row).all() for row in rows) else []
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return []
 
 

@@ -40,7 +40,7 @@ def onnx_exports(model: Any, names: list[str], columns: list[Array]) -> Iterator
             session = open_session(content, onnxruntime.SessionOptions())
             _scores(session, [column[:1] for column in columns])
         except ImportError as error:
-            advice = "Run pip install onnxruntime skl2onnx 'scikit-learn<1.10', and train again."
+            advice = "Run pip install onnxruntime skl2onnx with Python 3.14."
             raise PqError("MODEL_LIBRARY", f"This model needs the libraries of ONNX: {error}. {advice}") from error
         except Exception as error:
             # The exporters raise errors of many types. Few operators take float64.
@@ -68,6 +68,8 @@ def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type
     from skl2onnx.common.data_types import DoubleTensorType, FloatTensorType, StringTensorType
     from sklearn.linear_model import LogisticRegression
 
+    from .log_odds import calibrate_log_odds
+
     texts = [column.dtype == object for column in columns]
     has_gaps = any(column.dtype != object and np.isnan(column).any() for column in columns)
     # skl2onnx never finishes a tree that splits off the gaps of a column.
@@ -86,6 +88,7 @@ def _sklearn(model: Any, names: list[str], columns: list[Array], precision: type
         for categories in getattr(part, "categories_", []):
             if any(isinstance(each, str) for each in categories):
                 categories[pd.isna(categories)] = ""
+        calibrate_log_odds(part)
         # skl2onnx refuses this default of VotingClassifier, which changes no score.
         if hasattr(part, "flatten_transform"):
             part.flatten_transform = False
@@ -127,6 +130,8 @@ def _scores(session: Any, columns: list[Array]) -> Array:
     types = {"tensor(float)": np.float32, "tensor(double)": np.float64, "tensor(string)": object}
     inputs = session.get_inputs()
     tensors = [np.column_stack(columns)] if len(inputs) == 1 else [column[:, None] for column in columns]
-    feeds = {each.name: tensor.astype(types[each.type]) for each, tensor in zip(inputs, tensors, strict=True)}
+    feeds: dict[str, Array] = {
+        each.name: tensor.astype(types[each.type]) for each, tensor in zip(inputs, tensors, strict=True)
+    }
     (rows,) = session.run([session.get_outputs()[-1].name], feeds)
     return np.array([list(row.values()) for row in rows] if isinstance(rows, list) else rows, dtype=float)[:, 1]

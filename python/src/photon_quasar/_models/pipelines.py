@@ -25,7 +25,7 @@ def splits(model: Any, features: Any) -> Iterator[tuple[Any, Any, list[str] | No
         columns, names = stages[-1]
         try:
             names = [str(name) for name in step.get_feature_names_out(names)]
-        except (AttributeError, TypeError, ValueError):
+        except AttributeError, TypeError, ValueError:
             names = None
         stages.append((step.transform(columns.copy()), names))
     yield steps[-1], *stages[-1]

@@ -167,7 +167,7 @@ def _thresholds(given: Any) -> dict[str, Any]:
     try:
         low, high = (given["approveBelow"], given["rejectAbove"]) if isinstance(given, Mapping) else given
         is_valid = 0 <= low <= high <= 1
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         is_valid = False
     if not is_valid:
         message = 'Give thresholds={"approveBelow": LOW, "rejectAbove": HIGH}, with 0 <= LOW <= HIGH <= 1.'

@@ -96,7 +96,7 @@ def save_served_model(
 def _is_http(url: Any) -> bool:
     try:
         return bool(re.fullmatch(r"https?://\S+", url) and urlsplit(url).hostname)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
 
 
@@ -108,7 +108,7 @@ def _require_names(table: pd.DataFrame) -> None:
         raise PqError("MODEL_ARGUMENT", message)
 
 
-def _is_boolean(cells: "pd.Series[Any]") -> bool:
+def _is_boolean(cells: pd.Series[Any]) -> bool:
     return pd.api.types.infer_dtype(cells.dropna().astype(object)) == "boolean"
 
 
@@ -121,7 +121,7 @@ def _integers(table: pd.DataFrame, card: dict[str, Any], body: Any, earlier: Any
     return {name: each for name, each in earlier.items() if name in table} if isinstance(earlier, dict) else {}
 
 
-def _integer_type(cells: "pd.Series[Any]") -> str | None:
+def _integer_type(cells: pd.Series[Any]) -> str | None:
     """Also finds it in the nullable, sparse and Arrow types of pandas."""
     found = re.search(r"u?int\d+", cells.dtype.name.lower())
     return found[0] if found and cells.dtype.kind in "iu" else None
@@ -131,7 +131,7 @@ def _fields(table: pd.DataFrame) -> list[Field]:
     return [Field(str(name), _as_sent(cells.reset_index(drop=True))) for name, cells in table.items()]
 
 
-def _as_sent(cells: "pd.Series[Any]") -> "pd.Series[Any]":
+def _as_sent(cells: pd.Series[Any]) -> pd.Series[Any]:
     """Booleans and times are spelt as clients send them, so that the server gets the same type from the sample."""
     if pd.api.types.is_numeric_dtype(cells) and not _is_boolean(cells):
         return cells

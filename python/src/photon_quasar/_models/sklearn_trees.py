@@ -60,7 +60,7 @@ def _forest_tree(tree: Any) -> pd.DataFrame:
             "threshold": np.where(nearest > tree.threshold, np.nextafter(nearest, np.float32(-np.inf)), nearest),
             "truenodeids": tree.children_left.clip(0),
             "falsenodeids": tree.children_right.clip(0),
-            "missing_value_tracks_true": getattr(tree, "missing_go_to_left", 0) != 0,
+            "missing_value_tracks_true": tree.missing_go_to_left != 0,
             "weight": tree.value[:, 0, 1] / tree.value[:, 0].sum(axis=1),
         }
     ).astype({"missing_value_tracks_true": int})
