@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the programs that `npm run test:deploy` needs: scripts/install-deploy-tools.sh FOLDER [PROGRAM...]
 # Without a PROGRAM, it installs all of them. Run the tests with DEPLOY_TOOLS=FOLDER.
-# It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
+# It needs Debian 12, Python 3.15, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
 set -euo pipefail
 
 PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio client lightgbm buildah kubernetes prometheus systemd hosts postgresql java)
@@ -102,10 +102,10 @@ install_postgresql() {
   ln -sf /usr/lib/postgresql/15/bin/{initdb,postgres} "$folder/bin/"
 }
 
-# For the broker of examples/kafka, which needs Java 17 or newer.
+# For the broker of examples/kafka. Debian 12 has only older versions, so this installs nothing.
 install_java() {
-  [[ $(java --version 2>&1) =~ (openjdk|java)\ (1[7-9]|[2-9][0-9]) ]] || debian openjdk-17-jre-headless
-  command -v mvn > /dev/null || debian maven
+  [[ $(java --version 2>&1) =~ (openjdk|java)\ (2[5-9]|[3-9][0-9]) ]] || { echo 'Install Java 25 or newer.' >&2; return 1; }
+  [[ $(mvn --version 2>&1) =~ Maven\ (3\.[1-9][0-9]|[4-9])\. ]] || { echo 'Install Maven 3.10 or newer.' >&2; return 1; }
 }
 
 install_grpcurl() {
@@ -117,7 +117,6 @@ python_with() {
   local program=$folder/bin/python-$1
   shift
   [ -e "$program" ] && return
-  python3 -c 'import ensurepip' 2> /dev/null || debian python3-venv
   [ -x "$folder/python/bin/pip" ] || python3 -m venv "$folder/python"
   "$folder/python/bin/pip" install --quiet "$@"
   mkdir -p "$folder/bin"
@@ -157,14 +156,14 @@ install_traces() {
   local go=go jaeger=github.com/jaegertracing/jaeger/cmd/jaeger
   command -v go > /dev/null || { conda_forge go-nocgo && go=$folder/conda/bin/go; }
   rm -rf "$folder/jaeger-source" && mkdir "$folder/jaeger-source"
-  # `go install` refuses Jaeger's module, because it has `replace` lines. Its version 1.75 also contains Jaeger 2.
-  (cd "$folder/jaeger-source" && "$go" mod init traces && "$go" get "$jaeger@v1.75.0" &&
+  # `go install` refuses Jaeger's module, because it has `replace` lines. Its version 1.76 also contains Jaeger 2.
+  (cd "$folder/jaeger-source" && "$go" mod init traces && "$go" get "$jaeger@v1.76.0" &&
     "$go" build -o "$folder/bin/jaeger" "$jaeger")
 }
 
 # The official MCP client of Python, for the test of examples/mcp-gate. It is installed only when it is named.
 install_mcp() {
-  python_with mcp 'mcp==1.30.*'
+  python_with mcp 'mcp==2.4.*'
 }
 
 # Chromium's software driver for Vulkan, and a text model to run on it. They are installed only when they are named.
