@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the programs that `npm run test:deploy` needs: scripts/install-deploy-tools.sh FOLDER [PROGRAM...]
 # Without a PROGRAM, it installs all of them. Run the tests with DEPLOY_TOOLS=FOLDER.
-# It needs Debian 12, Python 3.15, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
+# It needs Debian 12, Python 3.14, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
 set -euo pipefail
 
 PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio client lightgbm buildah kubernetes prometheus systemd hosts postgresql java)

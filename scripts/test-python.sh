@@ -3,7 +3,7 @@
 # The tests start the built `pq`.
 # Usage: scripts/test-python.sh FOLDER [PYTEST_ARGUMENT...], where FOLDER gets the virtual environment.
 set -euo pipefail
-"python$(cat "$(dirname "$0")/../python/.python-version")" -m venv "$1"
+"python$(cat "$(dirname "$0")/../.python-version")" -m venv "$1"
 folder=$(cd "$1" && pwd)
 shift
 cd "$(dirname "$0")/../python"

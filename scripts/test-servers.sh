@@ -3,8 +3,9 @@
 # MLServer supports no Python after 3.12, so micromamba installs that version for it alone.
 # Usage: scripts/test-servers.sh FOLDER [PYTEST_ARGUMENT...], where FOLDER gets the virtual environment.
 set -euo pipefail
-python3 -m venv "$1"
-folder=$(cd "$1" && pwd)
+folder=$(mkdir -p "$1" && cd "$1" && pwd)
+# Inside the clone, .python-version would choose the older Python.
+(cd / && python3 -m venv "$folder")
 shift
 cd "$(dirname "$0")/../python"
 export PATH=$folder/bin:$PATH PIP_DISABLE_PIP_VERSION_CHECK=1 OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1
