@@ -108,13 +108,12 @@ async function decide(versions: readonly string[]): Promise<void> {
   }
 }
 
-/** The oldest Node.js lacks ML-DSA, and some newer functions of JavaScript. */
 async function examineHome(oldest: string): Promise<void> {
   const options = { cwd: project, env: { ...environment, PQ_PASSWORD: 'correct horse' }, encoding: 'utf8' } as const;
   const run = (...args: string[]): string => spawnSync(oldest, [pq, ...args, '--home', 'alice'], options).stdout;
   const [port] = await freePorts(1);
   run('init', '--name', 'alice', '--address', `localhost:${port}`);
-  check(run('doctor').includes('warn   signer: '), 'pq doctor warns that the oldest Node.js signs in JavaScript');
+  check(/^ok +signer$/m.test(run('doctor')), 'pq doctor finds that the oldest Node.js signs with OpenSSL');
 }
 
 /** Some libraries are loaded only when a file needs them, so no other step shows that they are installed and work. */
