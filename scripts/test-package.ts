@@ -113,7 +113,7 @@ async function examineHome(oldest: string): Promise<void> {
   const run = (...args: string[]): string => spawnSync(oldest, [pq, ...args, '--home', 'alice'], options).stdout;
   const [port] = await freePorts(1);
   run('init', '--name', 'alice', '--address', `localhost:${port}`);
-  check(/^ok +signer$/m.test(run('doctor')), 'pq doctor finds that the oldest Node.js signs with OpenSSL');
+  check(/^well +signer$/m.test(run('doctor')), 'pq doctor finds that the oldest Node.js signs with OpenSSL');
 }
 
 /** Some libraries are loaded only when a file needs them, so no other step shows that they are installed and work. */
