@@ -48,7 +48,8 @@ const VARIANTS = [
 function policyOf(drawn, i) {
   const { isPooled = false, more, ...parts } = VARIANTS[i % VARIANTS.length];
   const usable = drawn.models.filter(({ type }) => ![more?.type, 'untrained', 'subclass'].includes(type));
-  const models = [...usable, ...(more ? [more] : [])];
+  // Beside rules, a model must name its kinds.
+  const models = [...usable.map((model) => ({ ...model, isKindless: false })), ...(more ? [more] : [])];
   const fitsPool = ({ when, verdict }) => verdict !== 'review' && !when?.startsWith('spent ');
   const rules = [...BY_ATTEMPTS, ...(isPooled ? drawn.rules.filter(fitsPool) : [...drawn.rules, ...BY_OUTCOMES])];
   return { ...drawn, ...parts, isPooled, models, rules };
