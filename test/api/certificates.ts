@@ -13,7 +13,8 @@ export function authority(context, days = 1) {
     execFileSync(openssl, [...options.split(' '), '-keyout', key, '-out', cert, ...more], { stdio: 'pipe' });
     return { cert, key };
   };
-  const ca = make('authority', days);
+  // Python refuses an authority that does not state its use.
+  const ca = make('authority', days, '-addext', 'keyUsage=critical,keyCertSign');
   const issue = (name, { names = 'DNS:localhost', days = 1 } = {}) => {
     const extensions = ['-addext', `subjectAltName=${names}`, '-addext', 'basicConstraints=CA:FALSE'];
     return make(name, days, '-CA', ca.cert, '-CAkey', ca.key, ...extensions);

@@ -10,17 +10,17 @@ const MODEL = { input: ['risk'], weights: [10], bias: 0 };
 
 export const startFour = (options?) => startMembers({ alice: MODEL, bob: MODEL, carol: MODEL, dave: MODEL }, options);
 
-export const verifying = (members, name) =>
-  connect(members.apiOf(name), { genesis: JSON.parse(readFileSync(join(members.folder, 'genesis.json'), 'utf8')) });
+export const verifying = (members, name, open = connect) =>
+  open(members.apiOf(name), { genesis: JSON.parse(readFileSync(join(members.folder, 'genesis.json'), 'utf8')) });
 
 /** Returns the final answers that any member gave before the disks were lost. All validators are stopped afterwards. */
-export async function loseDisks(members) {
+export async function loseDisks(members, open = connect) {
   const { folder, names } = members;
   for (const name of ['carol', 'dave']) await members.pq(`backup --home ${name} --out backup-${name}`);
   const answers = [];
   let isLost = false;
   const sending = names.map(async (name) => {
-    const client = await verifying(members, name);
+    const client = await verifying(members, name, open);
     for (let i = 0; !isLost; i++) {
       const record = { kind: 'loan', key: `${name}-${i}`, data: { risk: i % 3 === 2 ? 1 : -1 } };
       const outcome = await client.propose(record, { signal: AbortSignal.timeout(5_000) }).catch(() => undefined);

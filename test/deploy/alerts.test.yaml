@@ -277,7 +277,7 @@ tests:
   - name: a model has a problem
     interval: 1m
     input_series:
-      - { series: 'pq_model_problems{instance="a"}', values: 0 1x15 }
+      - { series: 'pq_problems{instance="a",code="MODEL_PROBLEM",about="models",level="error"}', values: _ 1x15 }
     alert_rule_test:
       - { alertname: PqModelFailing, eval_time: 10m }
       - alertname: PqModelFailing

@@ -1,6 +1,6 @@
 /** Builds the Dockerfile with buildah, without a registry and without a container runtime. */
 import { cpSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { TestContext } from 'vitest';
 import { ROOT, run, start } from './processes.ts';
 import { installed } from './programs.ts';
@@ -62,7 +62,9 @@ async function fillBase(context: TestContext, root: string): Promise<void> {
   for (const [i, name] of BASE_PROGRAMS.entries()) copy(programs[i], `usr/bin/${name}`);
   symlinkSync('usr/bin', join(root, 'bin'));
   const libraries = await run('ldd', [process.execPath, ONNX_RUNTIME, ...programs]);
-  for (const library of new Set(libraries.match(/\/\S+(?= \(0x)/g))) copy(library, library);
+  // The stand-in has no ld.so.conf, so its loader finds libraries only in the usual folders.
+  for (const library of new Set(libraries.match(/\/\S+(?= \(0x)/g)))
+    copy(library, /^(?:\/usr)?\/lib/.test(library) ? library : `usr/lib/${basename(library)}`);
   copy(process.execPath, 'usr/local/bin/node');
   copy(dirname(dirname(realpathSync(installed(context, 'npm')))), 'usr/local/lib/node_modules/npm');
   symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'));

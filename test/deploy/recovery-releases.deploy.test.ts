@@ -11,7 +11,9 @@ test('homes of release 0.1.0-c are recovered, and a member that missed the recov
 }, async ({ skip }) => {
   const old = releasedProgram('4606d6c0', skip);
   const members = await startFour({ program: old });
-  const [before] = await loseDisks(members);
+  // Today's client does not serve that release.
+  const { connect } = await import(join(old, '../../connect.js'));
+  const [before] = await loseDisks(members, connect);
   await followManual(members, async (command) => (command.includes('--home dave-2') ? 'skip' : undefined));
   expect((await runPq(members.folder, 'start --home bob', old)).stderr).toContain('HOME_VERSION');
   for (const name of ['alice', 'bob']) members.start(name, name, mainFile());
@@ -20,7 +22,8 @@ test('homes of release 0.1.0-c are recovered, and a member that missed the recov
   await decideAt(members, 'carol', 'after');
 
   members.start('dave', 'dave-2', mainFile());
-  await members.running.get('dave').says(/SNAPSHOT_INSTALLED/);
+  await members.running.get('dave').says(/Epoch 1 begins/);
+  await members.ready('dave');
   await members.stop('bob');
   await decideAt(members, 'alice', 'with the vote of the late member');
 

@@ -11,7 +11,7 @@ eventually() {
   done
 }
 is_approved() {
-  curl -s 127.0.0.1:8080/pq.v1.Decisions/Propose -H 'content-type: application/json' \
+  curl -s 127.0.0.1:8080/pq.v1.Decisions/Propose -H 'content-type: application/json' -H "authorization: Bearer $TOKEN" \
     -d '{"record":{"kind":"'"$1"'","key":"'"$2"'","data":{"amount":50,"country":"DE"}},"wait":"30s"}' | grep -q '"act":"YES"'
 }
 pay() {
@@ -44,6 +44,7 @@ export default ({ agent }: PluginContext) => {
 };
 END
 echo 'plugins: [home:own]' >> /var/lib/pq/config.yaml
+TOKEN=$(pq clients add shop --role propose,read --home /var/lib/pq)
 chown -R pq:pq /var/lib/pq
 systemctl enable --now pq
 pay order after-the-start
