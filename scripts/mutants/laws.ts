@@ -42,14 +42,14 @@ export const LAW_MUTANTS: readonly Mutant[] = [
     file: 'records/rules/comparisons.ts',
     from: 'return sameHex(left, right);',
     to: 'return false;',
-    tests: ['laws/records'],
+    tests: ['records/rules/hex'],
   },
   {
     name: 'law 3: modules stand in for a model whose field is absent',
     file: 'agent/vote/ballot.ts',
     from: 'gap === GAP.SILENT && hasScore',
     to: 'gap === GAP.SILENT',
-    tests: ['laws/records'],
+    tests: ['agent/joint-thresholds'],
   },
   {
     name: 'law 3: with worst, an absent field removes its model',
@@ -77,7 +77,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
     file: 'agent/vote/ballot.ts',
     from: '? harshest : together',
     to: '? together : together',
-    tests: ['laws/parts'],
+    tests: ['agent/joint-thresholds'],
   },
   {
     name: 'law 6: an ensemble keeps the thresholds of a model without a score',
@@ -98,7 +98,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
     file: 'agent/onnx/graph.ts',
     from: ' || branchesFollowValues(nodes, names)',
     to: '',
-    tests: ['laws/parts'],
+    tests: ['agent/onnx-shapes'],
   },
   {
     name: 'law 7: a module changes the proposed record',

@@ -199,7 +199,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
     file: 'records/rules/collections.ts',
     from: 'names.includes(folded)',
     to: 'false',
-    tests: RULES,
+    tests: ['records/rules/hex'],
   },
   {
     name: 'filter copies its result for each element',

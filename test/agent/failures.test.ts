@@ -104,6 +104,7 @@ describe.each(Object.keys(FAULTS))('a model that %s on one record', (fault) => {
     await vi.advanceTimersByTimeAsync(100);
     expect(agent.isSharing('loan')).toBe(true);
     expect(await vote(agent, [GOOD, TRAP])).toBe('A-');
+    expect((await inWindow(agent.opine([GOOD, TRAP]))).failed).toEqual(Uint8Array.of(0, 1));
   });
 
   test('marks that record as failed', async () => {
