@@ -8,7 +8,7 @@ import {
   TraceIdRatioBasedSampler,
 } from '@opentelemetry/sdk-trace';
 
-/** As the standard demands, an unknown name or ratio counts as unset: the caller's choice holds, and all other traces are sent. */
+/** An unknown sampler counts as `parentbased_always_on`, which is the default. An unusable ratio counts as 1. */
 export function samplerFromEnv(): Sampler {
   if (getBooleanFromEnv('OTEL_SDK_DISABLED') || wordOf('OTEL_TRACES_EXPORTER') === 'none')
     return new AlwaysOffSampler();
