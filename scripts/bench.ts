@@ -1,5 +1,6 @@
 /** `npm run bench -- NAME [OPTIONS]` runs one benchmark. Without a name, it lists them. */
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 
 interface Benchmark {
   readonly measures: string;
@@ -39,7 +40,15 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 const [name = '--help', ...options] = process.argv.slice(2);
 if (Object.hasOwn(BENCHMARKS, name)) {
   const args = BENCHMARKS[name]!.args ?? [`bench/${name}.ts`];
-  process.exitCode = spawnSync(process.execPath, [...args, ...options], { stdio: 'inherit' }).status ?? 1;
+  const source = readFileSync(args.find((arg) => arg.endsWith('.ts'))!, 'utf8');
+  if (options.includes('--help') && !source.includes("from 'commander'"))
+    console.log(
+      source
+        .slice(0, source.indexOf('*/'))
+        .replace(/^ ?\/?\*+ ?/gm, '')
+        .trim(),
+    );
+  else process.exitCode = spawnSync(process.execPath, [...args, ...options], { stdio: 'inherit' }).status ?? 1;
 } else {
   console.log('Usage: npm run bench -- NAME [OPTIONS]\n');
   for (const [each, { measures }] of Object.entries(BENCHMARKS)) console.log(`  ${each.padEnd(11)}${measures}`);

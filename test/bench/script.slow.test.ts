@@ -20,3 +20,9 @@ test('a benchmark gets its options, and its exit code is passed on', () => {
   expect(stderr).toContain('--no-such-option');
   expect(status).toBe(2);
 });
+
+test('--help prints the method and the options of a benchmark, and does not run it', () => {
+  const { status, stdout } = bench('interfaces', '--help');
+  expect(status).toBe(0);
+  expect(stdout).toMatch(/^Times every interface[^*]*--filter PATTERN[^*]*$/);
+});
