@@ -45,7 +45,9 @@ export function readingFor(fields: readonly Field[]): Required<Pick<TableOptions
     },
     needs: (name) => {
       const names = [WHOLE_RECORD, ...namesOfColumn(name)];
-      return fields.some(({ path }) => names.includes(path) || name.startsWith(`${path}.`));
+      return fields.some(
+        ({ path }) => names.includes(path) || name.startsWith(`${path}.`) || path.startsWith(`${name}.`),
+      );
     },
   };
 }

@@ -41,6 +41,15 @@ describe('pq model score', () => {
     });
   });
 
+  test('reads the items and the length of a list in CSV as in JSON, without a warning', async () => {
+    const model = { kind: 'trip', input: ['legs.1', 'length(stops)'], weights: [0.01, 1], bias: -2 };
+    const json = await score('{"legs":[20,100],"stops":["a"]}\n{"legs":[5,0],"stops":["b","c"]}', {}, model);
+    const csv = await score(`legs,stops\n"[20, 100]",['a']\n"[5, 0]","['b', 'c']"`, {}, model);
+    expect(csv.p).toEqual(['0.500000', '0.500000']);
+    expect(csv.stderr).toBe(json.stderr);
+    expect(csv.stderr).not.toContain('No column');
+  });
+
   test('does not change the names in JSON', async () => {
     expect((await score('{"AMOUNT": 1000}')).p).toEqual(['']);
   });

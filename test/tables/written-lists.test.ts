@@ -1,0 +1,75 @@
+import { expect, test } from 'vitest';
+import { firstSchema } from '../../src/backtest/schema/first-schema.ts';
+import { listIn } from '../../src/tables/written-list.ts';
+import { fileOf, read } from './files.ts';
+
+const csv = (...cells) => `n,legs\n${cells.map((cell, i) => `${i},"${cell.replaceAll('"', '""')}"`).join('\n')}`;
+const legsIn = ({ data }) => data.map(({ legs }) => legs);
+
+test.each([
+  ['[]', []],
+  ['[20, -1.5e3]', [20, -1500]],
+  [
+    '[[20, 1], [35, 4]]',
+    [
+      [20, 1],
+      [35, 4],
+    ],
+  ],
+  [`["it's True", null]`, ["it's True", null]],
+  [`['a', "it's", 'say "None"', 'both \\' and "', 'a\\\\']`, ['a', "it's", 'say "None"', `both ' and "`, 'a\\']],
+  [`[{'price': nan, 'paid': True, 'late': False, 'by': None}]`, [{ price: null, paid: true, late: false, by: null }]],
+])('the cell %s is a list', (cell, list) => {
+  expect(listIn(cell)).toEqual(list);
+});
+
+test.each(['[deleted]', '[1] and [2]', '[0, 10)', '[2001:db8::1]', '[2024-01-01]', "['a]", '[{"a":1,"a":2}]', '[007]'])(
+  'the cell %s is no list',
+  (cell) => {
+    expect(listIn(cell)).toBeUndefined();
+  },
+);
+
+test('a column of lists in CSV gives the records that JSON gives', async () => {
+  const table = await read(csv('[20, 35]', '', "['a']", 'NA', '[]'));
+  expect(legsIn(table)).toEqual([[20, 35], undefined, ['a'], undefined, []]);
+  expect(table.problems).toEqual([]);
+  expect(table.notes).toEqual([]);
+});
+
+test('a broken cell among lists costs its row', async () => {
+  const { problems } = await read(csv('[1]', '[2, 3', '[4]'));
+  expect(problems).toMatchObject([{ code: 'RECORD_NUMBER', line: 3, field: 'legs' }]);
+});
+
+test.each([
+  ['--text', { text: ['legs'] }],
+  ['a model that reads text', { expects: () => 'text' }],
+  ['a window that reads ids', { uses: (name) => (name === 'legs' ? 'id' : undefined) }],
+])('lists stay texts for %s', async (_, options) => {
+  expect(legsIn(await read(csv('[1]', '[2]'), options))).toEqual(['[1]', '[2]']);
+});
+
+test('a few lists among texts stay texts', async () => {
+  expect(legsIn(await read(csv('[1]', 'see above', 'none given')))).toEqual(['[1]', 'see above', 'none given']);
+});
+
+test('arrays of NumPy are texts, and a note says so', async () => {
+  const { notes } = await read(csv('[1 2]', '[3 4]'));
+  expect(notes).toEqual(['The column legs is read as text, because line 2 has "[1 2]".']);
+});
+
+test('a first schema declares a column of lists as an array, and its table fits that schema', async () => {
+  const content = csv('[20, 35]', '[7]');
+  const schema = await firstSchema(fileOf(content), { label: false }, () => undefined);
+  expect(schema.properties.legs).toEqual({ type: 'array' });
+  const table = await read(content, { schema: fileOf(JSON.stringify(schema), 'schema.json') });
+  expect(legsIn(table)).toEqual([[20, 35], [7]]);
+  expect(table.problems).toEqual([]);
+});
+
+test('a number beyond 2^53 is refused with advice that works', async () => {
+  const content = 'n,wei\n1,1.5e20\n2,2.5';
+  expect((await read(content)).problems[0].message).toContain('--text');
+  expect((await read(content, { text: ['wei'] })).data[0]).toEqual({ n: 1, wei: '1.5e20' });
+});
