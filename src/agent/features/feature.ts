@@ -77,13 +77,16 @@ export function numberFeature(text: string, parameters?: unknown, depth = 0): Fe
       return isOptional && own.includes(undefined) ? undefined : inner.valueOf(own);
     };
   });
+  const [first, second, constant] = sources;
   const call = apply as (...values: unknown[]) => number | Unusable;
   return {
     fields,
     subject: fields.length === 1 && parts.some(isNested) ? fields[0]!.path : undefined,
     valueOf: (values) => {
-      const given = sources.map((source) => source(values));
-      return given.find((value) => value instanceof Unusable) ?? call(...given);
+      const x = first!(values);
+      const y = second?.(values);
+      if (x instanceof Unusable) return x;
+      return y instanceof Unusable ? y : call(x, y, constant?.(values));
     },
   };
 }

@@ -92,7 +92,10 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
 
 /** The value of a column. A number that its input would round to an integer, wrap around or make infinite is {@link Unusable}. */
 function cellOf({ feature, places, type, range }: Column, values: Row): unknown {
-  const value = feature.isField ? values[places[0]!] : feature.valueOf(places.map((place) => values[place]));
+  const first = values[places[0] ?? 0];
+  const value = feature.isField
+    ? first
+    : feature.valueOf(places.length === 1 ? [first] : places.map((place) => values[place]));
   // The WebAssembly build of ONNX Runtime ends a text at this character, so the rest would be hidden from the model.
   if (typeof value === 'string' && value.includes('\0')) return new Unusable('has the character U+0000');
   if (typeof value === 'number') return heldBy(type, range, value);

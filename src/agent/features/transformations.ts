@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isScalar, numberIn, scalarOf, Unusable, type Wanted, wrongType } from '../../records/values.ts';
 
 interface Transformation {
-  /** The type of each argument. */
+  /** The type of each argument. There are at most three, and a third one is a constant. */
   readonly takes: readonly (Wanted | 'constant')[];
   /** True if the model need not abstain when a value is missing. */
   readonly isOptional?: boolean;
