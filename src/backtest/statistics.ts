@@ -61,24 +61,19 @@ function share(part: number, whole: number): number | null {
  * the number of pairs. Null without both kinds.
  */
 export function areaUnderCurve(judgements: readonly Pick<Judgement, 'positive' | 'score'>[]): number | null {
-  const sorted = [...judgements].sort((a, b) => a.score - b.score);
-  let rankSum = 0;
-  let positives = 0;
-  for (let from = 0; from < sorted.length;) {
-    let to = from;
-    while (to < sorted.length && sorted[to]!.score === sorted[from]!.score) to += 1;
-    // Ranks start at 1; tied ones share the mean of theirs.
-    const rank = (from + 1 + to) / 2;
-    for (let i = from; i < to; i++) {
-      if (!sorted[i]!.positive) continue;
-      rankSum += rank;
-      positives += 1;
-    }
-    from = to;
+  const [positives, negatives] = [true, false].map((wanted) =>
+    new Float64Array(judgements.filter(({ positive }) => positive === wanted).map(({ score }) => score)).sort(),
+  ) as [Float64Array, Float64Array];
+  if (positives.length === 0 || negatives.length === 0) return null;
+  let below = 0;
+  let notAbove = 0;
+  let wins = 0;
+  for (const score of positives) {
+    while (below < negatives.length && negatives[below]! < score) below += 1;
+    while (notAbove < negatives.length && negatives[notAbove]! <= score) notAbove += 1;
+    wins += (below + notAbove) / 2;
   }
-  const negatives = sorted.length - positives;
-  if (positives === 0 || negatives === 0) return null;
-  return (rankSum - (positives * (positives + 1)) / 2) / (positives * negatives);
+  return wins / (positives.length * negatives.length);
 }
 
 /** The share of negatives that were rejected; null without negatives. */
