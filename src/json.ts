@@ -134,6 +134,11 @@ function isColonNext(json: string, from: number): boolean {
   return json.charCodeAt(at) === COLON;
 }
 
+/** The number of members of all objects in a parsed value. */
+export function membersIn(value: unknown): number {
+  return restoreAndCount([value], new PlainNames());
+}
+
 /** Gives all objects within `root` their true names. Returns the number of their members. */
 function restoreAndCount(root: unknown[], names: PlainNames): number {
   const waiting: object[] = [root];

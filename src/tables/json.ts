@@ -1,7 +1,7 @@
 /** Finds the objects of a JSON text: one on each line, several that span lines, or a list of them. */
 
 import type { JsonObject } from '../app/record-format.ts';
-import { parseJson, repeatedName } from '../json.ts';
+import { membersIn, parseJson, repeatedName } from '../json.ts';
 import type { Text } from './encoding.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
 import { errorOf, problemAt, type RowProblem, shown } from './problem.ts';
@@ -95,7 +95,7 @@ export function itemOf(text: string, line: number): JsonItem {
   const place = { line, column: 1 };
   try {
     const value = parse(text.trim());
-    const repeated = repeatedName(text);
+    const repeated = hasAllMembers(text, value) ? undefined : repeatedName(text);
     if (repeated !== undefined)
       return {
         line,
@@ -111,6 +111,11 @@ export function itemOf(text: string, line: number): JsonItem {
     const what = `This is not JSON: ${shown(error instanceof Error ? error.message : String(error))}`;
     return { line, problem: problemAt('RECORD_JSON', what, place) };
   }
+}
+
+/** True if no name of the text is repeated. Each name ends with a quote and a colon, so a repeat leaves fewer members than there are of those. */
+function hasAllMembers(text: string, value: unknown): boolean {
+  return (text.match(/"\s*:/g)?.length ?? 0) === membersIn(value);
 }
 
 /** As `JSON.parse`. It also takes Python's `NaN` and `Infinity`, and keeps the digits of whole numbers that it would round. */
