@@ -24,7 +24,7 @@ export interface LayoutName extends PlannedName {
 }
 
 /** The data of a record that has only this field, with the value 1. */
-function onlyField(steps: readonly string[]): Data {
+export function onlyField(steps: readonly string[]): Data {
   return steps.reduceRight<unknown>((value, name) => ({ [name]: value }), 1) as Data;
 }
 

@@ -1,17 +1,28 @@
 /** Bounds the size of a record's canonical text without writing it. */
 import { MAX_RECORD_DEPTH } from '../app/record-format.ts';
 import { BoundedMap } from '../bounded-map.ts';
-import { KIND_NAME, type ProposalData } from './proposals.ts';
+import type { FlatRow } from './flat-fields.ts';
+import { KIND_NAME } from './proposals.ts';
+import type { RecordData } from './reader.ts';
+import type { Data } from './values.ts';
 
 /** The bytes of -9999.999999, of -0.0000012345678901234567, of an escaped character, and of the text around the data. */
 const MOST = { short: 12, number: 25, character: 6, frame: 52 };
 const MAX_NAMES = 4096;
 const MAX_NAME_LENGTH = 200;
 const NAME_BYTES = new BoundedMap<string, number>(MAX_NAMES);
+const PLACES_BYTES = new WeakMap<Data, number>();
 
 /** For a record of parsed values, without a key. The bound is infinite if `recordText` might refuse its kind or a value. */
-export function mostBytesOf({ kind, data }: Pick<ProposalData, 'kind' | 'data'>): number {
-  return KIND_NAME.test(kind) ? MOST.frame + boundOf(data, 0) : Number.POSITIVE_INFINITY;
+export function mostBytesOf(item: RecordData): number {
+  if (!KIND_NAME.test(item.kind ?? '')) return Number.POSITIVE_INFINITY;
+  return MOST.frame + (item.flat === undefined ? boundOf(item.data, 0) : flatBoundOf(item.flat));
+}
+
+function flatBoundOf({ fields, values }: FlatRow): number {
+  let bytes = PLACES_BYTES.getOrInsertComputed(fields.places, (places) => boundOf(places, 0));
+  for (const value of values) if (value !== undefined) bytes += boundOf(value, 0) - MOST.short;
+  return bytes;
 }
 
 /** The recursion ends at the depth that a record may have. */
@@ -23,9 +34,7 @@ function boundOf(value: unknown, depth: number): number {
   if (typeof value !== 'object' || depth === MAX_RECORD_DEPTH) return Number.POSITIVE_INFINITY;
   let bytes = 2;
   if (Array.isArray(value)) for (const item of value) bytes += boundOf(item, depth + 1) + 1;
-  else
-    for (const name in value)
-      bytes += nameBytesOf(name) + boundOf((value as ProposalData['data'])[name], depth + 1) + 2;
+  else for (const name in value) bytes += nameBytesOf(name) + boundOf((value as Data)[name], depth + 1) + 2;
   return bytes;
 }
 

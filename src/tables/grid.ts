@@ -33,6 +33,8 @@ export interface Grid {
   readonly usualMark: DecimalMark | null;
   /** True if the file states which cells are texts. */
   readonly isTyped?: boolean;
+  /** The indexes of the columns for which the file states that they have numbers, and nothing else. */
+  readonly numeric?: ReadonlySet<number>;
   /** The number of first rows that show which columns hold times, if the format has its own. */
   readonly sampleRows?: number;
   /** The rows below the header, in batches. With the indexes of the `needed` columns, other cells may be empty. */

@@ -13,17 +13,19 @@ const TOTAL = /^(?:(?:grand )?totals?|total général|sum|somme|summe|gesamt(?:s
 /** The cells above a sum may have been rounded. */
 const TOLERANCE = 0.01;
 
-/** The problem of a last row of sums; null for a record, which may also be named Total. Only such a name makes it read the grid again. */
-export async function totalIn(last: GridRow, grid: Grid, columns: readonly NumberColumn[]): Promise<RowProblem | null> {
-  const [first, ...rest] = last.cells.filter((cell) => !isEmpty(cell));
-  if (typeof first !== 'string' || !TOTAL.test(first)) return null;
-  if (!rest.every((cell) => readingsOf(String(cell)) !== null)) return null;
-  const tallies = columns
-    .map((column) => ({ column, total: numberAt(last, column), sum: 0, largest: 0, terms: 0 }))
-    .filter(({ total }) => total !== 0);
+/**
+ * The problem of a last row of sums; null for a record, which may also be named Total. Only such a name makes it read the grid again.
+ * `seen`: the last row, which may lack its numbers.
+ */
+export async function totalIn(seen: GridRow, grid: Grid, columns: readonly NumberColumn[]): Promise<RowProblem | null> {
+  const word = seen.cells.find((cell) => !isEmpty(cell));
+  if (typeof word !== 'string' || !TOTAL.test(word)) return null;
+  let last = seen;
+  const all = columns.map((column) => ({ column, sum: 0, largest: 0, terms: 0 }));
   for await (const batch of grid.rows()) {
-    for (const row of batch.filter(({ line }) => line < last.line)) {
-      for (const tally of tallies) {
+    for (const row of batch) {
+      if (row.line === seen.line) last = row;
+      for (const tally of row.line < seen.line ? all : []) {
         const value = numberAt(row, tally.column);
         tally.sum += value;
         tally.largest = Math.max(tally.largest, Math.abs(value));
@@ -31,6 +33,11 @@ export async function totalIn(last: GridRow, grid: Grid, columns: readonly Numbe
       }
     }
   }
+  const [first, ...rest] = last.cells.filter((cell) => !isEmpty(cell));
+  if (first !== word || !rest.every((cell) => readingsOf(String(cell)) !== null)) return null;
+  const tallies = all
+    .map((tally) => ({ ...tally, total: numberAt(last, tally.column) }))
+    .filter(({ total }) => total !== 0);
   const addsUp = tallies.some(({ total, sum, terms }) => terms > 1 && Math.abs(1 - sum / total) <= TOLERANCE);
   // With subtotals, or with rows that a filter hides, the sums do not add up.
   const isLargest = tallies.length > 0 && tallies.every(({ total, largest }) => Math.abs(total) > largest);

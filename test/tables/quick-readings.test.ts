@@ -5,7 +5,7 @@ import { plainSortOf } from '../../src/tables/numbers.ts';
 import { converterOf } from '../../src/tables/parquet-values.ts';
 import { valueIn } from '../../src/tables/row.ts';
 import { openTable } from '../../src/tables/table.ts';
-import { fileOf, read } from './files.ts';
+import { fileOf, read, readFile } from './files.ts';
 
 const NOTATIONS = ['point', 'comma', null].flatMap((mark) => [true, false].map((isCertain) => ({ mark, isCertain })));
 
@@ -66,7 +66,7 @@ test('JSON keeps the digits of a long whole number beside a long fraction', asyn
 
 test('a column that is kept apart is still found, and a column named __proto__ stays data', async () => {
   const table = await openTable(fileOf('__proto__,a.label,a.b\n1,0,2\n'));
-  const [row] = await Array.fromAsync(table.rows(undefined, 'a.label'));
+  const [row] = (await Array.fromAsync(table.batches(undefined, 'a.label'))).flat();
   expect(JSON.stringify(row.data)).toBe('{"__proto__":1,"a":{"b":2}}');
   expect(valueIn(row, 'a.label')).toBe(0);
 });
@@ -82,3 +82,20 @@ test.each(['loans', 'types', 'small-groups'])(
     }
   },
 );
+
+test('the statistics of Parquet give the types that its cells would, and a row of sums is still found', async () => {
+  const { columns, data, problems } = await readFile(`${import.meta.dirname}/fixtures/total.parquet`);
+  expect(columns.map(({ type }) => type)).toEqual(['text', 'number', 'other', 'text', 'number']);
+  expect(data[0]).toEqual({ name: 'a', amount: 1.5, card: '4000012345678901234', count: 1 });
+  expect(problems).toMatchObject([{ code: 'RECORD_TOTAL', line: 4 }]);
+});
+
+test.each([
+  ['{"a":1,"a" \t:2}', ['RECORD_JSON']],
+  ['{"a":[{"b":1,"\\u0062":2}]}', ['RECORD_JSON']],
+  ['{"a":"\\":","a":2}', ['RECORD_JSON']],
+  ['{"a":"\\":","b":{"a":":"}}', []],
+])('the line %s has the problems %j', async (line, codes) => {
+  const { problems } = await read(`{"a":0}\n${line}\n`);
+  expect(problems.map(({ code }) => code)).toEqual(codes);
+});

@@ -1,5 +1,6 @@
 /** The rows of a table as records for a model, with their labels. */
 
+import { recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { DEFAULT_RECORD_BYTES } from '../../protocol/constants.ts';
@@ -56,19 +57,45 @@ export function recordsOf(table: Table, options: RecordOptions): AsyncIterable<R
     field === null || (field !== labelName && field !== expect && needs(field));
   const reader = table.declared && new RecordReader([], undefined, table.declared);
   return (async function* () {
-    for await (const row of table.rows(undefined, labelName)) {
-      const { line, envelope } = row;
-      const kind = (envelope?.kind as string | undefined) ?? options.kind ?? ANY_KIND;
-      const data = without(expect === undefined ? row.data : without(row.data, expect), labelName);
-      const plain = recordData({ kind: kind === ANY_KIND ? DEFAULT_KIND : kind, data });
-      const item = reader?.of(plain) ?? plain;
-      const problems = [...row.problems.filter(isNeeded), ...refusalOf(item, line, options.maxRecordBytes)];
-      const label = labelOf(valueIn(row, labelName), { line, column });
-      yield typeof label === 'boolean'
-        ? { item, line, row, problems, label, labelProblem: null }
-        : { item, line, row, problems, label: null, labelProblem: label };
-    }
+    for await (const batch of table.batches(undefined, labelName))
+      for (const row of batch) {
+        const { line, envelope } = row;
+        const kind = (envelope?.kind as string | undefined) ?? options.kind ?? ANY_KIND;
+        const plain = itemOf(row, kind === ANY_KIND ? DEFAULT_KIND : kind, options);
+        const item = reader?.of(plain) ?? plain;
+        const problems = [...row.problems.filter(isNeeded), ...refusalOf(item, line, options.maxRecordBytes)];
+        const label = labelOf(valueIn(row, labelName), { line, column });
+        yield typeof label === 'boolean'
+          ? { item, line, row, problems, label, labelProblem: null }
+          : { item, line, row, problems, label: null, labelProblem: label };
+      }
   })();
+}
+
+function itemOf(row: TableRow, kind: string, { label, expect }: RecordOptions): ProposalData {
+  if (row.flat !== undefined && expect === undefined) return new FlatItem(kind, row);
+  return recordData({ kind, data: without(expect === undefined ? row.data : without(row.data, expect), label) });
+}
+
+/** A flat row has its label aside already. */
+class FlatItem implements ProposalData {
+  readonly kind: string;
+  readonly flat: TableRow['flat'];
+  readonly #row: TableRow;
+
+  constructor(kind: string, row: TableRow) {
+    this.kind = kind;
+    this.flat = row.flat;
+    this.#row = row;
+  }
+
+  get data(): TableRow['data'] {
+    return this.#row.data;
+  }
+
+  get text(): string {
+    return recordText({ kind: this.kind, data: this.data });
+  }
 }
 
 /** The problem of a record that the network would refuse. */

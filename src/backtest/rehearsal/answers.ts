@@ -126,7 +126,7 @@ export async function judgeTable(
       measures.add(record);
       const decided = liveDecisionIn(record.row);
       if (decided !== undefined) live.set(record.line, decided);
-      if (!view.hasSchema) absences.add(record.row, ofVetoes, 'veto');
+      if (!view.hasSchema && ofVetoes.length > 0) absences.add(record.row, ofVetoes, 'veto');
     }
     for (let from = 0; from < records.length; from += atOnce)
       await addAnswers(answers, view.itemsOf(records.slice(from, from + atOnce)), policy);
@@ -228,7 +228,7 @@ export function scoresOf({ answers }: Judged, agent: Agent): number[] {
 /** The number of classes among the labels. It reads only until it has seen both. */
 async function classesIn(table: Table, options: RecordOptions): Promise<number> {
   const seen = new Set<boolean>();
-  const labels = { ...table, rows: () => table.rows([options.label]) };
+  const labels = { ...table, batches: () => table.batches([options.label]) };
   for await (const { label } of recordsOf(labels, options)) if (label !== null && seen.add(label).size === 2) break;
   return seen.size;
 }
@@ -242,7 +242,7 @@ async function announceRows(
 ): Promise<void> {
   if (models.length === 0) return;
   let rows = 0;
-  const labels = { ...table, rows: () => table.rows(hasLabels ? [options.label] : []) };
+  const labels = { ...table, batches: () => table.batches(hasLabels ? [options.label] : []) };
   for await (const { label } of recordsOf(labels, options)) if (label !== null || !hasLabels) rows += 1;
   // A window with `only` needs the decision on a row, so it asks about each row once more.
   listener?.onCalls?.(models, view.set?.windows.some(({ only }) => only !== undefined) ? 2 * rows : rows);
