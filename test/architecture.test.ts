@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -59,6 +59,11 @@ it.each(['backtest', 'bulk', 'devnet'])('%s may neither read options nor print',
   expect(rulesOf("import { Option } from 'commander';")).toEqual(['arrow']);
   expect(rulesOf("import { Terminal } from '../cli/ui/terminal.ts';")).toEqual(['arrow']);
   expect(rulesOf("process.stderr.write('text');")).toEqual(['purity']);
+});
+
+it('every test awaits its properties, because fast-check asserts nothing otherwise', () => {
+  const isUnawaited = (path) => /(?<!await |return |=>\s+)\bfc\.assert\(/.test(readFileSync(path, 'utf8'));
+  expect(globSync(`${import.meta.dirname}/**/*.ts`).filter(isUnawaited)).toEqual([]);
 });
 
 describe('the order of folders', () => {
