@@ -262,3 +262,12 @@ def test_a_card_that_works_without_number_gets_it_only_with_each(spell, kept, sa
     model = trees(X, X.gas * X.type > 20_000)
     assert save(model, X.map(spell), X)["input"] == [kept, "lookup(type, 'type')"]
     assert save(model, X.map(spell), X, each="transactions")["input"] == ["number(gas)", "lookup(type, 'type')"]
+
+
+def test_a_feature_from_a_list_is_refused_with_advice(table, save):
+    raw, y = table
+    records = raw[["age"]].assign(items=[["tv"] * (seconds // 300) for seconds in raw.duration])
+    X = raw[["age"]].assign(items=records["items"].map(len))
+    with pytest.raises(PqError, match="a value from a list") as refusal:
+        save(trees(X, y), records, X)
+    assert refusal.value.code == "MODEL_COLUMN"

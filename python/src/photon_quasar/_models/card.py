@@ -14,10 +14,10 @@ from .._errors import PqError
 from .amounts import with_amounts
 from .arguments import probabilities, records_table, stated_entries, without_tensor
 from .conversion import CLOSE, TOLERANCE, Conversion, convert, scores_agree
-from .features import Array, Field
+from .features import Array, Field, list_columns
 from .files import card_text, earlier_card, replace_files, sample_of, sample_rows
 from .graph import BATCH_FIRST, Graph
-from .lists import ListInput, list_columns, list_input
+from .lists import ListInput, list_input
 from .retraining import without_stale_entries
 from .save import _fields, _table, _warnings
 

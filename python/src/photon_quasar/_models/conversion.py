@@ -155,9 +155,9 @@ def _require_explained(columns: list[Column]) -> None:
         "They never change. Give rows in which they do, or give features as a data frame with names."
         if all(np.ptp(column.values) == 0 for column in columns)
         else "Records and features must have the same rows in the same order. A card can repeat codes, filled gaps, "
-        "dummies, logarithms, powers, bounds, bins and scaling of one field. For anything else, such as a ratio or "
-        'an hour, write its expression under "fields" in the file of windows. Then train on the table that '
-        "pq model features --windows FILE prints, and give that table as records."
+        "dummies, logarithms, powers, bounds, bins and scaling of one field. For anything else, such as a ratio, "
+        'an hour or a value from a list, write its expression under "fields" in the file of windows. Then train on '
+        "the table that pq model features --windows FILE prints, and give that table as records."
     )
     raise PqError("MODEL_COLUMN", f"No field of the records gives these columns: {names}. {advice}")
 

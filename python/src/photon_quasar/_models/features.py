@@ -139,6 +139,11 @@ FUNCTIONS: dict[str, Callable[..., Any]] = {
 }
 
 
+def list_columns(records: pd.DataFrame) -> list[str]:
+    objects = [name for name, dtype in records.dtypes.items() if dtype.kind == "O"]
+    return [str(name) for name in objects if any(isinstance(cell, list | tuple | np.ndarray) for cell in records[name])]
+
+
 def same(first: Any, second: Any) -> bool:
     return np.array_equal(first, second, equal_nan=True)
 

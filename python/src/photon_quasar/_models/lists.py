@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 
 from .arguments import without_tensor
-from .features import Array, Field
+from .features import Array, Field, list_columns
 
 
 @dataclass(frozen=True)
@@ -16,11 +16,6 @@ class ListInput:
     # Its cells are JSON, as a sample has them.
     field: Field
     rows: list[Array]
-
-
-def list_columns(records: pd.DataFrame) -> list[str]:
-    objects = [name for name, dtype in records.dtypes.items() if dtype.kind == "O"]
-    return [str(name) for name in objects if any(isinstance(cell, list | tuple | np.ndarray) for cell in records[name])]
 
 
 def list_input(records: pd.DataFrame, given: Any) -> ListInput | None:

@@ -17,7 +17,7 @@ from .calibration import calibration_of, for_other_class, rounding_errors, uncal
 from .classes import rejected_class
 from .conversion import CLOSE, EXACT, Conversion, convert
 from .export import TREE_LIBRARIES, library_of
-from .features import Array, Field
+from .features import Array, Field, list_columns
 from .files import earlier_card, sample_of, write_files
 from .lookups import MAX_NOVELTY, MAX_NUMBER_KEYS, has_dates
 from .pipelines import final_step, splits, unwrapped, with_all_categories
@@ -133,7 +133,8 @@ def _saved(
         raise PqError("MODEL_ARGUMENT", f"{message} Give the same rows, such as records=raw.loc[X.index].")
     p = _scores(model, features, scores)
     records, features = with_all_categories(model, records, features)
-    fields = list(_fields(records))
+    # A card would look up the text of a list, and a validator abstains on a list in that place.
+    fields = list(_fields(records.drop(columns=list_columns(records), errors="ignore")))
     return with_amounts(lambda tried: _converted(model, features, tried, p, path.suffix), fields, p, has_each), p
 
 
