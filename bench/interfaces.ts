@@ -33,6 +33,7 @@ const named = JOBS.filter(({ name }) => new RegExp(values.filter).test(name));
 if (named.length === 0) throw new Error(`The filter fits none of: ${JOBS.map(({ name }) => name).join('; ')}.`);
 const local = named.filter(({ isLive }) => !isLive);
 const live = local.length < named.length ? JOBS.filter(({ isLive }) => isLive) : [];
+const hasOther = values.against !== undefined;
 const SIDES = [
   { side: 'small', build: THIS_BUILD, rows: rows / 10 },
   { side: 'own', build: THIS_BUILD, rows },
@@ -74,8 +75,7 @@ function cellsOf(job: Job): string[] {
     String(Math.round(job.share * rows)),
     ...['own', 'small'].flatMap((side) => [medianOf(side, 'seconds', 2), medianOf(side, 'mb', 0)]),
     ratioTo('small', 1),
-    `${ratioTo('other', 2)}${differs ? ', OTHER OUTPUT' : ''}`,
-    medianOf('other', 'mb', 0),
+    ...(hasOther ? [`${ratioTo('other', 2)}${differs ? ', OTHER OUTPUT' : ''}`, medianOf('other', 'mb', 0)] : []),
     `${ratioTo('rival', 2)} ${job.rival?.name ?? ''}`.trim(),
     medianOf('rival', 'mb', 0),
   ];
@@ -95,12 +95,15 @@ const header = [
   'rows',
   'CPU s',
   'MB',
-  'a tenth: CPU s',
-  'MB',
-  '÷ a tenth',
-  '÷ other build',
-  'MB',
+  'small: CPU s',
+  'small: MB',
+  '÷ small',
+  ...(hasOther ? ['÷ other build', 'other: MB'] : []),
   '÷ rival',
-  'MB',
+  'rival: MB',
 ];
-console.log([...table(header, [...local, ...live].map(cellsOf)), headline(report([]))].join('\n'));
+const legend = [
+  'The small table has a tenth of the rows. The rival is pandas or DuckDB, whose output is not compared.',
+  'Each ÷ divides the CPU time in the third column by that of the named run. Above 1, this build needs more.',
+];
+console.log([...table(header, [...local, ...live].map(cellsOf)), ...legend, headline(report([]))].join('\n'));

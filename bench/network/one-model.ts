@@ -149,5 +149,10 @@ export async function oneModelLines(options: Options): Promise<string[]> {
     return [name, ...[own, ...others].map((values) => spreadOf(values)), ...ratioCells];
   });
   const names = sides.map(({ name }) => name);
-  return table([ONE_MODEL, ...names, ...names.slice(1).map((name) => `÷ ${name}`)], rows);
+  return [
+    ...table([ONE_MODEL, ...names, ...names.slice(1).map((name) => `÷ ${name}`)], rows),
+    'Four validators judge nested records. The first seconds follow their start, and the later loads follow a warm-up.',
+    "Latency runs from a record's planned sending until its certified decision. CPU time is that of one validator with its model.",
+    ...(options.quick ? ['With --quick, these figures only show that the benchmark runs.'] : []),
+  ];
 }
