@@ -7,6 +7,7 @@ import { UsageError } from '../errors.ts';
 import type { GridRow } from './grid.ts';
 import { listed, quoted } from './problem.ts';
 import type { TableOptions } from './row.ts';
+import { listOfPath } from './written-list.ts';
 
 const folded = (name: string): string => name.trim().toLowerCase();
 
@@ -15,6 +16,7 @@ export function withWantedNames(header: GridRow, options: TableOptions, notes: s
   const { wanted = [], text = [], number = [], key, label, time, schemaFor } = options;
   const all = new Set([
     ...wanted,
+    ...wanted.map(listOfPath),
     ...(schemaFor?.(undefined)?.fields.keys() ?? []),
     ...text,
     ...number,

@@ -7,7 +7,7 @@ import type { IdColumn, IdReading } from './ids.ts';
 import { isMissing } from './numbers.ts';
 import { problemAt, quoted } from './problem.ts';
 import { type Column, type MutableObject, NO_PROBLEMS, put, type TableRow } from './row.ts';
-import { listIn } from './written-list.ts';
+import { LIST_ADVICE, listIn } from './written-list.ts';
 
 export interface TypedColumn extends Column {
   readonly steps: readonly string[];
@@ -75,7 +75,8 @@ export function rowTyper(columns: readonly TypedColumn[], apart: string | undefi
 }
 
 function noList(cell: string): Unreadable | undefined {
-  return isMissing(cell) ? undefined : new Unreadable(`${quoted(cell)}, which is no list such as [[20, 1], [35, 4]]`);
+  const advice = `If the column has lists, ${LIST_ADVICE}. If it has texts, give --text`;
+  return isMissing(cell) ? undefined : new Unreadable(`${quoted(cell)}, which cannot be read as a list. ${advice}`);
 }
 
 function typedValue(

@@ -3,13 +3,31 @@ import type { Json } from '../app/record-format.ts';
 import { parseUserJson } from '../json.ts';
 
 /** A text in double quotes is matched too, so that its content stays. */
-const PYTHON_PART = /'((?:[^'\\]|\\.)*)('?)|"(?:[^"\\]|\\.)*"?|\b(?:True|False|None|nan)\b/gs;
-const JSON_WORDS: Readonly<Record<string, string>> = { True: 'true', False: 'false', None: 'null', nan: 'null' };
+const PYTHON_PART = /'((?:[^'\\]|\\.)*)('?)|"(?:[^"\\]|\\.)*"?|\b(?:True|False|None|NULL|nan)\b/gs;
+const JSON_WORDS: Readonly<Record<string, string>> = {
+  True: 'true',
+  False: 'false',
+  None: 'null',
+  NULL: 'null',
+  nan: 'null',
+};
 const JSON_ESCAPES: Readonly<Record<string, string>> = { '"': '\\"', "\\'": "'" };
+
+export const LIST_ADVICE = 'write them as JSON, such as ["a", 1], or save the table as Parquet';
 
 function jsonPartOf(part: string, text: string | undefined, closingQuote: string): string {
   if (text === undefined || closingQuote === '') return JSON_WORDS[part] ?? part;
   return `"${text.replace(/\\.|"/gs, (each) => JSON_ESCAPES[each] ?? each)}"`;
+}
+
+/** True for a list in any spelling, such as `[tv, book]`, `[1 2]`, `(1, 2)` or `{a,b}`. */
+export function isBracketed(cell: string): boolean {
+  return ['[]', '()', '{}'].includes(`${cell[0]}${cell.at(-1)}`);
+}
+
+/** The list that a path such as `legs.1` reads; any other path stays as it is. */
+export function listOfPath(path: string): string {
+  return path.replace(/\.(?:\d+|length)(?:\..*)?$/s, '');
 }
 
 /** The list of a cell such as `[20, 1]` or `['a', None]`; undefined for any other text. */

@@ -54,9 +54,24 @@ test('a few lists among texts stay texts', async () => {
   expect(legsIn(await read(csv('[1]', 'see above', 'none given')))).toEqual(['[1]', 'see above', 'none given']);
 });
 
-test('arrays of NumPy are texts, and a note says so', async () => {
-  const { notes } = await read(csv('[1 2]', '[3 4]'));
-  expect(notes).toEqual(['The column legs is read as text, because line 2 has "[1 2]".']);
+const OTHER_SPELLINGS = ['[tv, book]', '[1 900]', "['a' 'b']", '[np.float64(1.0)]', '(1, 2)', '{a,b}'];
+
+test.each(OTHER_SPELLINGS)('%s stays text if nothing reads it, and a note says so', async (cell) => {
+  const table = await read(csv(cell, cell));
+  expect(legsIn(table)).toEqual([cell, cell]);
+  expect(table.notes).toEqual([expect.stringContaining('The column legs is read as text')]);
+});
+
+test.each(OTHER_SPELLINGS)('%s costs its row if a model or a rule reads it, until --text is given', async (cell) => {
+  for (const path of ['legs', 'legs.1']) {
+    const { problems } = await read(csv('[]', cell), { wanted: [path] });
+    expect(problems).toMatchObject([{ code: 'RECORD_NUMBER', line: 3, field: 'legs' }]);
+  }
+  expect((await read(csv('[]', cell), { wanted: ['legs'], text: ['legs'] })).problems).toEqual([]);
+});
+
+test('a column of lists is found under other capitals', async () => {
+  expect(legsIn(await read('n,LEGS\n1,"[1, NULL]"', { wanted: ['legs.1'] }))).toEqual([[1, null]]);
 });
 
 test('a first schema declares a column of lists as an array, and its table fits that schema', async () => {
