@@ -48,7 +48,12 @@ export class NodeLearning {
 
   constructor(parts: NodeLearningParts) {
     this.#parts = parts;
-    this.learner = new Learner({ ...parts, models: () => this.models, parameters: () => parts.committee().parameters });
+    this.learner = new Learner({
+      ...parts,
+      models: () => this.models,
+      parameters: () => parts.committee().parameters,
+      awaitsTable: () => this.#onFirstTable !== undefined,
+    });
     this.#proofs = new ModelProofs(parts.certificates);
     this.#rounds = new RoundRecord({
       store: parts.store,
@@ -123,7 +128,11 @@ export class NodeLearning {
   whileReading<Result>(reading: Promise<Result>): Promise<Result> {
     this.#table = Promise.allSettled([this.#table, reading]);
     // A vote may already wait for the first promise.
-    void reading.then(this.#onFirstTable, this.#onFirstTable);
+    const onRead = (): void => {
+      this.#onFirstTable?.();
+      this.#onFirstTable = undefined;
+    };
+    void reading.then(onRead, onRead);
     return reading;
   }
 

@@ -173,6 +173,20 @@ const origins = (count, name = 'shop') =>
     reject: i % 2 === 0,
   }));
 
+test.each([
+  [150, []],
+  [30, ['PRIVACY_PAUSED']],
+])('a few stored labels give no warning before a table of %i rows is read', async (rows, codes) => {
+  let isReading = true;
+  const member = started({ privacy: { epsilon: 8 } }, 2000, new CrashingStore(), 20, { awaitsTable: () => isReading });
+  member.clock.advance(1000);
+  expect(member.logged).toEqual([]);
+  for (const item of origins(rows)) member.learner.teach(item);
+  isReading = false;
+  member.clock.advance(1000);
+  expect(member.logged).toEqual(codes);
+});
+
 test('a privacy budget lasts 200 gradients, in spite of a crash, another order and other labels; new records have their own', async () => {
   const store = new CrashingStore();
   const restarted = (items) => {

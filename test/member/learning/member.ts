@@ -58,7 +58,7 @@ export function started(
   openMs = 2000,
   store = new CrashingStore(),
   rows = 20,
-  { spec = SPEC, kernels: own = kernels, terms = { added: [], retired: [] } } = {},
+  { spec = SPEC, kernels: own = kernels, terms = { added: [], retired: [] }, awaitsTable = () => false } = {},
 ) {
   const clock = new ManualClock();
   const model = new SharedModel(kernels, spec);
@@ -72,6 +72,7 @@ export function started(
     chainId: new Uint8Array(32),
     models: () => models,
     terms: () => terms,
+    awaitsTable,
     author: () => 0,
     parameters: () => ({ openMs, maxExpiryMs: 60_000 }),
     sign: async () => new Uint8Array(SIGNATURE_BYTES),
