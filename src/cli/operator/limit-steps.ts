@@ -37,7 +37,7 @@ export function limitSteps({ settings: { review = {} }, agent: { readers } }: Lo
   for (const [kind, { sender }] of Object.entries(review))
     if (sender === undefined)
       steps.push(
-        `This member's cases of ${kind} will need its own approval. If nobody answers them here, write sender: false in the setting review. While any member runs 0.11.0, the others can still approve a case against this member's veto or limit. So agree to approve no cases from the first restart to the last.`,
+        `Agree to approve no cases of ${kind} from the first restart to the last. While any member runs 0.11.0, the others can approve a case against this member's veto or limit. Afterwards, this member's cases will need its own approval. If nobody answers them here, write sender: false in the setting review.`,
       );
   return steps;
 }

@@ -39,8 +39,8 @@ function tokenStep({ home, settings: { clientAuth, apiTokenFile, openApi } }: Lo
 function gradientStep({ home, settings: { privacy, plainGradients }, genesis }: LoadedHome): string[] {
   if (privacy || plainGradients || !genesis || sharedModelsIn(knownTerms(genesis, home)).length === 0) return [];
   const notice =
-    'With privacy, the log will show PRIVACY_BUDGET_UNKNOWN once, because earlier gradients had no budget.';
-  return [`${NO_GRADIENTS} ${notice}`];
+    'With privacy, the log will show PRIVACY_BUDGET_UNKNOWN once. Earlier gradients had no budget, so epsilon limits only what later ones reveal.';
+  return [`${NO_GRADIENTS.replace('sends', 'will send')} ${notice}`];
 }
 
 /** Each gives its messages: what changes for this home, and what to do. */
