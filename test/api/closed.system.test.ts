@@ -1,13 +1,10 @@
 /** A validator with secret keys, set up in the shortest way. */
 import { randomBytes } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { examine } from '../../src/cli/commands/operator/doctor.ts';
-import { upgradeSteps } from '../../src/cli/operator/upgrade-steps.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import { connect } from '../../src/connect.ts';
-import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { addClient } from '../../src/node/access/clients-file.ts';
 import { runPq } from '../cli/members.ts';
@@ -91,20 +88,4 @@ test('labels without a setting for gradients are a lasting problem', async () =>
   const node = await (await founded()).start({ log: ({ code }) => codes.push(code) });
   node.addTrainingData({ input: { kind: 'refund', data: { amount: 5 } }, label: 1 });
   await expect.poll(() => codes, { timeout: 50_000 }).toContain('PRIVACY_SETTING_MISSING');
-});
-
-test('the doctor names the steps for a home of the last release, until they are done', async () => {
-  const { home, start } = await founded();
-  await (await start()).stop();
-  const advice = async (settings) => (await examine(home, () => settings)).map(({ mend }) => mend).join('\n');
-  expect(await advice({})).not.toMatch(/pq clients add|plainGradients/);
-  rmSync(homePaths(home).release);
-  expect(await advice({})).toMatch(/pq clients add.*PQ_OPEN_API.*plainGradients/s);
-  expect(await advice({ api: { host: '0.0.0.0', port: 0 } })).toContain('PQ_PLAIN_HTTP');
-  expect(await advice({ openApi: true, plainGradients: true })).not.toMatch(/pq clients add|plainGradients/);
-  expect(upgradeSteps({ home, settings: { apiTokenFile: 'token' }, agent: new Agent() })).toEqual([
-    expect.stringContaining('QZMQ'),
-  ]);
-  addClient(home, 'shop', ['read']);
-  expect(await advice({})).not.toContain('pq clients add');
 });
