@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const DOCS = join(import.meta.dirname, '../../docs');
-export const SPECIFICATIONS = ['protocol.md', 'qzmq.md'];
+const SPECIFICATIONS = ['protocol.md', 'qzmq.md'];
 
 const EXPLANATIONS = [
   'README.md',

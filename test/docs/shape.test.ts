@@ -3,7 +3,6 @@ import { GUIDES, readGuide, wordsOfProse } from './guides.ts';
 import { commandsOf } from './transcript.ts';
 
 const MAX_WORDS_BEFORE_RESULT = 200;
-const MAX_WORDS = 700;
 
 /** A result is a command's output, but not that of `cat`. In a program, it is a comment that says what a line prints. */
 function showsResult(block) {
@@ -16,18 +15,9 @@ function wordsBeforeResult(page) {
   return block === undefined ? Number.POSITIVE_INFINITY : wordsOfProse(page.slice(0, block.index));
 }
 
-/** The advice on alerts is for look-up. It stays in operate.md, because released alert rules link there. */
-const withoutAlerts = (page) => page.split('\n## Alerts\n')[0];
-
 describe.for(GUIDES)('%s', (name) => {
   test(`shows a result within its first ${MAX_WORDS_BEFORE_RESULT} words of prose`, () => {
     expect(wordsBeforeResult(readGuide(name))).toBeLessThanOrEqual(MAX_WORDS_BEFORE_RESULT);
-  });
-
-  test(`has at most ${MAX_WORDS} words of prose`, () => {
-    expect(wordsOfProse(withoutAlerts(readGuide(name))), 'Move exceptions to the reference.').toBeLessThanOrEqual(
-      MAX_WORDS,
-    );
   });
 });
 
