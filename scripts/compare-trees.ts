@@ -17,7 +17,7 @@ import { createInterface } from 'node:readline';
 import { openModel } from '../src/agent/model-file.ts';
 import type { TreeModel } from '../src/agent/tree-model.ts';
 import type { JsonObject } from '../src/app/record-format.ts';
-import { isPqError } from '../src/errors.ts';
+import { isPqError } from '../src/common/errors.ts';
 import { recordData } from '../src/node/drive/described.ts';
 
 const TOLERANCE = 1e-6;

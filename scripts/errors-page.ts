@@ -1,12 +1,12 @@
 /**
- * `npm run errors:doc` writes docs/reference/errors.md from src/codes.ts and scripts/error-codes.yaml. A scan of the source finds the codes that
+ * `npm run errors:doc` writes docs/reference/errors.md from src/common/codes.ts and scripts/error-codes.yaml. A scan of the source finds the codes that
  * these texts must cover.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { CODES } from '../src/codes.ts';
+import { CODES } from '../src/common/codes.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 export const ERRORS_PAGE = join(ROOT, 'docs/reference/errors.md');
@@ -51,7 +51,7 @@ const COMPOSED: Readonly<Record<string, readonly string[]>> = {
 
 const HEAD = `# Error codes
 
-*Written by \`npm run errors:doc\` from \`src/codes.ts\` and \`scripts/error-codes.yaml\`; do not edit.*
+*Written by \`npm run errors:doc\` from \`src/common/codes.ts\` and \`scripts/error-codes.yaml\`; do not edit.*
 
 Every error of \`pq\`, of the library and of the API has a code, as do the log's warnings. Codes stay the same; messages may change. The message names the file, field or member concerned, and \`PQ_DEBUG=1\` makes \`pq\` print what led to an error. Codes such as \`ENOENT\` come from the operating system. To search by symptom, see [troubleshooting](../troubleshooting.md).
 `;
@@ -69,7 +69,7 @@ export function readTexts(): Texts {
 export function readSource(): string {
   const files = globSync(['src/**/*.ts', 'python/src/**/*.py'], {
     cwd: ROOT,
-    exclude: ['src/sim/**', 'src/codes.ts'],
+    exclude: ['src/sim/**', 'src/common/codes.ts'],
   });
   return files.map((file) => readFileSync(join(ROOT, file), 'utf8')).join('\n');
 }

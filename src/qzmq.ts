@@ -3,17 +3,17 @@
  * validators. It needs Node.js, and no validator. docs/library.md has its limits.
  */
 import { randomBytes } from 'node:crypto';
-import { utf8 } from './bytes.ts';
+import { utf8 } from './common/bytes.ts';
+import { PqError } from './common/errors.ts';
+import { type NamesOf, requireKnown } from './common/spelling.ts';
 import { sha3_256 } from './crypto/bytes.ts';
 import { MASTER_SEED_BYTES } from './crypto/identity.ts';
-import { PqError } from './errors.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from './qzmq/endpoint.ts';
 import { Group } from './qzmq/topics/group.ts';
 import { identityOf, keysOf, membersOf } from './qzmq/topics/identities.ts';
 import type { Qzmq, QzmqIdentity } from './qzmq/topics/qzmq.ts';
-import { type NamesOf, requireKnown } from './spelling.ts';
 
-export { isPqError, PqError } from './errors.ts';
+export { isPqError, PqError } from './common/errors.ts';
 export type { Qzmq, QzmqIdentity, QzmqMessage } from './qzmq/topics/qzmq.ts';
 
 /**

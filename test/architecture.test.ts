@@ -29,7 +29,7 @@ const files = readdirSync(SRC, { recursive: true, encoding: 'utf8' })
 
 describe('src/', () => {
   it('is found', () => {
-    expect(files).toContain('errors.ts');
+    expect(files).toContain('common/errors.ts');
     expect(files.filter((path) => folderOf(path) === 'consensus').length).toBeGreaterThan(5);
   });
 
@@ -103,7 +103,7 @@ describe('the order of folders', () => {
   });
 
   it.each(['connect.ts', 'verify.ts'])('keeps %s from reaching the server, the models and the consensus', (entry) => {
-    const allowed = ['', 'kernels', 'crypto', 'protocol', 'qzmq', 'app', 'client'];
+    const allowed = ['', 'common', 'kernels', 'crypto', 'protocol', 'qzmq', 'app', 'client'];
     const reached = [...foldersReachedFrom([entry])];
     expect(reached).toContain('protocol');
     expect(reached.filter((folder) => !allowed.includes(folder))).toEqual([]);
@@ -201,7 +201,7 @@ describe('the checker', () => {
     ['qzmq imports node', 'qzmq/a.ts', "import { x } from '../node/clock.ts';"],
     ['node imports cli', 'node/a.ts', "import '../cli/main.ts';"],
     ['node imports sim', 'node/deep/a.ts', "import { World } from '../../sim/world.ts';"],
-    ['errors imports anything', 'errors.ts', "import { refKey } from './protocol/block.ts';"],
+    ['errors imports anything', 'common/errors.ts', "import { refKey } from '../protocol/block.ts';"],
   ])('refuses an arrow: %s', (_, path, source) => {
     expect(rules(path, source)).toContain('arrow');
   });
@@ -209,7 +209,7 @@ describe('the checker', () => {
   it.each([
     [
       'consensus/a.ts',
-      "import { PqError } from '../errors.ts';\nimport type { Kernels } from '../kernels/kernels.ts';",
+      "import { PqError } from '../common/errors.ts';\nimport type { Kernels } from '../kernels/kernels.ts';",
     ],
     ['agent/a.ts', "import type { Ref } from '../protocol/types.ts';"],
     ['app/a.ts', "import { decodeProposal } from '../protocol/proposal.ts';"],

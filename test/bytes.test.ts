@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareBytes, concatBytes, equalBytes, fromHex, toHex, utf8 } from '../src/bytes.ts';
+import { compareBytes, concatBytes, equalBytes, fromHex, toHex, utf8 } from '../src/common/bytes.ts';
 import { codeOf } from './support/hostile.ts';
 
 const bytes = fc.uint8Array({ maxLength: 20 });

@@ -18,7 +18,7 @@ test('every code in the source is described or in an internal family: add a new 
   expect(uncoveredCodes(codes, texts)).toEqual([]);
 });
 
-test('every code in src/codes.ts and scripts/error-codes.yaml still exists in the source', () => {
+test('every code in src/common/codes.ts and scripts/error-codes.yaml still exists in the source', () => {
   expect(staleEntries(codes, texts)).toEqual([]);
 });
 

@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openModel } from '../src/agent/model-file.ts';
 import { readRecord, recordProposal } from '../src/app/record-format.ts';
-import { parseJson, parseUserJson, RefusedJson, repeatedName } from '../src/json.ts';
+import { parseJson, parseUserJson, RefusedJson, repeatedName } from '../src/common/json.ts';
 import { loadKernels } from '../src/kernels/load.ts';
 import { temporaryDirectory } from './node/temporary.ts';
 

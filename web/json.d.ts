@@ -1,2 +1,2 @@
-// The node serves the compiled src/json.ts as json.js in this folder.
+// The node serves the compiled src/common/json.ts as json.js in this folder.
 export function parseJson(json: string): unknown;

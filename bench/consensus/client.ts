@@ -7,7 +7,7 @@ import { readCpu, shareOfOthers } from '../../src/cli/machine-load.ts';
 import { Client } from '../../src/client/client.ts';
 import type { NodeStats } from '../../src/client/events.ts';
 import { linkTo } from '../../src/client/qzmq-link.ts';
-import { isPqError } from '../../src/errors.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { type Outcome, Tally } from './tally.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { encodePair, SET_KIND } from '../../src/app/kv.ts';
 import { buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
-import { toHex, utf8 } from '../../src/bytes.ts';
+import { toHex, utf8 } from '../../src/common/bytes.ts';
 import { sha3_256 } from '../../src/crypto/bytes.ts';
 import { type MlDsaKeyPair, mlDsa } from '../../src/crypto/mldsa.ts';
 import { withConsensus } from '../../src/home/new-genesis.ts';

@@ -1,6 +1,6 @@
 /** Times that a validator records while finality is measured, in milliseconds of the clock that all processes of a machine share. */
 import { subscribe } from 'node:diagnostics_channel';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import type { ConsensusEvent } from '../../src/consensus/events.ts';
 import type { Input, Output } from '../../src/consensus/io.ts';
 import { MARKS, type Mark } from '../../src/node/marks.ts';

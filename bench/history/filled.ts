@@ -1,7 +1,7 @@
 /** Fills an archive with made-up decisions on keyed records, through the code that a validator uses. */
 import { crc32 } from 'node:zlib';
 import { recordKey } from '../../src/app/record-format.ts';
-import { fromHex } from '../../src/bytes.ts';
+import { fromHex } from '../../src/common/bytes.ts';
 import type { Execution } from '../../src/consensus/io.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { Archive } from '../../src/node/archive/archive.ts';

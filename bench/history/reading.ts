@@ -1,7 +1,7 @@
 /** A process that restarts the validator of an old home, and calls its service. It prints its figures as JSON. */
 import { randomInt } from 'node:crypto';
-import { toHex } from '../../src/bytes.ts';
-import { isPqError } from '../../src/errors.ts';
+import { toHex } from '../../src/common/bytes.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { cursorText } from '../../src/protocol/cursor.ts';
 import { commitOf, HASH, hashOf, KIND, NAMED_EVERY, PER_SEGMENT } from './filled.ts';
 import { decideOne, decideUntilSnapshot, startHome } from './old-home.ts';

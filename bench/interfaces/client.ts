@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { parseJson } from '../../src/json.ts';
+import { parseJson } from '../../src/common/json.ts';
 
 const UNDER_WAY = 500;
 

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '../../src/json.ts';
+import { parseJson } from '../../src/common/json.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';
 import { THIS_BUILD } from '../pace/setup.ts';
 import type { Job } from './jobs.ts';

@@ -11,9 +11,9 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { parseJson } from '../../src/common/json.ts';
 import { ChildProcesses } from '../../src/devnet/child-processes.ts';
 import { freePorts } from '../../src/devnet/ports.ts';
-import { parseJson } from '../../src/json.ts';
 import { anonymousMbOf } from '../consensus/processes.ts';
 import type { Loaded } from '../consensus/records/load.ts';
 

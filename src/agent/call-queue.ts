@@ -4,7 +4,7 @@
  * starts, so that it soon runs alone.
  */
 
-import { FairQueue } from '../fair-queue.ts';
+import { FairQueue } from '../common/fair-queue.ts';
 import { type Budget, batchLimitMs, type Failure, OPERATOR } from '../records/budget.ts';
 import { SILENCE_IS_DOWN_MS, UNAVAILABLE_IS_DOWN_MS } from './limits.ts';
 

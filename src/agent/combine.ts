@@ -1,6 +1,6 @@
 /** The setting `combine`: how several models of one kind become one vote. */
-import { PqError } from '../errors.ts';
-import { isJsonObject } from '../json.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject } from '../common/json.ts';
 import { ANY_KIND, entryFor, KIND_NAME } from '../records/proposals.ts';
 
 /**

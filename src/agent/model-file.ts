@@ -1,6 +1,6 @@
+import { isPqError, PqError } from '../common/errors.ts';
+import { decodeText } from '../common/text.ts';
 import { readBounded } from '../disk/read-bounded.ts';
-import { isPqError, PqError } from '../errors.ts';
-import { decodeText } from '../text.ts';
 import { exampleOr } from './example-file.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import { LLMModel } from './llm/llm-model.ts';

@@ -1,4 +1,4 @@
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 /** The error for a model that a program in JavaScript makes with `new`. `calls`: the right ways. */
 export function madeWithNew(type: string, calls: string): PqError {

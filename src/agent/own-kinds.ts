@@ -1,5 +1,5 @@
 /** The kinds that a program names for its models, modules and checks. A misspelt one would leave that code out of every vote. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../records/proposals.ts';
 
 const OTHER_KINDS: readonly unknown[] = Object.values(PROTOCOL_DATA);

@@ -1,5 +1,5 @@
 /** Reads the file of a model's sample. */
-import { isPqError, type PqError } from '../errors.ts';
+import { isPqError, type PqError } from '../common/errors.ts';
 import type { Field } from '../records/fields.ts';
 import type { Column, TableOptions, TableRow } from '../tables/row.ts';
 import { GapFinder } from './features/gap-finder.ts';

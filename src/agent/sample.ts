@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { recordText } from '../app/record-format.ts';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { cannotJudgeText } from '../records/fields.ts';
 import { ANY_KIND, LazyData } from '../records/proposals.ts';
 import { readingFor } from '../tables/field-reading.ts';

@@ -4,7 +4,7 @@
  * If several models score a record, their thresholds are averaged in log-odds. The joint verdict is never milder than the mildest model's,
  * or stricter than the strictest one's.
  */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { POOLED_MARGIN } from '../protocol/constants.ts';
 import { ANY_KIND, KIND_NAME } from '../records/proposals.ts';
 import { logit, sigmoid } from './calibration.ts';

@@ -1,6 +1,6 @@
 /** Tries new models on recent records before they replace others. */
 import { isDeepStrictEqual } from 'node:util';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { cannotJudgeText, WHOLE_RECORD } from '../records/fields.ts';
 import { ANY_KIND, type ProposalData } from '../records/proposals.ts';
 import { isAbsent } from '../records/values.ts';

@@ -2,7 +2,7 @@
 
 import { MAX_ANSWER_CERTIFICATE_BYTES, MAX_PAGE_PROOFS } from '../client/limits.ts';
 import type { FinalOutcome, Outcome } from '../client/outcome.ts';
-import { isPqError } from '../errors.ts';
+import { isPqError } from '../common/errors.ts';
 import type { Proofs } from '../node/history/proofs.ts';
 import { parseCursor } from '../protocol/cursor.ts';
 

@@ -15,7 +15,7 @@ import {
   requireAtMost,
   type Topic,
 } from '../client/messages.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { Access, type Caller } from '../node/access/access.ts';
 import { readsAll, requireRole } from '../node/access/rules.ts';
 import { isLimited, isSameScope } from '../node/access/scope.ts';

@@ -1,12 +1,12 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { cors } from '@connectrpc/connect';
 import { VETOES_HEADER } from '../client/http/http-node.ts';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
+import { isLoopback } from '../common/plain-http.ts';
 import type { Access, Caller, Secret } from '../node/access/access.ts';
 import { cookieOf } from '../node/access/clients-file.ts';
 import { requireRole, suspendedToken, tokenAdvice } from '../node/access/rules.ts';
 import { isSameScope } from '../node/access/scope.ts';
-import { isLoopback } from '../plain-http.ts';
 import { hostOf } from '../qzmq/endpoint.ts';
 import { ERROR_HEADERS } from './problems.ts';
 

@@ -4,7 +4,7 @@ import { HEARTBEAT_MS, MAX_UNREAD_EVENTS, PROGRESS_MS } from '../client/limits.t
 import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
 import type { DecisionQuery, FinalOutcome } from '../client/outcome.ts';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { Visibility } from '../member/owners/visibility.ts';
 import type { NodeService } from '../service/service.ts';
 import type { WatchRequest } from './gen/pq/v1/pq_pb.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
-import { parseUserJson } from '../json.ts';
+import { parseUserJson } from '../common/json.ts';
 import { Health, HealthCheckResponse_ServingStatus as Status } from './gen/grpc/health/v1/health_pb.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
 import type { Handler } from './listener.ts';

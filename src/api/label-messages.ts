@@ -1,7 +1,7 @@
 /** Converts the messages of `Report` and `ReportMany`. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { clientMessageOf } from '../client/file-names.ts';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { LabelResult, NamedLabel } from '../service/labels.ts';
 import { escapeControls } from './escape.ts';
 import {

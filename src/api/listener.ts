@@ -11,7 +11,7 @@ import {
   REUSE_SECONDS,
   STOP_GRACE_MS,
 } from '../client/limits.ts';
-import { connectionsAllowed } from '../descriptors.ts';
+import { connectionsAllowed } from '../common/descriptors.ts';
 import type { Tls } from './tls.ts';
 
 /** Called for both versions of HTTP: the requests and responses of HTTP/2 have the interface of those of HTTP/1.1. */

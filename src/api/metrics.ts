@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { Log } from '../node/log.ts';
 import { formatEndpoint } from '../qzmq/endpoint.ts';
 import type { NodeService } from '../service/service.ts';

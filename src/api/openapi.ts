@@ -1,7 +1,7 @@
 /** Describes the JSON calls of the schema as an OpenAPI document. Streams are left out, because they are not plain JSON. */
 import { readFileSync } from 'node:fs';
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf';
-import { parseJson } from '../json.ts';
+import { parseJson } from '../common/json.ts';
 import { RULES } from '../node/access/rules.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
 

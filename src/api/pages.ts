@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
-import { CODES } from '../codes.ts';
+import { CODES } from '../common/codes.ts';
 import type { Caller } from '../node/access/access.ts';
 import type { NodeService } from '../service/service.ts';
 import { PAGE_ANSWERS } from './page/answers.ts';

@@ -3,8 +3,8 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { codeToHttpStatus, errorToJson } from '@connectrpc/connect/protocol-connect';
 import { clientMessageOf } from '../client/file-names.ts';
 import type { Refusal } from '../client/messages.ts';
-import { descriptionOf } from '../codes.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { descriptionOf } from '../common/codes.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import type { Log } from '../node/log.ts';
 import { escapeControls } from './escape.ts';
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MAX_RECEIVED_BYTES, MAX_REQUEST_BYTES } from '../client/limits.ts';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 /** Limits the memory of all request bodies that are being received. */
 export class ReceivedBytes {

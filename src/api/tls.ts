@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { createSecureContext, createServer, type Server, type TLSSocket } from 'node:tls';
+import { PqError } from '../common/errors.ts';
 import { type Expiry, expiryOf, RenewedFiles, requireKeyOf } from '../crypto/tls-files.ts';
-import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 
 /** Least time between two log lines about refused handshakes, which any stranger can cause. Milliseconds. */

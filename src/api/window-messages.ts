@@ -1,7 +1,7 @@
 /** Converts the values of windows for `ShowWindows` and `Explain`. */
 
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
-import { parseJson } from '../json.ts';
+import { parseJson } from '../common/json.ts';
 import type { SeenWindows } from '../node/drive/judge.ts';
 import type { WindowSchema } from './gen/pq/v1/pq_pb.ts';
 

@@ -1,8 +1,8 @@
 /** The agreed rules by which an amendment changes the terms. docs/protocol.md, section 9, has them in words. */
 
-import { concatBytes, fromHex, toHex, utf8 } from '../bytes.ts';
-import { PqError } from '../errors.ts';
-import { isJsonObject, parseJson } from '../json.ts';
+import { concatBytes, fromHex, toHex, utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject, parseJson } from '../common/json.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { type AmendmentPart, hashesIn, MAX_PARTS } from '../protocol/committee/amendment-parts.ts';
 import { canonicalJson } from '../protocol/committee/genesis.ts';

@@ -1,5 +1,5 @@
-import { concatBytes, utf8 } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { concatBytes, utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import type { Kernels, TreeKernel } from '../kernels/kernels.ts';
 import type { Payload } from '../protocol/blocks/payload.ts';
 import type { IdentifiedProposal, Proposal, ProposalKeys } from '../protocol/types.ts';

@@ -1,5 +1,5 @@
 /** Records of labels: a member tells all others which decided records should have been rejected, and which approved. */
-import { concatBytes, utf8 } from '../bytes.ts';
+import { concatBytes, utf8 } from '../common/bytes.ts';
 import { sha3_256 } from '../crypto/bytes.ts';
 import { DIGEST_BYTES } from '../protocol/blocks/header.ts';
 import { statedKind } from '../protocol/blocks/stated-kind.ts';

@@ -1,5 +1,5 @@
 /** The public facts about masked records. This file needs no secret, and runs in a browser too. The consensus does not use it. */
-import { utf8 } from '../bytes.ts';
+import { utf8 } from '../common/bytes.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { type Json, type JsonObject, type JsonRecord, MASKED_PREFIX, recordText } from './record-format.ts';
 

@@ -1,6 +1,7 @@
 /** Builds signed proposals for clients of `payments`. */
+
+import { PqError } from '../common/errors.ts';
 import type { SigningContext } from '../crypto/mldsa.ts';
-import { PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { encodeProposal } from '../protocol/blocks/proposal.ts';
 import type { Proposal } from '../protocol/types.ts';

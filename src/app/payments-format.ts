@@ -1,4 +1,4 @@
-import { utf8 } from '../bytes.ts';
+import { utf8 } from '../common/bytes.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from '../protocol/constants.ts';
 import { putU64, SszWriter } from '../protocol/ssz.ts';

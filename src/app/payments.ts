@@ -1,7 +1,7 @@
-import { BoundedMap } from '../bounded-map.ts';
-import { fromHex, toHex, utf8 } from '../bytes.ts';
+import { BoundedMap } from '../common/bounded-map.ts';
+import { fromHex, toHex, utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import { kernelCheck, verify, verifySync } from '../crypto/verify.ts';
-import { PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { digestKey } from '../protocol/blocks/block.ts';
 import { PUBLIC_KEY_BYTES } from '../protocol/constants.ts';

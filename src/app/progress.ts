@@ -1,5 +1,5 @@
-import { equalBytes, utf8 } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { equalBytes, utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import type { ApplicationInfo } from './application.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
 

@@ -1,4 +1,4 @@
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 /** Throws `APP_SNAPSHOT_INVALID`. */
 export function refuseSnapshot(what: string): never {

@@ -1,4 +1,4 @@
-import { concatBytes, free } from '../bytes.ts';
+import { concatBytes, free } from '../common/bytes.ts';
 
 /** A piece is complete once it has this many bytes. */
 const PIECE_BYTES = 256 * 1024;

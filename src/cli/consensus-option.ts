@@ -1,4 +1,4 @@
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import type { ConsensusRules } from '../home/new-genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 

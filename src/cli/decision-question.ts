@@ -1,11 +1,11 @@
 /** Asks one node for the answer on a proposal. It uses the node's API where that is known, because QZMQ messages carry no reviews. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { receiptName } from '../app/application.ts';
-import { toHex } from '../bytes.ts';
 import { Connection, UNPROVEN } from '../client/http/connection.ts';
 import { type DecisionAnswer, NO_COMMIT } from '../client/messages.ts';
 import type { Outcome } from '../client/outcome.ts';
-import { isPqError } from '../errors.ts';
+import { toHex } from '../common/bytes.ts';
+import { isPqError } from '../common/errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { CONFIDENCE_MAX } from '../protocol/constants.ts';
 import { runsAt } from './operator/running.ts';

@@ -1,6 +1,6 @@
 /** Exit codes: 0 ok, 1 a negative result or a fault that can pass, 2 wrong usage or configuration. Errors are one line that says what to do. */
-import { isPqError, UsageError } from '../errors.ts';
-import { harmless } from '../format.ts';
+import { isPqError, UsageError } from '../common/errors.ts';
+import { harmless } from '../common/format.ts';
 import { Terminal } from './ui/terminal.ts';
 
 export const EXIT = { OK: 0, NEGATIVE: 1, USAGE: 2 } as const;

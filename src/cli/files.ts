@@ -3,11 +3,11 @@
 import { accessSync, constants, createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
+import { UsageError } from '../common/errors.ts';
+import { decodeText } from '../common/text.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { requireNoFolder } from '../disk/input-file.ts';
 import type { Paths } from '../disk/output-file.ts';
-import { UsageError } from '../errors.ts';
-import { decodeText } from '../text.ts';
 
 const SMALL_FILE_BYTES = 256 * 1024;
 

@@ -1,8 +1,8 @@
 /** Refuses the text of an answer in which another parser, or a person, would read other values than `JSON.parse` does. */
 
 import { checkedName } from '../client/http/answer-fields.ts';
-import { PqError } from '../errors.ts';
-import { parseJson } from '../json.ts';
+import { PqError } from '../common/errors.ts';
+import { parseJson } from '../common/json.ts';
 
 /** A text, with a colon if it is a name; a number; a brace. */
 const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|(\d[\d.eE+-]*)|[{}]/g;

@@ -1,6 +1,6 @@
 /** Options that name kinds of records. */
 
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import { RECORD_KIND_NAME } from '../protocol/constants.ts';
 import { collect } from './options.ts';
 

@@ -1,7 +1,7 @@
 /** The network that a command works with: a development network, or that of a genesis document. */
 
-import { UsageError } from '../errors.ts';
-import { parseUserJson, RefusedJson } from '../json.ts';
+import { UsageError } from '../common/errors.ts';
+import { parseUserJson, RefusedJson } from '../common/json.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';

@@ -3,7 +3,7 @@
 import type { EventEmitter } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import * as read from '../validator/setting-values.ts';
 
 const MAX_OFFSET_MS = 24 * 3_600_000;

@@ -2,9 +2,9 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { likelyCompanionsOf, modelFileOf } from '../agent/card-paths.ts';
+import { UsageError } from '../common/errors.ts';
 import { layoutIn } from '../devnet/testnet-layout.ts';
 import { homePaths } from '../disk/home-layout.ts';
-import { UsageError } from '../errors.ts';
 import { knownTerms } from '../home/known-terms.ts';
 import { pluginFiles } from '../records/plugin-places.ts';
 import { readPolicyFolder } from '../validator/given-settings.ts';

@@ -3,13 +3,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { fromHex } from '../bytes.ts';
 import { Client, type ClientOptions } from '../client/client.ts';
 import { DecisionProver } from '../client/http/decision-prover.ts';
 import { linkTo, type Trusted } from '../client/qzmq-link.ts';
+import { fromHex } from '../common/bytes.ts';
+import { isPqError, UsageError } from '../common/errors.ts';
+import { shellWord } from '../common/format.ts';
 import { homePaths } from '../disk/home-layout.ts';
-import { isPqError, UsageError } from '../errors.ts';
-import { shellWord } from '../format.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { chainFile } from '../node/known-network.ts';
 import { chainIdOf, type Genesis } from '../protocol/committee/genesis.ts';

@@ -1,9 +1,9 @@
 /** A command names a record by its id, or by `--kind` and `--key`. */
 import type { Command } from 'commander';
-import { toHex } from '../bytes.ts';
 import type { HttpNode } from '../client/http/http-node.ts';
 import type { JsonProposal } from '../client/http/json-outcome.ts';
-import { isPqError, PqError, UsageError } from '../errors.ts';
+import { toHex } from '../common/bytes.ts';
+import { isPqError, PqError, UsageError } from '../common/errors.ts';
 import { proposalId } from './commands/decision.ts';
 
 export interface KeyOptions {

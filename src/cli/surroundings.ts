@@ -1,5 +1,5 @@
 /** The terminal, the output and the signals of a command that sends the rows of a table to a node. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { Terminal } from './ui/terminal.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;

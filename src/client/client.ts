@@ -3,8 +3,8 @@
  * events. With `reconnect` it opens a new session after a loss, and asks again for everything that it waits for.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { equalBytes } from '../bytes.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { equalBytes } from '../common/bytes.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { decisionLeaf } from '../protocol/blocks/commit.ts';
 import { encodePayload } from '../protocol/blocks/payload.ts';
 import { NodeMessageReader } from './answers.ts';

@@ -1,5 +1,5 @@
 /** Texts for clients name a file without its folders, because these tell about the node's machine. The node's log has the whole paths. */
-import type { PqError } from '../errors.ts';
+import type { PqError } from '../common/errors.ts';
 
 /** The fields of an error's or alarm's data that hold one path, or a list of them. */
 const PATH_FIELDS = ['path', 'file', 'directory', 'home', 'address', 'models'];

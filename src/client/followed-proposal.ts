@@ -1,5 +1,5 @@
 /** The steps of a submitted proposal, as programs see them: acknowledged, decided, certified. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { DecidedProposal } from './messages.ts';
 
 /** The node has written the proposal to its disk. Times are milliseconds of the client's monotonic clock (`performance.now()`). */

@@ -2,7 +2,7 @@
  * The proposals that a client follows: submitted, acknowledged, decided, certified. There may be thousands in a second, so they are kept in
  * lists, as they travel, and a decision becomes an object only for the program that waits for it.
  */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { DECISION_LEAF_BYTES, decodeDecisionLeaf, splitLeaves } from '../protocol/blocks/commit.ts';
 import { IdPlaces } from '../protocol/id-places.ts';
 import { type Acknowledged, type Certified, type Decided, RefusedError } from './followed-proposal.ts';

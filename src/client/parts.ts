@@ -1,7 +1,7 @@
 /** Cuts answers that are longer than one message into parts, and joins the parts again, within a bound. */
 
-import { PqError } from '../errors.ts';
-import { isJsonObject, parseJson } from '../json.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject, parseJson } from '../common/json.ts';
 import { MAX_BLOCK_BYTES } from '../protocol/constants.ts';
 import { decodeText, type MessageReader, MessageWriter } from './codec.ts';
 

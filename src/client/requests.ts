@@ -1,5 +1,5 @@
 /** The questions of a client that wait for their answers. Each answer carries the number of its question. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { NodeMessage } from './messages.ts';
 
 /** Questions that may wait for answers at the same time. */

@@ -1,6 +1,6 @@
 /** A client's token, and the QZMQ identity that follows from it. */
 
-import { utf8 } from '../bytes.ts';
+import { utf8 } from '../common/bytes.ts';
 import { sha3_256 } from '../crypto/bytes.ts';
 import { type Identity, identityFromSeed } from '../crypto/identity.ts';
 

@@ -2,8 +2,8 @@
  * Horizon executes commits in order, computes commit digests, and makes quantum certificates. Every validator lists (k, D_k) in its
  * headers. The headers of a quorum form the certificate, so finality needs no extra signature.
  */
-import { equalBytes } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { equalBytes } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { digestKey } from '../protocol/blocks/block.ts';
 import { blocksRootOf, commitDigest, decisionsRootOf } from '../protocol/blocks/commit.ts';

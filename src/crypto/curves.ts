@@ -8,7 +8,7 @@ import {
   sign,
   verify,
 } from 'node:crypto';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { viewOf } from './bytes.ts';
 import { importRaw, KeyCache } from './key-cache.ts';
 

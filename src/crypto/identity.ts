@@ -1,7 +1,7 @@
 /** A validator's keys, all derived from one 32-byte master seed, and its nodeId, the hash of its public keys. */
 
-import { utf8 } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import { hkdfSha384, sha3_256 } from './bytes.ts';
 import { CURVE_KEY_BYTES, type Ed25519KeyPair, ed25519KeyPair, type X25519KeyPair, x25519KeyPair } from './curves.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES, ML_DSA_SEED_BYTES, mlDsa, type SigningContext } from './mldsa.ts';

@@ -1,6 +1,6 @@
 /** A cache of imported public keys, by their raw bytes. Importing a key costs more than using it, and there are few keys. */
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { BoundedMap } from '../bounded-map.ts';
+import { BoundedMap } from '../common/bounded-map.ts';
 
 type RawKeyType = 'ml-dsa-65' | 'ed25519' | 'x25519';
 

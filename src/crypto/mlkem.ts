@@ -1,7 +1,7 @@
 /** ML-KEM-768 (FIPS 203) on two back ends, chosen as in `mldsa.ts`. */
 import * as crypto from 'node:crypto';
 import { ml_kem768 } from '@noble/post-quantum/ml-kem.js';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { viewOf } from './bytes.ts';
 
 /** FIPS 203, table 3. */

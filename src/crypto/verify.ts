@@ -1,5 +1,5 @@
 /** Checks ML-DSA-65 signatures with the best back end of this runtime. */
-import { utf8 } from '../bytes.ts';
+import { utf8 } from '../common/bytes.ts';
 import { mlDsa, type SigningContext } from './mldsa.ts';
 
 /** True when `signature` is valid for `publicKey`, `message` and `context`. Never throws on public input. */

@@ -2,7 +2,7 @@
 
 import { isFolder } from '../agent/card-paths.ts';
 import { runTests } from '../agent/policy-tests/run.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { ANY_KIND, DEFAULT_KIND } from '../records/proposals.ts';
 import { withPolicy } from '../validator/policy/equip.ts';

@@ -7,7 +7,7 @@ import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { requireModelRuntime } from '../agent/runtime.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import type { ConsensusRules } from '../home/new-genesis.ts';
 import { flagOf, variableOf } from '../validator/given-settings.ts';
 import { SETTING_NAMES, type SettingName, type SettingOptions } from '../validator/settings.ts';

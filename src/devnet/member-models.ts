@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { LLMModel } from '../agent/llm/llm-model.ts';
+import { UsageError } from '../common/errors.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
-import { UsageError } from '../errors.ts';
 import { openModelFile } from '../member/learning/learned-model.ts';
 import { longestTimeoutPhase, openMsFor } from '../node/drive/time-limit.ts';
 import { MAX_DEVNET_VALIDATORS } from '../validator/devnet.ts';

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 
 /** Systems give higher ports to any program that asks, also to an outgoing connection. That could take the port of a stopped server. */
 const [FIRST_PORT, END_PORT] = [12_000, 20_000];

@@ -1,7 +1,7 @@
 /** The payments that `pq client` and `pq demo` submit: the rows of a table, or a built-in handful. */
 import { MAX_ORIGIN_BYTES } from '../app/payments-format.ts';
 import type { Json } from '../app/record-format.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import type { GridRow } from '../tables/grid.ts';
 import { type LabelFlags, type LabelReader, labelReader } from '../tables/labels.ts';
 import { KEPT } from '../tables/limits.ts';

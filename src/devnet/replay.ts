@@ -1,10 +1,10 @@
 /** Submits records at a given rate and follows each to its certified decision. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { toHex } from '../bytes.ts';
 import type { Client } from '../client/client.ts';
 import { type Certified, RefusedError } from '../client/followed-proposal.ts';
-import { isRetried } from '../codes.ts';
-import { isPqError } from '../errors.ts';
+import { toHex } from '../common/bytes.ts';
+import { isRetried } from '../common/codes.ts';
+import { isPqError } from '../common/errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { PaymentRecord } from './records.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '../client/client.ts';
 import { linkTo } from '../client/qzmq-link.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
 import type { MemberOptions } from '../validator/teaching.ts';
 import { ChildProcesses } from './child-processes.ts';

@@ -2,10 +2,10 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isPqError, UsageError } from '../common/errors.ts';
+import { parseJson } from '../common/json.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
-import { isPqError, UsageError } from '../errors.ts';
 import { withConsensus, withPooled } from '../home/new-genesis.ts';
-import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { withRecordBytes } from '../protocol/committee/record-limit.ts';
 import { isSameEndpoint } from '../qzmq/endpoint.ts';

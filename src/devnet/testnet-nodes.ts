@@ -7,7 +7,7 @@ import { Client } from '../client/client.ts';
 import type { NodeStatus } from '../client/messages.ts';
 import { isInConsensus } from '../client/node-problems.ts';
 import { linkTo } from '../client/qzmq-link.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
 import { withTestSecrets } from '../validator/test-secrets.ts';

@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { PqError, UsageError } from '../common/errors.ts';
 import { replaceFile } from '../disk/replace-file.ts';
-import { PqError, UsageError } from '../errors.ts';
 
 export type ProcessState = 'running' | 'paused' | 'stopped';
 

@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { buildTransfer } from '../app/payments-client.ts';
 import { accountId } from '../app/payments-format.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { draftOf, isDraft, replaceFile, syncFolder, withFile } from './replace-file.ts';
 
 const CHUNK_BYTES = 1024 * 1024;

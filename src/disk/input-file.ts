@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
-import { UsageError } from '../errors.ts';
-import { decodeText } from '../text.ts';
+import { UsageError } from '../common/errors.ts';
+import { decodeText } from '../common/text.ts';
 
 /** Throws `FILE_FOLDER` and `ENOENT`. Opening a folder succeeds, and reading it fails with an unclear message. */
 export function requireNoFolder(path: string): void {

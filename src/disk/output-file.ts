@@ -2,7 +2,7 @@
 
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 
 export type Paths = readonly (string | readonly string[] | undefined)[];
 

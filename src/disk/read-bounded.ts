@@ -1,6 +1,6 @@
 /** Reads the files of models. */
 import { readFile, stat } from 'node:fs/promises';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 /** Reads a file of at most `limit` bytes. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`. */
 export async function readBounded(

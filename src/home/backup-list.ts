@@ -2,10 +2,10 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { PqError } from '../common/errors.ts';
 import { checksumOf } from '../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
 import { isDraft, replaceFile } from '../disk/replace-file.ts';
-import { PqError } from '../errors.ts';
 import { contentOf, jsonFileOf } from '../store/json-file.ts';
 import { isReadable } from './file-checks.ts';
 

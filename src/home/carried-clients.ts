@@ -1,8 +1,8 @@
 /** Carries the named clients. A token that was removed at the previous home must not work again. */
 import { lstatSync } from 'node:fs';
+import { PqError } from '../common/errors.ts';
 import { checksumOf, copyFile } from '../disk/folders.ts';
 import { replaceFile } from '../disk/replace-file.ts';
-import { PqError } from '../errors.ts';
 import type { Carrier, TakeOverContext } from '../member/stored/part.ts';
 import { clientsFile, readClients, validTokensOf } from '../node/access/clients-file.ts';
 

@@ -1,6 +1,6 @@
 /** Looks for damage in every part of a home or a backup. It changes nothing, and the validator may run. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { isPqError } from '../errors.ts';
+import { isPqError } from '../common/errors.ts';
 import type { Depth } from '../member/stored/damage.ts';
 import type { HomePart } from '../member/stored/part.ts';
 import type { Problem } from '../node/problem.ts';

@@ -3,13 +3,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { equalBytes, fromHex, toHex } from '../bytes.ts';
+import { equalBytes, fromHex, toHex } from '../common/bytes.ts';
+import { isPqError, PqError } from '../common/errors.ts';
+import { parseUserJson } from '../common/json.ts';
+import { decodeText } from '../common/text.ts';
 import { nodeIdOf } from '../crypto/identity.ts';
 import { parseKeystore } from '../crypto/keystore-format.ts';
 import { verify } from '../crypto/verify.ts';
 import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
-import { isPqError, PqError } from '../errors.ts';
-import { parseUserJson } from '../json.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { type Depth, damagedAmong, newestOf, pathsIn } from '../member/stored/damage.ts';
 import { isHomeToken } from '../node/access/access.ts';
@@ -21,7 +22,6 @@ import { chainIdOf, type Genesis } from '../protocol/committee/genesis.ts';
 import { decodeEpochChain, verifyEpochLink } from '../protocol/proofs/epoch-chain.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';
 import { readSignedRecord } from '../store/signed-record.ts';
-import { decodeText } from '../text.ts';
 import { readGenesis } from './home.ts';
 
 const FROM_BACKUP = 'Copy it back from a backup of this home.';

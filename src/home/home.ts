@@ -6,20 +6,20 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toHex } from '../bytes.ts';
+import { toHex } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
+import { parseJson } from '../common/json.ts';
+import { type NamesOf, requireKnown } from '../common/spelling.ts';
+import { decodeText } from '../common/text.ts';
 import { identityFromSeed, type StoredKeys } from '../crypto/identity.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile, replaceJsonFile } from '../disk/replace-file.ts';
-import { PqError } from '../errors.ts';
-import { parseJson } from '../json.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { ignoreDebugSignal } from '../node/debug-signal.ts';
 import { chainIdOf, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import { PROTOCOL_VERSION } from '../protocol/version.ts';
-import { type NamesOf, requireKnown } from '../spelling.ts';
 import { readKeys, writeKeystore } from '../store/keystore.ts';
 import { createSignedRecord } from '../store/signed-record.ts';
-import { decodeText } from '../text.ts';
 
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */
 const MAX_GENESIS_BYTES = 64 * 1024 * 1024;

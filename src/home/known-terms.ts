@@ -4,9 +4,9 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { firstTerms, recordBytesIn, sharedModelsIn, type Terms } from '../app/terms.ts';
+import { parseJson } from '../common/json.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
-import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { memberIn } from './hand-over/previous-home.ts';
 

@@ -1,11 +1,11 @@
 /** The file `masks.json` remembers how this member has masked each kind, and the kinds named `masked.…` that stay plain. */
 import { existsSync } from 'node:fs';
 import { MASK_FIELD } from '../app/masked-format.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject } from '../common/json.ts';
 import { copyFile } from '../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
-import { PqError } from '../errors.ts';
-import { isJsonObject } from '../json.ts';
 import { changedText, type MaskDoubt, type MaskDoubts } from '../member/masks/feature.ts';
 import type { HomePart } from '../member/stored/part.ts';
 import { type KindUse, kindUsesIn } from '../node/archive/plain-kinds.ts';

@@ -3,17 +3,17 @@
  * `pq start` takes them while it runs. The last-signed record stays: it belongs to an earlier epoch, so the new keys begin with an empty one.
  */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { fromHex, toHex } from '../bytes.ts';
+import { fromHex, toHex } from '../common/bytes.ts';
+import { parseUserJson } from '../common/json.ts';
+import { decodeText } from '../common/text.ts';
 import { identityFromSeed, nodeIdOf, type StoredKeys } from '../crypto/identity.ts';
 import { parseKeystore } from '../crypto/keystore-format.ts';
 import { removeDraftsOf, removeFolder } from '../disk/folders.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile, replaceJsonFile } from '../disk/replace-file.ts';
-import { parseUserJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { DirectoryLock } from '../store/directory-lock.ts';
 import { contentOf, jsonFileOf } from '../store/json-file.ts';
-import { decodeText } from '../text.ts';
 import { memberIn } from './hand-over/previous-home.ts';
 import { readHomeKeys } from './home.ts';
 import { entryOf, type ValidatorDetails } from './new-genesis.ts';

@@ -1,8 +1,8 @@
 /** A home remembers the limits of its block log, so that a start which forgets them deletes nothing. */
 import { existsSync, readFileSync } from 'node:fs';
+import { PqError } from '../common/errors.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile } from '../disk/replace-file.ts';
-import { PqError } from '../errors.ts';
 import { contentOf, jsonFileOf } from '../store/json-file.ts';
 
 interface LogLimits {

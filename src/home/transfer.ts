@@ -2,9 +2,9 @@
 
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
+import { isPqError } from '../common/errors.ts';
 import { checksumOf, filesIn, makeFolder, removeDrafts } from '../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
-import { isPqError } from '../errors.ts';
 import { carriersOf, type PreviousHome } from '../member/stored/part.ts';
 import { storeCheckOf } from '../member/stored/stored-values.ts';
 import { type BackupList, backupListOf, isBackup, requireWhole, writeBackupList } from './backup-list.ts';

@@ -1,7 +1,7 @@
 /**
  * Argument checks shared by the core's wrappers and the twins, so that both refuse the same arguments with the same error codes.
  */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { MerklePath } from './kernels.ts';
 
 /** Author sets are bitsets of 128 bits. */

@@ -1,5 +1,5 @@
 /** Argument checks of the `conflict` kernel, shared by the core's wrapper and the twin. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { checkBound, checkSeed } from './checks.ts';
 import type { ConflictOptions } from './kernels.ts';
 

@@ -1,5 +1,5 @@
 /** Argument checks of the `dag` kernel, shared by the core's wrapper and the twin. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { DagOptions } from './kernels.ts';
 
 /** The commit rule that the options select. Throws `KERNEL_OPTIONS` for an unknown one. */

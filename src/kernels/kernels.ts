@@ -1,7 +1,7 @@
 /**
  * The kernels as the rest of the project sees them: one interface with two implementations, the WebAssembly core and its plain
  * TypeScript twin in `twin/`. Property tests check that both give the same results. `src/kernels` loads the core and wraps it; it
- * imports nothing but `src/errors.ts`. These kernels process public data only; secret keys are for `signer.ts` alone.
+ * imports nothing but `src/common/errors.ts`. These kernels process public data only; secret keys are for `signer.ts` alone.
  */
 
 import type {

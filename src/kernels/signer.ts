@@ -2,7 +2,7 @@
  * ML-DSA-65 signing through the core. The instance holds one secret key and does nothing else, so no data from the network is
  * ever in the same memory. docs/security.md explains what this protects against, and its limits.
  */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { SIGNATURE_BYTES } from './mldsa-checks.ts';
 import { outOfMemory, type WasmInstance } from './wasm/instance.ts';
 

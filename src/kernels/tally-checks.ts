@@ -1,5 +1,5 @@
 /** Argument checks of the `tally` kernel, shared by the core's wrapper and the twin. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { checkBound, checkStakes, checkThreshold } from './checks.ts';
 import type { TallyOptions, TallyVote } from './kernels.ts';
 

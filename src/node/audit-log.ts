@@ -3,10 +3,10 @@ import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat } from
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
+import { parseJson } from '../common/json.ts';
 import { copyFile, filesIn } from '../disk/folders.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile } from '../disk/replace-file.ts';
-import { parseJson } from '../json.ts';
 import { syncDirectory } from '../store/durable-file.ts';
 import type { Log } from './log.ts';
 

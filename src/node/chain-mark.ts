@@ -1,6 +1,6 @@
 /** Each store names its chain, and the protocol version of its blocks and commits. */
-import { equalBytes, toHex } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { equalBytes, toHex } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import { PROTOCOL_VERSION, requireVersion } from '../protocol/version.ts';
 import type { Store } from '../store/store.ts';
 

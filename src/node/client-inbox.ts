@@ -1,4 +1,4 @@
-import { FairQueue } from '../fair-queue.ts';
+import { FairQueue } from '../common/fair-queue.ts';
 import { type ClientName, Shares } from '../qzmq/shares.ts';
 
 /** Limit for the bytes of waiting messages, of all clients together. {@link Shares} divides it among them. */

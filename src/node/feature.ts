@@ -1,7 +1,7 @@
 /** The calls that the core of a node makes to its features. The core knows them only by these types. */
 import type { NodeProblem } from '../client/messages.ts';
+import type { PqError } from '../common/errors.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
-import type { PqError } from '../errors.ts';
 import type { IdentifiedProposal } from '../protocol/types.ts';
 import type { ClientName } from '../qzmq/shares.ts';
 import type { Screening } from './admission/screening.ts';

@@ -1,5 +1,5 @@
+import { PqError } from '../common/errors.ts';
 import type { ConsensusStatus } from '../consensus/options.ts';
-import { PqError } from '../errors.ts';
 import type { Store } from '../store/store.ts';
 import type { Archivist } from './archive/archivist.ts';
 import type { Clock } from './clock.ts';

@@ -3,8 +3,8 @@
  * earlier terms, while the archive and the clock are already at the newest commit, so the terms of the executed state would delete too much.
  */
 import { bodiesUpToMs, type Retention, retentionIn, type Terms } from '../app/terms.ts';
-import { utf8 } from '../bytes.ts';
-import { parseJson } from '../json.ts';
+import { utf8 } from '../common/bytes.ts';
+import { parseJson } from '../common/json.ts';
 import { markAmended } from '../store/format.ts';
 import type { Store } from '../store/store.ts';
 

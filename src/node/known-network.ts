@@ -4,9 +4,9 @@
  */
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
+import { parseJson } from '../common/json.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile } from '../disk/replace-file.ts';
-import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';

@@ -1,4 +1,4 @@
-import { isPqError } from '../errors.ts';
+import { isPqError } from '../common/errors.ts';
 
 /** The result of `work`, or undefined if it throws a PqError. If `code` is given, errors with other codes are thrown on. */
 export function orUndefined<Result>(work: () => Result, code?: string): Result | undefined {

@@ -2,7 +2,7 @@
  * Requests between validators outside the consensus. On every session both sides announce their features, and a request goes only to a
  * peer that has announced its feature. So a peer of an older release gets nothing but a few announcements, which it discards.
  */
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import {
   type ChannelMessage,
   decodeChannelMessage,

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { parseJson } from '../json.ts';
+import { parseJson } from '../common/json.ts';
 
 let version: string | undefined;
 

@@ -2,7 +2,7 @@
  * The messages between validators outside the consensus. Their first byte is no kind of `messages.ts`, so a node without the channel
  * discards them, and keeps the session.
  */
-import { concatBytes } from '../bytes.ts';
+import { concatBytes } from '../common/bytes.ts';
 
 /** First byte of every message of the channel. */
 export const CHANNEL_KIND = 128;

@@ -1,5 +1,5 @@
 /** Cursors as text. A cursor is a commit and a position in it, so it is valid at every node of a network. Texts sort as their cursors do. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 interface Cursor {
   readonly commit: number;

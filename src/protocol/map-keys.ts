@@ -1,5 +1,5 @@
 /** Digests and refs as keys of maps. */
-import { toHex } from '../bytes.ts';
+import { toHex } from '../common/bytes.ts';
 import { DIGEST_BYTES } from './blocks/header.ts';
 import type { Ref } from './types.ts';
 

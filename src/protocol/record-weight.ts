@@ -1,5 +1,5 @@
 /** Many bounds on memory and work count records. With these functions they bound bytes too, and stay the same for small records. */
-import { utf8 } from '../bytes.ts';
+import { utf8 } from '../common/bytes.ts';
 import { MAX_BODY_BYTES } from './constants.ts';
 
 /** The bytes of large records that one list in memory keeps. Parsed records need several times as much. */

@@ -1,7 +1,7 @@
 /**
  * The objects of the protocol as types. `src/protocol` has everything that is on the wire, and the checks that anybody can repeat. It is
- * pure: it uses no clock, no I/O, no random numbers and no float arithmetic. It may import `src/kernels`, `src/errors.ts` and
- * `src/bytes.ts`, nothing else.
+ * pure: it uses no clock, no I/O, no random numbers and no float arithmetic. It may import `src/kernels`, `src/common/errors.ts` and
+ * `src/common/bytes.ts`, nothing else.
  *
  * Digests are `Uint8Array(32)`; hex exists only at the edges and as map keys inside one process.
  */

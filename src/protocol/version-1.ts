@@ -2,8 +2,8 @@
  * Reads what only protocol version 1 (release 0.1.0-a) wrote: genesis documents and blocks. Its networks cannot continue. Its commits,
  * certificates, proofs and evidence have today's encodings, so the verifier needs nothing else for them.
  */
-import { equalBytes, utf8 } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { equalBytes, utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { BLOCK_FIXED_BYTES, HEADER_DIGEST_PREFIX } from './blocks/block.ts';
 import {

@@ -1,5 +1,5 @@
 /** The version of the protocol. It is in the genesis document, and so in the chain id, in every block header, and in the store of every node. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 /** The one version that this program speaks. */
 export const PROTOCOL_VERSION = 2;

@@ -1,6 +1,7 @@
 /** The transport of a client: one session with one validator. Reconnecting is left to the caller. */
+
+import { PqError } from '../common/errors.ts';
 import type { Identity } from '../crypto/identity.ts';
-import { PqError } from '../errors.ts';
 import { type Clock, systemClock } from './clock.ts';
 import {
   CARRIED_VERSION,

@@ -1,5 +1,5 @@
 /** One outbound connection and its handshakes. The first handshake begins when the connection is up. Failed ones are repeated with back-off. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { Clock } from './clock.ts';
 import { HANDSHAKE_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS, UNREACHABLE_AFTER_MS } from './constants.ts';
 import type { Counters } from './counters.ts';

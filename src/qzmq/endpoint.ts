@@ -1,6 +1,6 @@
 /** Endpoints: `host:port`, an IPv6 host in brackets. */
 import { isIPv6 } from 'node:net';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { ENDPOINT_BYTES_MAX } from './constants.ts';
 
 export interface Endpoint {

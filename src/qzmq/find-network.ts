@@ -1,5 +1,5 @@
 /** Asks a node which network it belongs to. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { HANDSHAKE_TIMEOUT_MS } from './constants.ts';
 import { localParty, membersOnly, otherVersion } from './handshake/handshake.ts';
 import { Initiator } from './handshake/initiator.ts';

@@ -1,6 +1,7 @@
 /** The implementation of a validator's transport: a seat for each other member, the clients, and the timer for all of them. */
+
+import { PqError } from '../common/errors.ts';
 import type { Identity } from '../crypto/identity.ts';
-import { PqError } from '../errors.ts';
 import { ClientDesk } from './client-desk.ts';
 import type { Clock } from './clock.ts';
 import {

@@ -4,8 +4,8 @@
  */
 import { lookup } from 'node:dns/promises';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { free } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { free } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import { FRAME_BYTES_MAX, LISTEN_BACKLOG, STRANGER_MS, type Standing } from './constants.ts';
 import { Crowd } from './crowd.ts';
 import { type Endpoint, formatEndpoint, hostOf, parseEndpoint, requireEndpoint } from './endpoint.ts';

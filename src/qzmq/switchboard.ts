@@ -1,5 +1,5 @@
 /** Routes frames: records to their session, handshake frames to the responder or to the dial of the connection. */
-import type { PqError } from '../errors.ts';
+import type { PqError } from '../common/errors.ts';
 import { FRAME_BURST_PER_CONNECTION, FRAME_RATE_PER_CONNECTION_HZ } from './constants.ts';
 import type { Dial } from './dial.ts';
 import { FRAME, frameType } from './handshake/frames.ts';

@@ -4,9 +4,10 @@
  * A session ends with its connection. A new handshake takes a few milliseconds. Resuming a session would save one round trip, but needs
  * more rules.
  */
+
+import { PqError } from '../common/errors.ts';
 import { equalBytes } from '../crypto/bytes.ts';
 import { type Identity, nodeIdOf } from '../crypto/identity.ts';
-import { PqError } from '../errors.ts';
 import { type Clock, systemClock } from './clock.ts';
 import type { TransportStats } from './counters.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from './endpoint.ts';

@@ -1,6 +1,6 @@
 /** Lists the fields that a JSON Schema declares, with their types. The list types tables and amounts, and checks a policy. */
-import { PqError } from '../errors.ts';
-import { isJsonObject } from '../json.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject } from '../common/json.ts';
 import { namedValue } from '../protocol/named-value.ts';
 import { type Spelling, spelt } from './spellings.ts';
 import type { Data } from './values.ts';

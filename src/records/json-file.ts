@@ -1,9 +1,9 @@
 /** Reads the files of a policy that an operator writes in JSON. */
 
+import { isPqError, PqError } from '../common/errors.ts';
+import { parseUserJson, RefusedJson } from '../common/json.ts';
+import { decodeText } from '../common/text.ts';
 import { readBounded } from '../disk/read-bounded.ts';
-import { isPqError, PqError } from '../errors.ts';
-import { parseUserJson, RefusedJson } from '../json.ts';
-import { decodeText } from '../text.ts';
 
 interface FileKind {
   /** The code of every mistake in the content. */

@@ -1,6 +1,6 @@
 /** Forests and shared models go to all members, and name their categories. So they learn a masked kind only from open fields and windows. */
 import { isMaskedKind } from '../app/masked-format.ts';
-import { isJsonObject } from '../json.ts';
+import { isJsonObject } from '../common/json.ts';
 import type { PolicyReaders } from './kind-readers.ts';
 import type { Data } from './values.ts';
 import { addedNamesOf } from './windows/window-set.ts';

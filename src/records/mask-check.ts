@@ -1,5 +1,5 @@
 /** Checks that models and windows read only the parts of a record that its mask leaves to all members. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { type DeclaredFields, declaredAt } from './declared-fields.ts';
 import { type Field, WHOLE_RECORD } from './fields.ts';
 import type { PolicyReaders } from './kind-readers.ts';

@@ -1,7 +1,7 @@
 /** Derives the schema of the records that members exchange from that of the plain records. */
 import { MASK_FIELD } from '../app/masked-format.ts';
-import { PqError } from '../errors.ts';
-import { isJsonObject, parseJson } from '../json.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject, parseJson } from '../common/json.ts';
 import { namedValue } from '../protocol/named-value.ts';
 import { stepsOfPointer } from './declared-fields.ts';
 import type { Mask } from './mask.ts';

@@ -3,7 +3,7 @@
  * on a record that has nothing else, and so tells whether it is harmless and which columns it feeds.
  */
 
-import { isJsonObject } from '../json.ts';
+import { isJsonObject } from '../common/json.ts';
 import { type PlannedName, type ScanPlan, TAG } from '../kernels/record-scan.ts';
 import type { Column } from './column.ts';
 import type { FieldNames } from './names.ts';

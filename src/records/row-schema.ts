@@ -3,7 +3,7 @@
  * decides and names the breach.
  */
 
-import { isJsonObject } from '../json.ts';
+import { isJsonObject } from '../common/json.ts';
 import { TAG } from '../kernels/record-scan.ts';
 import { namedValue } from '../protocol/named-value.ts';
 import { stepsOfPointer } from './declared-fields.ts';

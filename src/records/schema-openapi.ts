@@ -1,5 +1,5 @@
 /** In OpenAPI, `required` holds for a `readOnly` field only in responses. A record is a request. */
-import { isJsonObject } from '../json.ts';
+import { isJsonObject } from '../common/json.ts';
 import { namedValue } from '../protocol/named-value.ts';
 import { stepsOfPointer } from './declared-fields.ts';
 import type { Data } from './values.ts';

@@ -1,6 +1,6 @@
 /** Runs the patterns of a JSON Schema with RE2, so that no record can make one take long. */
 import { RE2JS } from '@bufbuild/re2';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 /** An escape, a class of characters, or any other character. */
 const TOKEN = /\\.|\[(?:\\.|[^\]\\])*\]|./gs;

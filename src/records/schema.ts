@@ -1,6 +1,6 @@
 /** The JSON Schema of a kind of records. It is a member's own setting, and nothing about it is agreed. */
-import { PqError } from '../errors.ts';
-import { isJsonObject } from '../json.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject } from '../common/json.ts';
 import { type DeclaredField, declaredFields } from './declared-fields.ts';
 import { readJsonFile } from './json-file.ts';
 import { hashOfJson } from './json-hash.ts';

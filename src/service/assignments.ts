@@ -1,9 +1,9 @@
 /** Lets the operator give records to a client. A home from a backup does not know who sent the later records. */
 
 import { recordKey, recordText } from '../app/record-format.ts';
-import { toHex } from '../bytes.ts';
 import { MAX_BATCH } from '../client/limits.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { toHex } from '../common/bytes.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { NodeParts } from '../member/host.ts';
 import { idOf } from '../member/review/rulings.ts';

@@ -1,5 +1,5 @@
 import type { Submitted } from '../client/messages.ts';
-import { isPqError } from '../errors.ts';
+import { isPqError } from '../common/errors.ts';
 import type { ArchiveReader } from '../node/archive/reader.ts';
 import type { Freshness } from '../node/freshness.ts';
 import { DIGEST_BYTES } from '../protocol/blocks/header.ts';

@@ -3,7 +3,7 @@
 import { recordText } from '../app/record-format.ts';
 import { DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE } from '../client/limits.ts';
 import type { DecisionQuery, FinalOutcome } from '../client/outcome.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Visibility } from '../member/owners/visibility.ts';
 import type { ArchivedDecision } from '../node/archive/archived-decision.ts';

@@ -1,6 +1,6 @@
 import { type JsonRecord, recordProposal } from '../app/record-format.ts';
-import { equalBytes, toHex } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { equalBytes, toHex } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { unpublishable } from '../member/labels/publishing.ts';
 import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';

@@ -3,7 +3,7 @@
 import { MAX_PAGE_SIZE } from '../client/limits.ts';
 import { NO_COMMIT } from '../client/messages.ts';
 import type { LapsedPage } from '../client/outcome.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import type { Owners } from '../member/owners/owners.ts';
 import type { Visibility } from '../member/owners/visibility.ts';
 import type { Admission } from '../node/admission/admission.ts';

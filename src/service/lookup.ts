@@ -1,8 +1,8 @@
 /** Finds the state of a proposal, by its id or by its record's key. */
 
-import { fromHex, toHex } from '../bytes.ts';
 import { type DecidedProposal, type DecisionAnswer, NO_COMMIT } from '../client/messages.ts';
-import { PqError } from '../errors.ts';
+import { fromHex, toHex } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import type { Owners } from '../member/owners/owners.ts';
 import type { Visibility } from '../member/owners/visibility.ts';
 import type { Standings } from '../member/review/standing.ts';

@@ -4,7 +4,7 @@ import { needsMask } from '../app/masked-format.ts';
 import { type JsonRecord, recordText } from '../app/record-format.ts';
 import { MAX_BATCH } from '../client/limits.ts';
 import type { Refusal } from '../client/messages.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import type { NodeParts } from '../member/host.ts';
 import { hasKind, KIND_DENIED, type Submitter } from '../node/access/scope.ts';
 import { type Admission, BURST_SECONDS } from '../node/admission/admission.ts';

@@ -2,11 +2,11 @@
 
 import { RECEIPT, receiptName } from '../app/application.ts';
 import { RULING_KIND, readRecord, saltIn } from '../app/record-format.ts';
-import { toHex } from '../bytes.ts';
 import type { NodeProblem } from '../client/messages.ts';
 import { commonCodeOf } from '../client/node-problems.ts';
 import type { Details, Evidence, Outcome } from '../client/outcome.ts';
 import type { Review, RulingEvidence } from '../client/review.ts';
+import { toHex } from '../common/bytes.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { NodeParts } from '../member/host.ts';
 import type { Owners } from '../member/owners/owners.ts';

@@ -7,7 +7,7 @@ import {
   type SubmitResult,
   type Submitted,
 } from '../client/messages.ts';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { Owners } from '../member/owners/owners.ts';
 import type { Submitter } from '../node/access/scope.ts';
 import type { Admission } from '../node/admission/admission.ts';

@@ -4,7 +4,7 @@ import type { Explanation } from '../agent/reasons/explanation.ts';
 import { REFERENCE_RECORDS, References } from '../agent/reasons/reference.ts';
 import { SAMPLE_LABELS_KIND } from '../app/labels-format.ts';
 import type { JsonRecord } from '../app/record-format.ts';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { type Visibility, visibleById } from '../member/owners/visibility.ts';
 import { withoutWindows } from '../member/owners/visible-reasons.ts';
 import type { Policies } from '../member/policies/policies.ts';

@@ -3,8 +3,8 @@
  * a client that did not hear an answer may repeat itself, at any node. This file reads no clock, and keeps no state.
  */
 import { SALT_BYTES, saltIn, textIn } from '../app/record-format.ts';
-import { concatBytes, equalBytes, toHex, utf8 } from '../bytes.ts';
-import { PqError } from '../errors.ts';
+import { concatBytes, equalBytes, toHex, utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { type ArchivedDecision, proposalWith } from '../node/archive/archived-decision.ts';
 import type { Proposal } from '../protocol/types.ts';

@@ -2,9 +2,9 @@
 
 import { LABELS_KIND } from '../app/labels-format.ts';
 import { RULING_KIND, recordKey } from '../app/record-format.ts';
-import { equalBytes } from '../bytes.ts';
 import { MAX_PAGE_BYTES, MAX_PAGE_PROOFS, MAX_PAGE_SIZE, MAX_SCANNED_DECISIONS } from '../client/limits.ts';
 import type { DecisionFilter, FinalOutcome } from '../client/outcome.ts';
+import { equalBytes } from '../common/bytes.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Visibility } from '../member/owners/visibility.ts';
 import type { Standings } from '../member/review/standing.ts';

@@ -1,6 +1,7 @@
 /** Cuts the signed votes on a decision from the block log. Nothing is prepared for this, so it costs only when somebody asks. */
-import { equalBytes } from '../bytes.ts';
+
 import type { Outcome } from '../client/outcome.ts';
+import { equalBytes } from '../common/bytes.ts';
 import { modelNameOf } from '../consensus/focus/vote-notes.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { ArchivedDecision } from '../node/archive/archived-decision.ts';

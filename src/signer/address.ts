@@ -1,5 +1,5 @@
 /** The address of `pq signer`. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 
 /** `unix:PATH` on the same machine, or `tls:HOST:PORT`. */
 export type SignerAddress = `unix:${string}` | `tls:${string}`;

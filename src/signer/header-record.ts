@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { equalBytes } from '../bytes.ts';
+import { equalBytes } from '../common/bytes.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { replaceFile } from '../disk/replace-file.ts';
-import { isPqError, PqError } from '../errors.ts';
 import type { BlockDigest, HeaderFields } from '../protocol/types.ts';
 import { storageError, syncDirectory } from '../store/durable-file.ts';
 import { firstSignedRecord, openSignedRecord, type SignedRecordFile } from '../store/signed-record.ts';

@@ -3,8 +3,8 @@ import type { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import { PqError } from '../common/errors.ts';
 import { type Expiry, expiryOf, RenewedFiles, requireKeyOf } from '../crypto/tls-files.ts';
-import { PqError } from '../errors.ts';
 
 const FILES = ['tls.crt', 'tls.key', 'ca.crt'];
 const FINGERPRINT = /^(?:[0-9a-f]{2}:?){32}$/i;

@@ -1,10 +1,10 @@
 /** A key in a key service, reached through a module of the operator. */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { PqError } from '../common/errors.ts';
 import type { Signer } from '../crypto/identity.ts';
 import { messageHasher } from '../crypto/message-hash.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES } from '../crypto/mldsa.ts';
-import { PqError } from '../errors.ts';
 
 /** A call that never ends would block all later signatures. */
 const SIGN_MS = 4_000;

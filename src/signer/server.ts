@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, lstatSync, rmSync } from 'node:fs';
 import * as http from 'node:http';
 import { connect } from 'node:net';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { parseAddress, type SignerAddress } from './address.ts';
 import { badRequest, bodyOf, KEY_HEADER, keyId, SEAL_HEADER } from './calls.ts';
 import type { Guard } from './guard.ts';

@@ -3,8 +3,8 @@ import type { RequestListener } from 'node:http';
 import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { PqError } from '../common/errors.ts';
 import { watchExpiry } from '../crypto/tls-files.ts';
-import { PqError } from '../errors.ts';
 import { EXPIRY_HEADER } from './calls.ts';
 import { isCaller, type LinkTls, openLinkTls } from './link-tls.ts';
 

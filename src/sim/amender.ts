@@ -1,8 +1,8 @@
 /** Operators who amend the terms of a running network, and liars who try bad amendments. */
 import type { Amendment } from '../app/amendment.ts';
 import { firstWeights, type SharedModelSpec } from '../app/learning/model-spec.ts';
-import { toHex, utf8 } from '../bytes.ts';
-import { UNIT_MS } from '../duration.ts';
+import { toHex, utf8 } from '../common/bytes.ts';
+import { UNIT_MS } from '../common/duration.ts';
 import { identifyProposal } from '../protocol/blocks/proposal.ts';
 import { partsOf } from '../protocol/committee/amendment-parts.ts';
 import type { Upgrade } from '../protocol/committee/upgrade.ts';

@@ -1,4 +1,4 @@
-import { UNIT_MS } from '../duration.ts';
+import { UNIT_MS } from '../common/duration.ts';
 import { DEFAULT_RECORD_BYTES } from '../protocol/constants.ts';
 import type { Scenario } from './conditions.ts';
 import type { SeededRandom } from './random.ts';

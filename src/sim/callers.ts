@@ -2,7 +2,7 @@
 
 import type { JsonRecord } from '../app/record-format.ts';
 import type { Outcome } from '../client/outcome.ts';
-import { isPqError } from '../errors.ts';
+import { isPqError } from '../common/errors.ts';
 import { BAD_ORIGIN, GOOD_ORIGIN } from './edges/models.ts';
 import type { AnswerRules, Call } from './rules/answer-rules.ts';
 import type { SimValidator } from './validator.ts';

@@ -1,6 +1,6 @@
 /** Changes one bit or byte in one file of a validator's archive, and watches what its clients see before and after. */
-import { equalBytes } from '../bytes.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { equalBytes } from '../common/bytes.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';
 import { LOCAL_CLIENT } from '../qzmq/shares.ts';
 import { BAD_ORIGIN, GOOD_ORIGIN } from './edges/models.ts';

@@ -1,6 +1,6 @@
 /** The operators of a simulated network, who recover it from a disaster with the same steps as `pq recover`. */
-import { equalBytes } from '../bytes.ts';
-import { isPqError } from '../errors.ts';
+import { equalBytes } from '../common/bytes.ts';
+import { isPqError } from '../common/errors.ts';
 import { applyPlan, checkSigning, signPlan } from '../node/disaster/agreement.ts';
 import { type CheckedPlan, checkPlan, lastOrderedIndex, type Network, signedStake } from '../node/disaster/plan.ts';
 import { makePlan, reportOf, type Survivor } from '../node/disaster/survivor.ts';

@@ -6,7 +6,7 @@ import { batchOf, kernelsFor } from '../app/learning/evidence.ts';
 import { GRADIENT_KIND, LEARNING_CONTEXT, learningDigest, learningProposal } from '../app/learning/learning-format.ts';
 import type { SharedModelSpec } from '../app/learning/model-spec.ts';
 import type { SharedModel } from '../app/learning/shared-model.ts';
-import { equalBytes, toHex } from '../bytes.ts';
+import { equalBytes, toHex } from '../common/bytes.ts';
 import { encodeProposal } from '../protocol/blocks/proposal.ts';
 import type { Clients } from './clients.ts';
 import { cheapSignature } from './edges/signatures.ts';

@@ -1,6 +1,6 @@
 /** Operators who report the same labels again and again, while amendments replace the shared models. Each model must have each label once. */
-import { toHex } from '../bytes.ts';
-import { isPqError } from '../errors.ts';
+import { toHex } from '../common/bytes.ts';
+import { isPqError } from '../common/errors.ts';
 import type { LabelledRow } from '../member/learning/private-labels.ts';
 import { identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { RunningNode } from '../validator/running-node.ts';

@@ -1,7 +1,7 @@
 /** The shared parts of one simulated run: the clock, the random generators, the committee and the counters. */
 
 import type { AccountSigner } from '../app/payments-client.ts';
-import { toHex, utf8 } from '../bytes.ts';
+import { toHex, utf8 } from '../common/bytes.ts';
 import type { ReadBlock } from '../consensus/options.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';

@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { PqError } from '../common/errors.ts';
 import type { Inventory } from '../disk/inventory.ts';
-import { PqError } from '../errors.ts';
 import { storageError, syncDirectory } from './durable-file.ts';
 
 /** Files that stay open. The one that was used longest ago is closed first. */

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { type DecisionPlace, indexedPlaces, PendingDecisions } from './decision-index.ts';
 import { DirectoryLock } from './directory-lock.ts';
 import { storageError } from './durable-file.ts';

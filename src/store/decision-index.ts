@@ -5,7 +5,7 @@
  * decisions of a batch become one sorted list, which is merged with older lists of a similar length.
  */
 
-import { concatBytes } from '../bytes.ts';
+import { concatBytes } from '../common/bytes.ts';
 import { bisect } from './bisect.ts';
 import * as keys from './keys.ts';
 import { idAt, LEAF_BYTES, LEAVES_PER_CHUNK } from './leaves.ts';

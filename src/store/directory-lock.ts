@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { PqError } from '../errors.ts';
-import { parseJson } from '../json.ts';
+import { PqError } from '../common/errors.ts';
+import { parseJson } from '../common/json.ts';
 
 /** The file that the kernel locks. It is never deleted: otherwise two processes could lock two files of this name. */
 const KERNEL_LOCK_FILE = 'kernel-lock';

@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { FORMAT, FORMAT_KEY } from './format.ts';
 import { BLOCK, LEAVES } from './keys.ts';
 import { LEAF_BYTES } from './leaves.ts';

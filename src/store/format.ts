@@ -1,5 +1,5 @@
 /** The format of a store on disk, and the migrations that lead to it. */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { OrderedBytes } from './database.ts';
 import { metaKey } from './keys.ts';
 

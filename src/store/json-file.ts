@@ -1,8 +1,8 @@
 /** Small JSON files that are written once. Each has its format and a checksum. */
 
 import { crc32 } from 'node:zlib';
-import { utf8 } from '../bytes.ts';
-import { parseJson } from '../json.ts';
+import { utf8 } from '../common/bytes.ts';
+import { parseJson } from '../common/json.ts';
 import type { ArchiveDisk } from './archive-disk.ts';
 
 const FORMAT = 1;

@@ -2,12 +2,12 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes, randomUUID, scrypt } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { fromHex, toHex } from '../bytes.ts';
+import { fromHex, toHex } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import { equalBytes } from '../crypto/bytes.ts';
 import { MASTER_SEED_BYTES, publicKeysOf, type StoredKeys } from '../crypto/identity.ts';
 import { type Keystore, parseKeystore } from '../crypto/keystore-format.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
-import { PqError } from '../errors.ts';
 
 /** OWASP's recommendation for scrypt: N = 2^17, r = 8, p = 1 (128 MiB). */
 const SCRYPT_N = 2 ** 17;

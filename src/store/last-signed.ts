@@ -11,7 +11,7 @@
  * A validator can still sign twice if the power fails within milliseconds of a signature, and the disk also damages the last frame of the
  * log. Only a second durable write before each signature would rule this out.
  */
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';
 import { refuseRegression, type SignedRecordFile } from './signed-record.ts';
 import type { BlockEntry, Store } from './store.ts';

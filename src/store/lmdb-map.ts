@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { storageError } from './durable-file.ts';
 import { checkBeforeOpen, GuardedReads, noteNoDamage } from './lmdb-check.ts';
 import { type LmdbRoot, openLmdb } from './lmdb-open.ts';

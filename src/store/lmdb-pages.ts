@@ -9,7 +9,7 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { CHECKSUM_KEY, checksumAt, checksumOf } from './lmdb-checksum.ts';
 import type { Entry } from './merged-view.ts';

@@ -1,6 +1,6 @@
 import { writeSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
-import { isPqError } from '../errors.ts';
+import { isPqError } from '../common/errors.ts';
 import { hasLeaves, indexDecisions } from './decision-index.ts';
 import { checkPages, GuardedReads, noteNoDamage } from './lmdb-check.ts';
 import { CHECKSUM_KEY, checksumAt, checksumOf, encodeChecksum } from './lmdb-checksum.ts';

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import {
   brokenFrameAt,

@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { rewriteFile, truncateFile } from './durable-file.ts';
 import { type LogFrame, readLog } from './log-reader.ts';
 import { FRAME_HEADER_BYTES, paddedFrameBytes, SEGMENT_HEADER_BYTES, sealFrame } from './segment.ts';

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { readU64, u64 } from './keys.ts';
 

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { isPqError, PqError } from '../errors.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { type DatabaseStats, indexed, type OrderedBytes, readFlushed } from './database.ts';
 import { type DecisionPlace, indexedPlaces, PendingDecisions } from './decision-index.ts';

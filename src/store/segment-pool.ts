@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { DurableFile, storageError, syncDirectory } from './durable-file.ts';
 import { SEGMENT_NAME } from './log-reader.ts';
 import { encodeSegmentHeader, type SegmentHeader } from './segment.ts';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { changedByteOf } from './crc32.ts';
 

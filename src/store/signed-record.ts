@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { PqError } from '../common/errors.ts';
 import { replaceFile } from '../disk/replace-file.ts';
-import { PqError } from '../errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';
 import { PromptFile, storageError, syncDirectory } from './durable-file.ts';
 

@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { free } from '../bytes.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { free } from '../common/bytes.ts';
+import { isPqError, PqError } from '../common/errors.ts';
 import { DurableFile, storageError, syncDirectory } from './durable-file.ts';
 
 /**

@@ -3,7 +3,7 @@
  *
  * A repeated name gets a number, as in `amount_2`. If rules or windows read only `amount`, both columns must agree.
  */
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import type { GridRow } from './grid.ts';
 import { listed, quoted } from './problem.ts';
 import type { TableOptions } from './row.ts';

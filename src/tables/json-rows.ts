@@ -1,7 +1,7 @@
 /** Turns JSON objects into rows. They keep their shape and their types, unless the user names the type of a column. */
 
 import type { Json, JsonObject } from '../app/record-format.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import { ColumnProfile, numberIn, Unreadable } from './column-type.ts';
 import { IdColumn } from './ids.ts';
 import type { JsonItem, JsonItems } from './json.ts';

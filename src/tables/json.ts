@@ -1,7 +1,7 @@
 /** Finds the objects of a JSON text: one on each line, several that span lines, or a list of them. */
 
 import type { JsonObject } from '../app/record-format.ts';
-import { membersIn, parseJson, repeatedName } from '../json.ts';
+import { membersIn, parseJson, repeatedName } from '../common/json.ts';
 import type { Text } from './encoding.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
 import { errorOf, problemAt, type RowProblem, shown } from './problem.ts';

@@ -1,5 +1,5 @@
 /** The limits of a table. docs/reference/tables.md lists them. */
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 
 const MIB = 1024 * 1024;
 

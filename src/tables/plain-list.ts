@@ -1,6 +1,6 @@
 /** Reads a list with `holds` that is no table: plain lines, a JSON array, a hosts file, or an ad blocker's hosts. */
-import { UsageError } from '../errors.ts';
-import { parseJson } from '../json.ts';
+import { UsageError } from '../common/errors.ts';
+import { parseJson } from '../common/json.ts';
 import { holdsSites, type ListType } from '../records/rules/entry-list.ts';
 import { ipRangeOf } from '../records/rules/ip-ranges.ts';
 import { SAMPLE_ROWS } from './grid.ts';

@@ -1,5 +1,5 @@
 /** Problems that cost one row of a table, and their summary. */
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 
 /** Lines and columns count from 1. A column is the number of a cell in its row. */
 export interface Place {

@@ -1,7 +1,7 @@
 /** Reads the times of a table. ISO 8601 goes to the parser of records, and this file knows the other notations. */
 
 import type { Json } from '../app/record-format.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import { type StatedTime, timeOf } from '../records/time.ts';
 import { quoted } from './problem.ts';
 

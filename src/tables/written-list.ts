@@ -1,6 +1,6 @@
 /** Lists in the cells of a table: as JSON, or as pandas writes those of Python. */
 import type { Json } from '../app/record-format.ts';
-import { parseUserJson } from '../json.ts';
+import { parseUserJson } from '../common/json.ts';
 
 /** A text in double quotes is matched too, so that its content stays. */
 const PYTHON_PART = /'((?:[^'\\]|\\.)*)('?)|"(?:[^"\\]|\\.)*"?|\b(?:True|False|None|NULL|nan)\b/gs;

@@ -1,7 +1,7 @@
 /** The zone of `--zone`. The machine's own zone is never used. */
 
-import { BoundedMap } from '../bounded-map.ts';
-import { UsageError } from '../errors.ts';
+import { BoundedMap } from '../common/bounded-map.ts';
+import { UsageError } from '../common/errors.ts';
 import { timeOf } from '../records/time.ts';
 import { quoted } from './problem.ts';
 

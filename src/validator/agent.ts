@@ -7,12 +7,12 @@ import { REFERENCE_RECORDS, type Reference, References } from '../agent/reasons/
 import { type FeedbackRecord, shouldReject } from '../agent/training/labelled-records.ts';
 import { UntrainedModel } from '../agent/untrained-model.ts';
 import type { JsonRecord } from '../app/record-format.ts';
-import { BoundedMap } from '../bounded-map.ts';
 import type { Decisions, ProposeOptions } from '../client/http/decisions.ts';
 import type { ProvenMemory, SyncOptions } from '../client/http/hallucinations.ts';
 import type { Outcome } from '../client/outcome.ts';
-import { PqError } from '../errors.ts';
-import { isJsonObject } from '../json.ts';
+import { BoundedMap } from '../common/bounded-map.ts';
+import { PqError } from '../common/errors.ts';
+import { isJsonObject } from '../common/json.ts';
 import { openModelFile } from '../member/learning/learned-model.ts';
 import { MAX_ROWS } from '../member/learning/private-labels.ts';
 import { explainedOf, recordData } from '../node/drive/described.ts';

@@ -4,14 +4,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { UpgradeGuard } from '../agent/modules.ts';
 import type { SharedModelSpec } from '../app/learning/model-spec.ts';
 import { modelHashOf } from '../app/terms.ts';
+import { isPqError, PqError } from '../common/errors.ts';
+import { decodeText } from '../common/text.ts';
 import { homePaths } from '../disk/home-layout.ts';
-import { isPqError, PqError } from '../errors.ts';
 import { wholeNextKeys } from '../home/next-keys.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { shortKey } from '../node/drive/upgrades.ts';
 import type { Log } from '../node/log.ts';
 import { PROTOCOL_DATA } from '../records/proposals.ts';
-import { decodeText } from '../text.ts';
 import type { WaitingKeys } from './waiting-keys.ts';
 
 /** Least time between two log lines about the same change. A node may judge one proposal twice. Milliseconds. */

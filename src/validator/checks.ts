@@ -1,4 +1,4 @@
-import { PqError } from '../errors.ts';
+import { PqError } from '../common/errors.ts';
 import { type Problem, problemsOf } from '../node/problem.ts';
 
 /** Collects the problems of settings. A start ends at the first error, and the doctor goes on. */

@@ -3,11 +3,11 @@
  * validators and accounts. It listens only on the loopback interface of one machine.
  */
 import type { SharedModelSpec } from '../app/learning/model-spec.ts';
-import { equalBytes, toHex, utf8 } from '../bytes.ts';
+import { equalBytes, toHex, utf8 } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import { sha3_256 } from '../crypto/bytes.ts';
 import { type Identity, identityFromSeed } from '../crypto/identity.ts';
 import { type MlDsaKeyPair, mlDsa } from '../crypto/mldsa.ts';
-import { PqError } from '../errors.ts';
 import { createGenesis, DEFAULT_RECORDS, entryOf, withConsensus } from '../home/new-genesis.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';

@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { parse, YAMLParseError } from 'yaml';
+import { UsageError } from '../common/errors.ts';
+import { spellingAdvice } from '../common/spelling.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { readTextSync } from '../disk/input-file.ts';
-import { UsageError } from '../errors.ts';
-import { spellingAdvice } from '../spelling.ts';
 import { asText, requireRulesOf, withRulesFile } from './rules-option.ts';
 import { resolveInHome } from './setting-files.ts';
 import {

@@ -1,5 +1,5 @@
 /** Completes a hand-over while the validator runs. */
-import { toHex } from '../bytes.ts';
+import { toHex } from '../common/bytes.ts';
 import type { HandOver } from '../home/hand-over/hand-over.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeOptions } from './node.ts';

@@ -3,7 +3,6 @@ import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agen
 import { eventFeed } from '../api/event-feed.ts';
 import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
 import { recordBytesIn } from '../app/terms.ts';
-import { fromHex } from '../bytes.ts';
 import type { NodeEvent } from '../client/events.ts';
 import { requireOptions, requireProposeOptions } from '../client/http/call-options.ts';
 import type { StreamSource } from '../client/http/decision-source.ts';
@@ -42,7 +41,8 @@ import type {
   ReviewCase,
   ReviewPage,
 } from '../client/review.ts';
-import { PqError } from '../errors.ts';
+import { fromHex } from '../common/bytes.ts';
+import { PqError } from '../common/errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { SourceReader } from '../member/learning/source-reader.ts';
 import { type Log, stderrLog } from '../node/log.ts';

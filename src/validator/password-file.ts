@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { isPqError } from '../errors.ts';
-import { storedText } from '../stored-text.ts';
+import { isPqError } from '../common/errors.ts';
+import { storedText } from '../common/stored-text.ts';
 
 /** Calls `open` with the password in a file, to open an existing keystore. */
 export async function unlockWith<Opened>(file: string, open: (password: string) => Promise<Opened>): Promise<Opened> {

@@ -1,6 +1,6 @@
 /** Joins the file of `--rules` with a member's other settings. It is refused if anything that either of them states would be lost. */
 import { isDeepStrictEqual } from 'node:util';
-import { UsageError } from '../errors.ts';
+import { UsageError } from '../common/errors.ts';
 import { entryFor } from '../records/proposals.ts';
 import { type Given, parseSettings, RULES_FILE_SETTINGS, type SettingName } from './settings.ts';
 

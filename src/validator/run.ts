@@ -1,8 +1,8 @@
 /** The life of a validator that a command runs: its plugins, reloads, new keys and table. Signals and printing are left to the command. */
 
 import { existsSync } from 'node:fs';
+import { isPqError, PqError } from '../common/errors.ts';
 import { homePaths } from '../disk/home-layout.ts';
-import { isPqError, PqError } from '../errors.ts';
 import { type Actor, auditOf } from '../node/audit-log.ts';
 import { ProblemLog } from '../node/monitor/problem-log.ts';
 import { errorText } from '../records/budget.ts';

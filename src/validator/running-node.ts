@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClientService } from '../api/client-service.ts';
 import { statusOfTerms } from '../app/terms.ts';
-import { equalBytes, toHex } from '../bytes.ts';
 import type { NodeStats } from '../client/events.ts';
 import type { NodeStatus } from '../client/messages.ts';
-import type { PqError } from '../errors.ts';
+import { equalBytes, toHex } from '../common/bytes.ts';
+import type { PqError } from '../common/errors.ts';
 import { moveStop } from '../home/hand-over/lone-move.ts';
 import { createFeatures, type Features } from '../member/features.ts';
 import type { NodeParts } from '../member/host.ts';

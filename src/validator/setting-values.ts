@@ -1,6 +1,6 @@
 /** Readers of the values of settings. A value is text from a flag or a variable, or whatever YAML or a program gives. */
-import { parseDuration, UNIT_MS } from '../duration.ts';
-import { PqError } from '../errors.ts';
+import { parseDuration, UNIT_MS } from '../common/duration.ts';
+import { PqError } from '../common/errors.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';
 
 /** Checks a value and returns it parsed. `name` stands for the value in an error. */

@@ -1,6 +1,6 @@
 /** Gives the table of the setting `learn` to a node's forests and shared models, also to models that an amendment adds later. */
 
-import { isPqError } from '../errors.ts';
+import { isPqError } from '../common/errors.ts';
 import { type KnownTerms, knownTerms } from '../home/known-terms.ts';
 import type { Privacy } from '../member/learning/privacy/accountant.ts';
 import { errorText } from '../records/budget.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FairQueue } from '../../src/fair-queue.ts';
+import { FairQueue } from '../../src/common/fair-queue.ts';
 
 /** The owners in the order in which they are served, each item at the cost that `costs` gives for its owner. */
 function served(queue: FairQueue<number>, costs: readonly number[], turns: number): number[] {

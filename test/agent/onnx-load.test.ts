@@ -13,7 +13,7 @@ import { describe, expect, test } from 'vitest';
 import { loadOnnx } from '../../src/agent/onnx/load.ts';
 import { parseModel } from '../../src/agent/onnx/parse.ts';
 import { node, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
-import { isPqError } from '../../src/errors.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { outsideFile } from '../support/outside-files.ts';
 import { boostedStump, CARD, kerasSoftmax, sklearnLogistic, torchMlp, write } from './fixtures.ts';
 

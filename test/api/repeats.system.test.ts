@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { toHex } from '../../src/bytes.ts';
 import { AnswerVerifier } from '../../src/client/http/answer-verifier.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { connect } from '../../src/connect.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { isArchiveProof } from '../../src/protocol/proofs/seal.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { toConnectError } from '../../src/api/problems.ts';
-import { PqError } from '../../src/errors.ts';
+import { PqError } from '../../src/common/errors.ts';
 import { Agent } from '../../src/index.ts';
 import { storageError } from '../../src/store/durable-file.ts';
 import { startTestNetwork } from '../../src/testing.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { recordProposal } from '../../src/app/record-format.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import { Verifier } from '../../src/protocol/proofs/verifier.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { Payments } from '../../src/app/payments.ts';
 import { type AccountSigner, buildRegister, buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { mlDsa } from '../../src/crypto/mldsa.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { identifyProposal } from '../../src/protocol/blocks/proposal.ts';

@@ -4,7 +4,7 @@ import { batchOf, kernelsFor } from '../../src/app/learning/evidence.ts';
 import { encodePart, PARTS } from '../../src/app/learning/model-parts.ts';
 import { firstWeights, parseSpecs, weightsOf } from '../../src/app/learning/model-spec.ts';
 import { SharedModel } from '../../src/app/learning/shared-model.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { createTwinKernels } from '../../src/kernels/twin/kernels.ts';
 import { bytesOf } from '../../src/protocol/proofs/model-state.ts';

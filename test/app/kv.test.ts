@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { receiptName } from '../../src/app/application.ts';
 import { CREATE_KIND, encodePair, KeyValue, SET_KIND } from '../../src/app/kv.ts';
-import { utf8 } from '../../src/bytes.ts';
+import { utf8 } from '../../src/common/bytes.ts';
 import { Payload } from '../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';

@@ -16,7 +16,7 @@ import {
 } from '../../src/app/learning/learning-format.ts';
 import { liarsAmong } from '../../src/app/learning/liars.ts';
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { mlDsa } from '../../src/crypto/mldsa.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { RECEIPT } from '../../src/app/application.ts';
 import { Modules } from '../../src/app/modules.ts';
 import { recordKey, recordProposal } from '../../src/app/record-format.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';

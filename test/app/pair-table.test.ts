@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { encodePair } from '../../src/app/kv.ts';
 import { PairTable } from '../../src/app/pair-table.ts';
 import { Slabs } from '../../src/app/slabs.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 
 test('a copy in a slab keeps its bytes while other copies are released and made', async () => {
   const step = fc.record({ length: fc.nat(300), released: fc.nat(20) });

@@ -10,7 +10,7 @@ import {
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { PaymentBook } from '../../src/app/learning/payment-book.ts';
 import { Modules } from '../../src/app/modules.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { mlDsa } from '../../src/crypto/mldsa.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';
 import { account, CHAIN_ID, changed, flipped, kernels, type TestAccount, transfer } from './accounts.ts';

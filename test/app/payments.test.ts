@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { RECEIPT, type ReceiptName, receiptName } from '../../src/app/application.ts';
 import { Payments } from '../../src/app/payments.ts';
 import { buildTransfer } from '../../src/app/payments-client.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import type { IdentifiedProposal, Proposal } from '../../src/protocol/types.ts';
 import {
   account,

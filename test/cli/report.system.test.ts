@@ -6,7 +6,7 @@ import { contradictionsIn } from '../../src/bulk/report/contradictions.ts';
 import { reportFile } from '../../src/cli/report/run.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
-import { PqError } from '../../src/errors.ts';
+import { PqError } from '../../src/common/errors.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { copyLabels } from '../../src/member/labels/carried-labels.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

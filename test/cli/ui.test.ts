@@ -4,8 +4,8 @@ import { errorLine, exitCodeOf } from '../../src/cli/exit.ts';
 import { printGroup } from '../../src/cli/ui/benchmark.ts';
 import { fittingTable, table } from '../../src/cli/ui/table.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
-import { PqError, UsageError } from '../../src/errors.ts';
-import { bytes, confidence, duration, harmless, percent, plural, shellWord } from '../../src/format.ts';
+import { PqError, UsageError } from '../../src/common/errors.ts';
+import { bytes, confidence, duration, harmless, percent, plural, shellWord } from '../../src/common/format.ts';
 
 class Recorder {
   text = '';

@@ -3,7 +3,7 @@ import { encodeNodeMessage } from '../../src/client/answers.ts';
 import { Client, type ClientLink, type LinkHandlers } from '../../src/client/client.ts';
 import { RefusedError } from '../../src/client/followed-proposal.ts';
 import { type ClientMessage, decodeClientMessage, type NodeMessage, type Refusal } from '../../src/client/messages.ts';
-import { isPqError, type PqError } from '../../src/errors.ts';
+import { isPqError, type PqError } from '../../src/common/errors.ts';
 import { decisionLeaf } from '../../src/protocol/blocks/commit.ts';
 import { countProposals, splitPayload } from '../../src/protocol/blocks/payload.ts';
 

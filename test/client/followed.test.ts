@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { concatBytes } from '../../src/bytes.ts';
 import { Followed, type Part } from '../../src/client/followed.ts';
 import { type Certified, RefusedError } from '../../src/client/followed-proposal.ts';
-import { PqError } from '../../src/errors.ts';
+import { concatBytes } from '../../src/common/bytes.ts';
+import { PqError } from '../../src/common/errors.ts';
 import { decisionLeaf } from '../../src/protocol/blocks/commit.ts';
 import { seeded } from '../support/random.ts';
 

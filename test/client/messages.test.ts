@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatBytes } from '../../src/bytes.ts';
 import { encodeNodeMessage, NodeMessageReader } from '../../src/client/answers.ts';
 import {
   type ClientMessage,
@@ -15,7 +14,8 @@ import {
   TOPICS,
 } from '../../src/client/messages.ts';
 import { MAX_ANSWER_BYTES, PART_BYTES } from '../../src/client/parts.ts';
-import { isPqError } from '../../src/errors.ts';
+import { concatBytes } from '../../src/common/bytes.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { decisionLeaf } from '../../src/protocol/blocks/commit.ts';
 
 const u32 = fc.nat({ max: 0xffff_ffff });

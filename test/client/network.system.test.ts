@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { toHex } from '../../src/bytes.ts';
 import { Client } from '../../src/client/client.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
 import { linkTo } from '../../src/client/qzmq-link.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
 import { verify } from '../../src/crypto/verify.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { recordKey } from '../../src/app/record-format.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { Archive } from '../../src/node/archive/archive.ts';
 import { ArchiveReader } from '../../src/node/archive/reader.ts';

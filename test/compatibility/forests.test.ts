@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openModel } from '../../src/agent/model-file.ts';
-import { utf8 } from '../../src/bytes.ts';
+import { utf8 } from '../../src/common/bytes.ts';
 import { ArchiveDirectory } from '../../src/store/archive-disk.ts';
 import { FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
 import { Members } from '../member/forests/members.ts';

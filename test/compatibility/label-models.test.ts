@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fromHex } from '../../src/bytes.ts';
+import { fromHex } from '../../src/common/bytes.ts';
 import { TaughtModels } from '../../src/member/labels/taught-models.ts';
 import { filesOf } from './release.ts';
 

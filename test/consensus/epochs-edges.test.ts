@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { equalBytes } from '../../src/bytes.ts';
+import { equalBytes } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { buildBlock, digestKey, refKey, signBlock } from '../../src/protocol/blocks/block.ts';
 import { encodeMessage, type Message } from '../../src/protocol/messages.ts';

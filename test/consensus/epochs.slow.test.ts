@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { equalBytes } from '../../src/bytes.ts';
+import { equalBytes } from '../../src/common/bytes.ts';
 import { NOBODY, readDecidedIds } from '../../src/consensus/focus/decided-ids.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { decodeBlock, digestKey } from '../../src/protocol/blocks/block.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { concatBytes, equalBytes } from '../../src/bytes.ts';
+import { concatBytes, equalBytes } from '../../src/common/bytes.ts';
 import { Focus } from '../../src/consensus/focus/focus.ts';
 import { DEFAULT_LOCAL_PARAMETERS } from '../../src/consensus/options.ts';
 import { laneOf } from '../../src/consensus/photon/lanes.ts';

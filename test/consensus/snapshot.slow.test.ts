@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { concatBytes } from '../../src/bytes.ts';
+import { concatBytes } from '../../src/common/bytes.ts';
 import { Focus } from '../../src/consensus/focus/focus.ts';
 import type { OrderedCommit } from '../../src/consensus/prism/prism.ts';
 import {

@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { toHex } from '../../src/bytes.ts';
 import type { DecisionAnswer } from '../../src/client/messages.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { decisionLeaf } from '../../src/protocol/blocks/commit.ts';
 import { encodePayload } from '../../src/protocol/blocks/payload.ts';

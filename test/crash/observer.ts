@@ -1,7 +1,7 @@
 /** What others have seen of the node that is killed, over all its lives, and may never be untrue afterwards. */
 
-import { toHex } from '../../src/bytes.ts';
 import type { DecisionAnswer } from '../../src/client/messages.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { decodeDecisionLeaf } from '../../src/protocol/blocks/commit.ts';
 import { Payload } from '../../src/protocol/blocks/payload.ts';

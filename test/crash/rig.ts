@@ -3,9 +3,9 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
-import { isPqError } from '../../src/errors.ts';
 import { initHome } from '../../src/home/home.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { checkStore } from '../../src/node/check/check-store.ts';

@@ -1,9 +1,9 @@
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
-import { isPqError } from '../../src/errors.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import { Sessions } from '../../src/node/sessions/sessions.ts';
 import { HEADER_CONTEXT } from '../../src/protocol/blocks/block.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { initHome } from '../../src/home/home.ts';
 import { withConsensus } from '../../src/home/new-genesis.ts';
 import { bytesOf } from '../../src/protocol/proofs/model-state.ts';

@@ -2,11 +2,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
-import { toHex } from '../../src/bytes.ts';
 import type { Client } from '../../src/client/client.ts';
 import type { Certified } from '../../src/client/followed-proposal.ts';
+import { toHex } from '../../src/common/bytes.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { SAMPLES } from '../../src/devnet/records.ts';
-import { isPqError } from '../../src/errors.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import { DEVNET_ACCOUNTS, devnetAccount } from '../../src/validator/devnet.ts';

@@ -16,8 +16,8 @@ import {
 } from '../../src/app/learning/learning-format.ts';
 import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { ADOPTION_ROUNDS } from '../../src/app/learning/shared-model.ts';
-import { fromHex } from '../../src/bytes.ts';
 import { type Client, connectQzmq } from '../../src/client.ts';
+import { fromHex } from '../../src/common/bytes.ts';
 import { withConsensus } from '../../src/home/new-genesis.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { concatBytes } from '../../src/bytes.ts';
+import { concatBytes } from '../../src/common/bytes.ts';
 import { encodeRef } from '../../src/protocol/blocks/block.ts';
 import { encodeCommit } from '../../src/protocol/blocks/commit.ts';
 import type { SignedBlock } from '../../src/protocol/types.ts';

@@ -1,6 +1,6 @@
 /** What the stores of all validators hold, once these are down: the same commits, and one block for each slot. */
 
-import { equalBytes, toHex } from '../../src/bytes.ts';
+import { equalBytes, toHex } from '../../src/common/bytes.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { isUnsigned } from '../../src/node/history/history-server.ts';

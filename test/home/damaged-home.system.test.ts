@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { announce } from '../../src/cli/operator/running.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
-import { isPqError } from '../../src/errors.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { checkHome } from '../../src/home/check-home.ts';
 import { readGenesis, readHomeKeys } from '../../src/home/home.ts';
 import { Agent } from '../../src/validator/agent.ts';

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { enterNetwork, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/home/home.ts';

@@ -1,5 +1,5 @@
 /** The code of the PqError that `act` throws; anything else thrown fails the test. */
-import { isPqError } from '../../src/errors.ts';
+import { isPqError } from '../../src/common/errors.ts';
 
 export function codeOf(act: () => unknown): string {
   try {

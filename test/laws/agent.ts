@@ -7,7 +7,7 @@ import { sendDoubtsTo } from '../../src/agent/model-doubt.ts';
 import { referenceOf } from '../../src/agent/pooling/rarity.ts';
 import { DRIFT_PROPOSALS } from '../../src/agent/pooling/track-record.ts';
 import { DEFAULT_ALARM_BUDGET } from '../../src/agent/training/alarm-budget.ts';
-import { BoundedMap } from '../../src/bounded-map.ts';
+import { BoundedMap } from '../../src/common/bounded-map.ts';
 import { Agent, EnsembleModel, SimpleModel, TreeModel } from '../../src/index.ts';
 import { openModelFile } from '../../src/member/learning/learned-model.ts';
 import { recordData } from '../../src/node/drive/described.ts';

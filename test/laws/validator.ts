@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { VERDICT_NAMES } from '../../src/agent/opinion.ts';
 import { recordProposal } from '../../src/app/record-format.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { Policies } from '../../src/member/policies/policies.ts';
 import { isKeptForPerson, reasonsOfVote } from '../../src/member/policies/vote-reasons.ts';

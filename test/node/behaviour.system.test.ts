@@ -5,7 +5,7 @@ import { SimpleModel, type SimpleModelFile } from '../../src/agent/simple-model.
 import { DOUBLE_SIGNERS } from '../../src/app/learning/evidence.ts';
 import { buildRegister, buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
-import { fromHex } from '../../src/bytes.ts';
+import { fromHex } from '../../src/common/bytes.ts';
 import { initHome } from '../../src/home/home.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { decodeProposal, encodeProposal } from '../../src/protocol/blocks/proposal.ts';

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { BoundedMap } from '../../src/bounded-map.ts';
+import { BoundedMap } from '../../src/common/bounded-map.ts';
 
 test('a full map drops its oldest entry, also after entries were deleted and added again', () => {
   const map = new BoundedMap<string, number>(3);

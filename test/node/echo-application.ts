@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { firstTerms } from '../../src/app/terms.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import type { Execution } from '../../src/consensus/io.ts';
 import type { NodeApplication } from '../../src/node/drive/application.ts';
 import { protocolData } from '../../src/node/drive/described.ts';

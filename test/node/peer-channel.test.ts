@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { PqError } from '../../src/errors.ts';
+import { PqError } from '../../src/common/errors.ts';
 import { PeerChannel } from '../../src/node/peer-channel.ts';
 import { CHANNEL_KIND, encodeChannelMessage, MAX_CHANNEL_BODY_BYTES } from '../../src/protocol/channel-messages.ts';
 import { decodeMessage } from '../../src/protocol/messages.ts';

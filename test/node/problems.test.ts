@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CODES, isRetried } from '../../src/codes.ts';
+import { CODES, isRetried } from '../../src/common/codes.ts';
 import { LASTING_LOOKS, ProblemLog } from '../../src/node/monitor/problem-log.ts';
 import { releasedFieldsOf } from '../../src/node/problem.ts';
 

@@ -1,5 +1,5 @@
 /** A validator in a process of its own, to be killed: takes `{ submit: hex[] }`, says `{ address }` and `{ taken: hex[] }`. */
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { startTestValidator, testGenesis } from './test-validator.ts';
 
 const [index, validators, home, ...peers] = process.argv.slice(2) as [string, string, string, ...string[]];

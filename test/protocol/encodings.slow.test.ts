@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { buildBlock, decodeBlock, decodeRef, encodeRef, signBlock } from '../../src/protocol/blocks/block.ts';
 import { decisionLeaf, decodeCommit, encodeCommit } from '../../src/protocol/blocks/commit.ts';
 import { encodeCommitVotes, encodeFields, encodeParents, encodeVotes } from '../../src/protocol/blocks/header.ts';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { IdMap } from '../../src/protocol/id-map.ts';
 
 const SEED = Uint8Array.from({ length: 16 }, (_, i) => 17 * i + 3);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { concatBytes } from '../../src/bytes.ts';
+import { concatBytes } from '../../src/common/bytes.ts';
 import { compareRefs } from '../../src/protocol/blocks/block.ts';
 import {
   MAX_BLOCK_BYTES,

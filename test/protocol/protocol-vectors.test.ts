@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { fromHex, toHex } from '../../src/bytes.ts';
+import { fromHex, toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { decodeBlock, decodeOldBlock } from '../../src/protocol/blocks/block.ts';
 import { commitDigest, decodeCommit } from '../../src/protocol/blocks/commit.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { PqError } from '../../src/errors.ts';
+import type { PqError } from '../../src/common/errors.ts';
 import { RETRY_MAX_MS } from '../../src/qzmq/constants.ts';
 import { Dial, type DialEnvironment } from '../../src/qzmq/dial.ts';
 import { parseEndpoint } from '../../src/qzmq/endpoint.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fromHex } from '../../src/bytes.ts';
+import { fromHex } from '../../src/common/bytes.ts';
 import { findNetwork } from '../../src/qzmq/find-network.ts';
 import { makeNetwork } from '../node/network.ts';
 

@@ -1,6 +1,6 @@
 /** Real transports on loopback for the tests, with what they received and who is up. */
 import { randomBytes } from 'node:crypto';
-import type { PqError } from '../../src/errors.ts';
+import type { PqError } from '../../src/common/errors.ts';
 import { createTransport, type Transport, type TransportOptions } from '../../src/qzmq/transport.ts';
 import { CHAIN, identity, MEMBERS } from './parties.ts';
 

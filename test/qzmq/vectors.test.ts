@@ -6,7 +6,7 @@ import { createHash, createHmac } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/bytes.ts';
+import { utf8 } from '../../src/common/bytes.ts';
 import { hkdfSha384 } from '../../src/crypto/bytes.ts';
 import type { Identity } from '../../src/crypto/identity.ts';
 import { SUITE, type Suite } from '../../src/qzmq/constants.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
-import { PqError } from '../../src/errors.ts';
+import { PqError } from '../../src/common/errors.ts';
 import { Agent, SimpleModel } from '../../src/index.ts';
 import { checkPolicy, policyAdvice, trySchemas } from '../../src/records/policy-check.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';

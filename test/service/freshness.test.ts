@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PqError } from '../../src/errors.ts';
+import { PqError } from '../../src/common/errors.ts';
 import { Freshness } from '../../src/node/freshness.ts';
 import { COMMIT_BYTES, decodeCommit, encodeCommit } from '../../src/protocol/blocks/commit.ts';
 

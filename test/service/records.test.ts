@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { recordKey } from '../../src/app/record-format.ts';
-import { fromHex, toHex } from '../../src/bytes.ts';
-import { PqError } from '../../src/errors.ts';
+import { fromHex, toHex } from '../../src/common/bytes.ts';
+import { PqError } from '../../src/common/errors.ts';
 import { identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import { PendingRecords } from '../../src/service/pending.ts';
 import { RecordService } from '../../src/service/records.ts';

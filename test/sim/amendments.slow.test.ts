@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { utf8 } from '../../src/bytes.ts';
+import { utf8 } from '../../src/common/bytes.ts';
 import { CHANNEL_KIND, decodeChannelMessage, encodeChannelMessage } from '../../src/protocol/channel-messages.ts';
 import { AMENDMENTS_FEATURE, partsOf } from '../../src/protocol/committee/amendment-parts.ts';
 import { CALM } from '../../src/sim/settings.ts';

@@ -1,7 +1,7 @@
 /** Whole validators with models of a limited speed, under more load than these can judge. */
 import { expect, test } from 'vitest';
 import { recordProposal } from '../../src/app/record-format.ts';
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import { CALM, type ModelSettings, type Settings } from '../../src/sim/settings.ts';

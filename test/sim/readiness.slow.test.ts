@@ -1,8 +1,8 @@
 /** Readiness in an idle network of four, whose members differ in their models, rules and windows. */
 import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { utf8 } from '../../src/bytes.ts';
 import { commonCodeOf, isInConsensus } from '../../src/client/node-problems.ts';
+import { utf8 } from '../../src/common/bytes.ts';
 import { decodeNote, encodeNote } from '../../src/node/monitor/member-notes.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/records/windows/window-set.ts';

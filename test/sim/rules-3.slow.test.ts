@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { fromHex } from '../../src/bytes.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
+import { fromHex } from '../../src/common/bytes.ts';
 import { ALL_LEAD } from '../../src/protocol/committee/genesis.ts';
 import { isArchiveProof } from '../../src/protocol/proofs/seal.ts';
 import { listedBy } from '../../src/sim/rules/archive-rules.ts';

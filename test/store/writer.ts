@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { isPqError } from '../../src/errors.ts';
+import { isPqError } from '../../src/common/errors.ts';
 import { openStore } from '../../src/store/store.ts';
 
 /** A proposal added with commit i is removed with commit i + SETTLE_AFTER. */

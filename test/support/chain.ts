@@ -1,5 +1,5 @@
 /** Builds what tests of the consensus are about: genesis documents, committees, proposals and blocks, all from seeds. */
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import type { Kernels } from '../../src/kernels/kernels.ts';
 import { bitlistOf, buildBlock, compareRefs, signBlock } from '../../src/protocol/blocks/block.ts';
 import { Payload } from '../../src/protocol/blocks/payload.ts';

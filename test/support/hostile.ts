@@ -1,7 +1,7 @@
 /** What decoders must stand: bytes that are almost an encoding. */
 import { expect } from 'vitest';
-import { equalBytes } from '../../src/bytes.ts';
-import { isPqError } from '../../src/errors.ts';
+import { equalBytes } from '../../src/common/bytes.ts';
+import { isPqError } from '../../src/common/errors.ts';
 
 /** The code with which `run` throws; fails when it does not throw a coded error. */
 export function codeOf(run: () => unknown): string {

@@ -1,5 +1,5 @@
 /** The objects of test/protocol/protocol-vectors.json: everything from seeds, so that whoever makes them again gets the same bytes. */
-import { toHex } from '../../src/bytes.ts';
+import { toHex } from '../../src/common/bytes.ts';
 import type { Kernels } from '../../src/kernels/kernels.ts';
 import { bitlistOf, buildBlock, signBlock } from '../../src/protocol/blocks/block.ts';
 import { commitDigest, decisionLeaf, encodeCommit } from '../../src/protocol/blocks/commit.ts';

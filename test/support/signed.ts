@@ -1,5 +1,5 @@
 /** Certificates and proofs that validators really signed, without a network around them. */
-import { concatBytes } from '../../src/bytes.ts';
+import { concatBytes } from '../../src/common/bytes.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { HEADER_CONTEXT } from '../../src/protocol/blocks/block.ts';

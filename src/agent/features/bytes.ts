@@ -1,5 +1,5 @@
 /** Raw bytes of a text as a model reads them: its beginning and its end, with padding between them. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
 import type { Extractor } from './extractor.ts';
 import { partialIf } from './long-text.ts';

@@ -3,7 +3,7 @@
  * its imitations.
  */
 import { hash } from 'node:crypto';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { type OriginParts, partsOf } from './origin.ts';
 
 /** Bytes of SHA-256 that are kept. To match one of 4 096 known domains, an attacker must try 2^52 names. */

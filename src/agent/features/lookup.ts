@@ -1,5 +1,5 @@
 /** The features `lookup` and `dummy`, which read a field through a table in the card's `parameters`. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import { Unusable } from '../../records/values.ts';
 import type { Feature } from './feature.ts';

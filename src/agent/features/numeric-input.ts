@@ -1,4 +1,4 @@
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { FieldReader, type Row, type Unread } from '../../records/fields.ts';
 import type { Card } from '../onnx/card.ts';
 import { allocateRows, type Extractor, extractorFor } from './extractor.ts';

@@ -1,5 +1,5 @@
 /** `origin-ngrams/1`: hashed character n-grams, words and shape of the web origin in the field `origin`. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { hash32, hashEnd, hashStart, hashStep, hashText } from '../../protocol/text-hash.ts';
 import type { Extractor } from './extractor.ts';
 import { decodeKnown, domainIn } from './known.ts';

@@ -1,6 +1,6 @@
 /** Hashed character n-grams of one text, as numbers for models that are trained by this project. */
 import { ngramPlaces } from '../../app/learning/agreed-features.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Extractor } from './extractor.ts';
 import { partialIf } from './long-text.ts';
 

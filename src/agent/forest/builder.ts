@@ -1,6 +1,6 @@
 /** Keeps a member's labelled records of one kind, trains its forest, and measures all forests on its good records. It takes seconds. */
 import { hash } from 'node:crypto';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { weightOf } from '../../protocol/record-weight.ts';
 import type { Row } from '../../records/fields.ts';
 import { type Reference, referenceOf } from '../pooling/rarity.ts';

@@ -1,5 +1,5 @@
 /** Runs a forest on rows that a validator has read by its own columns. So a peer's forest has no say in whether a record is readable. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { childOf } from '../../kernels/twin/leaf-sums.ts';
 import type { Row } from '../../records/fields.ts';
 import type { Ensemble } from '../trees/ensemble.ts';

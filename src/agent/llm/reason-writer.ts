@@ -9,7 +9,7 @@
  */
 import { hash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import { type Budget, failureText } from '../../records/budget.ts';
 import { Retry } from '../call-queue.ts';
 import type { Reason } from '../model.ts';

@@ -8,7 +8,7 @@
  * A model that answers nothing for 30 seconds, or only status 503 for 90, is down. After a minute of only status 429, the validator reports
  * `MODEL_UNREACHABLE`.
  */
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import { Retry } from '../call-queue.ts';
 
 /** The server is out after so many failed probes in a row. */

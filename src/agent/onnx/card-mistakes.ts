@@ -1,8 +1,8 @@
 /** Finds the fields of a card that are misspelt or misplaced. Other unknown names are left to `unread-entries.ts`. */
 import { isDeepStrictEqual } from 'node:util';
-import { isPqError, PqError } from '../../errors.ts';
-import { isJsonObject } from '../../json.ts';
-import { isTypoOf } from '../../spelling.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
+import { isJsonObject } from '../../common/json.ts';
+import { isTypoOf } from '../../common/spelling.ts';
 import { type Card, parseCard } from './card.ts';
 import type { GraphFacts } from './graph.ts';
 import { type ResolvedHead, resolveHead } from './head.ts';

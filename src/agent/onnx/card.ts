@@ -1,10 +1,10 @@
 /** A model's card: what it judges, which features it reads, how its output becomes P(should be rejected), and where it comes from. */
 import type { ModelProto } from 'onnx-buf';
+import { isPqError, PqError } from '../../common/errors.ts';
+import { isJsonObject, parseJson } from '../../common/json.ts';
+import { decodeText } from '../../common/text.ts';
 import { readBounded } from '../../disk/read-bounded.ts';
-import { isPqError, PqError } from '../../errors.ts';
-import { isJsonObject, parseJson } from '../../json.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../../records/proposals.ts';
-import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
 import { cardPathsOf, onnxCardPathsOf } from '../card-paths.ts';
 import { MAX_CARD_BYTES } from '../limits.ts';

@@ -2,8 +2,8 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type TensorProto, TensorProto_DataLocation } from 'onnx-buf';
+import { PqError } from '../../common/errors.ts';
 import { readBounded } from '../../disk/read-bounded.ts';
-import { PqError } from '../../errors.ts';
 import { MAX_DATA_FILES, MAX_MODEL_BYTES } from '../limits.ts';
 import { sha256 } from './parse.ts';
 

@@ -3,7 +3,7 @@
  * only one makes sense.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { rejectColumns } from '../../records/class-names.ts';
 import type { Calibration, OutputScale } from '../calibration.ts';
 import type { Card, Task } from './card.ts';

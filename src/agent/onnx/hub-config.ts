@@ -1,8 +1,8 @@
 /** The `config.json` of a Hugging Face classifier. It declares the classes and the scale, so such a model needs no card. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
+import { decodeText } from '../../common/text.ts';
 import { harmfulColumns } from '../../records/class-names.ts';
 import { listed } from '../../tables/problem.ts';
-import { decodeText } from '../../text.ts';
 import { HUB_FILES, hubPlaceOf, modelFileOf } from '../card-paths.ts';
 import { MAX_CARD_BYTES, MAX_TOKENS } from '../limits.ts';
 import { type Card, parseModelJson } from './card.ts';

@@ -1,5 +1,5 @@
 /** Decides which feature of a card goes into which input of a graph. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
 import { exportedName } from '../../records/spellings.ts';
 import { isTextDefault, numberFeature, TRANSFORMATION_CALL, textFeature } from '../features/feature.ts';

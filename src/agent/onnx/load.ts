@@ -1,8 +1,8 @@
 /** Loads an ONNX file from an untrusted source. Every refusal is an error with a code, and says what to change. */
 import { toBinary } from '@bufbuild/protobuf';
 import { ModelProtoSchema } from 'onnx-buf';
+import { PqError } from '../../common/errors.ts';
 import { readBounded } from '../../disk/read-bounded.ts';
-import { PqError } from '../../errors.ts';
 import { isFolder, modelFileOf, onnxFilesIn } from '../card-paths.ts';
 import { MAX_MODEL_BYTES } from '../limits.ts';
 import { type Card, type FoundCard, findCard, requireHash } from './card.ts';

@@ -1,5 +1,5 @@
 /** In Python, some entries of `tokenizer_config.json` override those of `tokenizer.json`. */
-import { isJsonObject } from '../../json.ts';
+import { isJsonObject } from '../../common/json.ts';
 
 type Entries = Record<string, unknown>;
 

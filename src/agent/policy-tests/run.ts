@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { recordText } from '../../app/record-format.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import { MAX_RECORD_BYTES } from '../../protocol/constants.ts';
 import { TEST_RECORDS } from '../../records/fields.ts';
 import type { KindReaders } from '../../records/kind-readers.ts';

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import type { LabelledItem } from '../model.ts';
 
 /** Factor for the old loss when a new labelled proposal is added. */

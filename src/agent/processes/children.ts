@@ -1,5 +1,5 @@
 /** The child processes of a pool. Each has all models. A child that ends is replaced, and a spare one is kept while a run may hang. */
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { CHILD_BACKOFF_MS_MAX, CHILD_BACKOFF_MS_MIN, MODEL_LOAD_BYTES_PER_MS, SPARE_CHILD_MS } from '../limits.ts';
 import { ModelChild } from './child.ts';
 import type { Answer, Plan, Question } from './protocol.ts';

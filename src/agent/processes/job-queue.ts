@@ -4,7 +4,7 @@
  * ONNX models serve the members in turn, so another member's block waits for only one run of at most 1 024 records. A run that hangs or
  * crashes can cost a restart.
  */
-import { FairQueue } from '../../fair-queue.ts';
+import { FairQueue } from '../../common/fair-queue.ts';
 import { MAX_QUEUED_RUNS, SHARED_RUN_ROWS } from '../limits.ts';
 import type { ModelChild } from './child.ts';
 import type { Children } from './children.ts';

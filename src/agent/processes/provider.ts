@@ -7,7 +7,7 @@
  * late.
  */
 import type { InferenceSession } from 'onnxruntime-web';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { allocateRows } from '../features/extractor.ts';
 import type { RunBatches, Scorer } from './scorer.ts';
 

@@ -1,6 +1,6 @@
 /** The single values of a record, and the fields of a model that read them. */
 
-import { isJsonObject } from '../../json.ts';
+import { isJsonObject } from '../../common/json.ts';
 import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 

@@ -1,7 +1,7 @@
 /** The parts of a card that shape a model's reasons: `reasons` and `reference`. */
 
-import { PqError } from '../../errors.ts';
-import { isJsonObject } from '../../json.ts';
+import { PqError } from '../../common/errors.ts';
+import { isJsonObject } from '../../common/json.ts';
 import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
 import { type Data, plainName } from './leaves.ts';
 

@@ -6,7 +6,7 @@
  * If the server is down or fails the sample, the sample is tried at most once a second. After 30 seconds without an answer, or with only
  * the statuses 429 and 503, the sample must agree again.
  */
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Row } from '../../records/fields.ts';
 import { type Calibration, calibrate } from '../calibration.ts';
 import { ModelServer } from '../model-server.ts';

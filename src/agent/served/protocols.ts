@@ -1,6 +1,6 @@
 /** The requests and answers of the servers that a served model can ask. No server is trusted to keep the types of its protocol. */
-import { PqError } from '../../errors.ts';
-import { isJsonObject } from '../../json.ts';
+import { PqError } from '../../common/errors.ts';
+import { isJsonObject } from '../../common/json.ts';
 import type { Field, Row } from '../../records/fields.ts';
 import { valueAt } from '../../records/values.ts';
 

@@ -4,12 +4,13 @@
  *
  * If the server is down or fails the sample, a reload reports a failure. It applies all other changes if this model is unchanged.
  */
+
+import { decodeText } from '../../common/text.ts';
 import { readBounded } from '../../disk/read-bounded.ts';
 import { type Budget, failureText, OPERATOR } from '../../records/budget.ts';
 import { FieldReader, type Row, type Unread } from '../../records/fields.ts';
 import { hashOfJson } from '../../records/json-hash.ts';
 import { ANY_KIND, type ProposalData } from '../../records/proposals.ts';
-import { decodeText } from '../../text.ts';
 import { unknown } from '../assessment.ts';
 import { type Calibration, calibrate } from '../calibration.ts';
 import { samplePathOf } from '../card-paths.ts';

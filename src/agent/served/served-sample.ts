@@ -1,6 +1,6 @@
 /** The sample of a served model. It gives the fields their types, and has the scores by which the model is recognised. */
 import { existsSync } from 'node:fs';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Field, Row } from '../../records/fields.ts';
 import { converted, isAbsent } from '../../records/values.ts';
 import { type Expected, type TableRow, valueIn } from '../../tables/row.ts';

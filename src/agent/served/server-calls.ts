@@ -1,7 +1,7 @@
 /** The calls to the server of a served model. Few run at once, owners take turns, and all wait while the server says that it is busy. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FairQueue } from '../../fair-queue.ts';
-import { parseJson } from '../../json.ts';
+import { FairQueue } from '../../common/fair-queue.ts';
+import { parseJson } from '../../common/json.ts';
 import type { Budget } from '../../records/budget.ts';
 import { Retry } from '../call-queue.ts';
 import { MAX_SERVED_ANSWER_BYTES, SERVED_CALLS } from '../limits.ts';

@@ -1,6 +1,6 @@
 /** The settings of a served model, as its file holds them. */
-import { PqError } from '../../errors.ts';
-import { isJsonObject } from '../../json.ts';
+import { PqError } from '../../common/errors.ts';
+import { isJsonObject } from '../../common/json.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
 import { MAX_SERVED_BATCH, MAX_SERVED_FIELDS } from '../limits.ts';
 import { type Access, isHttpUrl } from '../model-server.ts';

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { NeuralNetworkKernel, TrainingBatch } from '../../kernels/learning/learning.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { unreadText } from '../../records/fields.ts';

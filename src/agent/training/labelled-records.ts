@@ -1,5 +1,5 @@
 /** Training: records with known outcomes, and the fit of the models. The result depends only on the records and a seed. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { sortedJson } from '../../records/json-hash.ts';
 import { LazyData, type ProposalData } from '../../records/proposals.ts';
 import { ReadRecord } from '../../records/reader.ts';

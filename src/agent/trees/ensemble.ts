@@ -2,7 +2,7 @@
  * Decision trees whose leaves add up to a log-odds, as flat arrays. This folder reads them from the files of LightGBM and XGBoost, scores
  * rows with them, and computes each column's contribution.
  */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { FlatTrees } from '../../kernels/leaf-sums.ts';
 import { MAX_CATEGORY_WORDS, MAX_TREE_DEPTH, MAX_TREE_NODES, MAX_TREES } from '../limits.ts';
 

@@ -2,7 +2,7 @@
  * Finds the categories of LightGBM's columns. The file has the lists of pandas in the order of their columns, but without names. Mostly
  * these are the categorical columns. But an ordered category is a number to LightGBM, and integers may be categorical without a list.
  */
-import { parseUserJson } from '../../json.ts';
+import { parseUserJson } from '../../common/json.ts';
 import { MAX_TREE_COLUMNS, MAX_TREE_NODES } from '../limits.ts';
 import { damaged, type Ensemble } from './ensemble.ts';
 import type { Section } from './lightgbm-lines.ts';

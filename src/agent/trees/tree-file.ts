@@ -1,6 +1,6 @@
 /** Reads the file of either library. */
-import { isPqError, PqError } from '../../errors.ts';
-import { decodeText } from '../../text.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
+import { decodeText } from '../../common/text.ts';
 import { unsupported } from './ensemble.ts';
 import { formOf } from './forms.ts';
 import { readLightGbm } from './lightgbm.ts';

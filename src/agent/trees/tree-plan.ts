@@ -1,9 +1,9 @@
 /** Joins the content of a library's file with its card. */
 
-import { PqError } from '../../errors.ts';
-import { isJsonObject } from '../../json.ts';
+import { PqError } from '../../common/errors.ts';
+import { isJsonObject } from '../../common/json.ts';
+import { isTypoOf } from '../../common/spelling.ts';
 import { withoutSpaces } from '../../records/spellings.ts';
-import { isTypoOf } from '../../spelling.ts';
 import { isTransformation } from '../features/feature.ts';
 import type { Card } from '../onnx/card.ts';
 import { findMistakes } from '../onnx/card-mistakes.ts';

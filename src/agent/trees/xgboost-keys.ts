@@ -1,5 +1,5 @@
 /** Every key that `SaveModel` of XGBoost 1.0 to 3.4 writes for a binary classifier. Any other key might change the scores. */
-import { isJsonObject } from '../../json.ts';
+import { isJsonObject } from '../../common/json.ts';
 import { damaged, unknownPart } from './ensemble.ts';
 
 /** A check of a value, the shape of a list's entries, or the keys of an object. A key may be absent. */

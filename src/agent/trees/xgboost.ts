@@ -1,7 +1,7 @@
 /** Reads the JSON or UBJSON that XGBoost's `save_model` writes. */
 
-import { isJsonObject, parseUserJson, RefusedJson } from '../../json.ts';
-import { decodeText } from '../../text.ts';
+import { isJsonObject, parseUserJson, RefusedJson } from '../../common/json.ts';
+import { decodeText } from '../../common/text.ts';
 import { MAX_CATEGORIES, MAX_TREE_COLUMNS, MAX_TREE_LIST, MAX_TREE_NODES, MAX_TREES } from '../limits.ts';
 import {
   damaged,

@@ -1,8 +1,8 @@
 import { LABELS_KIND, SAMPLE_LABELS_KIND } from '../../app/labels-format.ts';
 import { RULING_KIND } from '../../app/record-format.ts';
-import { BoundedMap } from '../../bounded-map.ts';
 import { type DecisionReport, LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
 import type { Topic } from '../../client/messages.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 
 /** A set of validators: bit i stands for validator i. In hex, because a committee may have 128. */
 export type ValidatorSet = string;

@@ -15,7 +15,7 @@ import {
 } from '@opentelemetry/api';
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { NO_COMMIT } from '../../client/messages.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Log } from '../../node/log.ts';
 import { Timeline } from '../../node/monitor/timeline.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';

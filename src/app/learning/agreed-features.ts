@@ -3,8 +3,8 @@
  * on integers. The results are multiples of a power of two, which single precision holds exactly.
  */
 
-import { PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
+import { PqError } from '../../common/errors.ts';
+import { parseJson } from '../../common/json.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import { hashEnd, hashStart, hashStep } from '../../protocol/text-hash.ts';
 import {

@@ -2,7 +2,7 @@
  * Agreed examples: proposals that members of the committee have labelled. Every validator holds the same ones.
  * docs/protocol.md, section 11, has the rules.
  */
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { AggregatorKernel, NeuralNetworkKernel } from '../../kernels/learning/learning.ts';
 import { rowLength, type Source, writeRow } from './agreed-features.ts';

@@ -1,5 +1,5 @@
 /** Encodes byte strings one after the other, each after its length. The state of shared models uses it. */
-import { concatBytes } from '../../bytes.ts';
+import { concatBytes } from '../../common/bytes.ts';
 import { refuseSnapshot } from '../snapshot-error.ts';
 
 const LENGTH_BYTES = 4;

@@ -1,6 +1,6 @@
 /** Proposals of the learning module. Members of the committee make them. They are approved by rule, and models do not judge them. */
-import { utf8 } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { SIGNATURE_BYTES } from '../../protocol/constants.ts';
 import { byteList, container, struct, uint, vector } from '../../protocol/ssz-types.ts';

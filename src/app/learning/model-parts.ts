@@ -1,5 +1,5 @@
 /** The parts of a shared model's state, with their encodings and digests. */
-import { equalBytes, utf8 } from '../../bytes.ts';
+import { equalBytes, utf8 } from '../../common/bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import {

@@ -1,5 +1,5 @@
-import { toHex, utf8 } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { toHex, utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import type { Kernels, TreeKernel } from '../../kernels/kernels.ts';
 import { uint } from '../../protocol/ssz-types.ts';
 import type { DecidedPayment } from '../application.ts';

@@ -1,5 +1,5 @@
-import { equalBytes } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { sharedModelRoot } from '../../protocol/proofs/model-proof.ts';
 import { firstState, type ModelState } from '../../protocol/proofs/model-state.ts';

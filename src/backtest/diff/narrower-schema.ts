@@ -1,6 +1,6 @@
 /** Proves from their texts that a JSON Schema lets no record pass which another one refuses. */
 import { isDeepStrictEqual } from 'node:util';
-import { isJsonObject } from '../../json.ts';
+import { isJsonObject } from '../../common/json.ts';
 
 /** A stricter part below one of these may let more records pass. */
 const INVERTING = /"(?:not|oneOf|if|maxContains|unevaluated\w+)":/;

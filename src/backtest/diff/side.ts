@@ -11,7 +11,7 @@ import { languageModelsIn } from '../../agent/policy.ts';
 import type { Answer } from '../../agent/vote/answers.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
 import { MASK_FIELD } from '../../app/masked-format.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { PIECE_PROPOSALS } from '../../node/drive/forming-opinions.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Field } from '../../records/fields.ts';

@@ -15,7 +15,7 @@ import {
 } from '../../app/learning/column-features.ts';
 import { fittingLayers, layeredRate, longestRow, MAX_WEIGHTS } from '../../app/learning/hidden-layers.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import { quantile } from '../statistics.ts';
 

@@ -2,7 +2,7 @@
 import { rowLength } from '../../app/learning/agreed-features.ts';
 import { fittingLayers, longestRow, seededWeights } from '../../app/learning/hidden-layers.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import { bytesOf } from '../../protocol/proofs/model-state.ts';
 import { type Column, featuresOf, LAYERED_BINS, measuredColumns, specOf } from './columns.ts';

@@ -12,7 +12,7 @@ import { SCALED_THRESHOLD } from '../../agent/thresholds.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { NO_ANSWER } from '../../agent/vote/answers.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import type { Row } from '../../records/fields.ts';
 

@@ -1,6 +1,6 @@
 /** The one check of a table's columns against the fields that models read. */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
 import { exportedName, withoutSpaces } from '../../records/spellings.ts';
 import { listed } from '../../tables/problem.ts';

@@ -1,6 +1,6 @@
 /** `pq model score --expect`: compares the scores of a model with those that it gave where it was trained. */
 import { LOGIT_TOLERANCE, scoresAgree, TOLERANCE } from '../../agent/score-agreement.ts';
-import { plural } from '../../format.ts';
+import { plural } from '../../common/format.ts';
 import { valueIn } from '../../tables/row.ts';
 import type { RowRecord } from './records.ts';
 

@@ -4,7 +4,7 @@
  * A table needs no column for an optional field that a veto reads, unless it has an undeclared column, which could be a misspelling.
  */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { type DeclaredFields, declaredAt } from '../../records/declared-fields.ts';
 import type { Field } from '../../records/fields.ts';
 import { plainText, valueAt } from '../../records/values.ts';

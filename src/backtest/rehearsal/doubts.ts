@@ -1,6 +1,6 @@
 /** Warnings for tables whose figures would mislead. */
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
-import { percent, plural } from '../../format.ts';
+import { percent, plural } from '../../common/format.ts';
 import { areaUnderCurve } from '../statistics.ts';
 import { type Judged, scoresOf } from './answers.ts';
 import type { Member } from './rehearsal.ts';

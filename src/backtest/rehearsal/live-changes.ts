@@ -1,6 +1,6 @@
 /** Compares a rehearsal of exported decisions with what the network has decided. */
 
-import { plural } from '../../format.ts';
+import { plural } from '../../common/format.ts';
 import type { TableRow } from '../../tables/row.ts';
 
 /** The network's decision on a row of `pq decisions --records`. Undefined for any other row. */

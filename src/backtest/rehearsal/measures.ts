@@ -1,7 +1,7 @@
 /** Reads the columns of `--amount` and `--time`. A cell that cannot be read is unknown. */
 
-import { UsageError } from '../../errors.ts';
-import { plural } from '../../format.ts';
+import { UsageError } from '../../common/errors.ts';
+import { plural } from '../../common/format.ts';
 import { numberIn } from '../../tables/column-type.ts';
 import type { DecimalMark } from '../../tables/numbers.ts';
 import { quoted } from '../../tables/problem.ts';

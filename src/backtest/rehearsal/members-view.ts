@@ -5,7 +5,7 @@
  * rows in a window with `"from": "own"`.
  */
 
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { DEFAULT_KIND } from '../../records/proposals.ts';

@@ -4,7 +4,7 @@ import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import { type Opinion, VERDICT } from '../../agent/opinion.ts';
 import type { Answer } from '../../agent/vote/answers.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { OPERATOR } from '../../records/budget.ts';
 import type { ProposalData } from '../../records/proposals.ts';

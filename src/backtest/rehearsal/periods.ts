@@ -1,6 +1,6 @@
 /** Divides the records by time, so that thresholds are measured on records that came after those they were chosen on. */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { dateText } from '../../tables/grid.ts';
 import type { Judged } from './answers.ts';
 

@@ -4,7 +4,7 @@ import type { Agent } from '../../agent/agent.ts';
 import { isAsked } from '../../agent/modules.ts';
 import { modelsFor } from '../../agent/policy.ts';
 import type { Answer } from '../../agent/vote/answers.ts';
-import { plural, shellWord } from '../../format.ts';
+import { plural, shellWord } from '../../common/format.ts';
 
 /** Names those for a kind that no model or rule knows, because that kind may be misspelt. */
 export function unaskedNotes({ policy, readers }: Agent, kind: string): string[] {

@@ -1,6 +1,6 @@
 /** Finds the rows of a rehearsal whose windows differ from those in a running network. */
 
-import { plural } from '../../format.ts';
+import { plural } from '../../common/format.ts';
 import type { Field } from '../../records/fields.ts';
 import { sourcesOf, type TimedSet, type Window } from '../../records/windows/window-set.ts';
 import { ProblemSummary } from '../../tables/problem.ts';

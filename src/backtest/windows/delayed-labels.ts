@@ -1,6 +1,6 @@
 /** The labels of a table, which its windows see only after `--label-delay`. */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { addedNamesOf, countsLabels, inputsOf, type WindowSet } from '../../records/windows/window-set.ts';
 import { requireLabelColumn } from '../../tables/labels.ts';
 import type { Table } from '../../tables/table.ts';

@@ -1,6 +1,6 @@
 /** Lets windows count the rows of a table in the order in which `pq propose` would send them. */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { Column } from '../../records/column.ts';
 import type { RecordReader } from '../../records/reader.ts';
 import { countsLabels, type TimedSet } from '../../records/windows/window-set.ts';

@@ -1,6 +1,6 @@
 /** The columns of a table that windows read. */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { Column } from '../../records/column.ts';
 import type { Field } from '../../records/fields.ts';
 import type { ReadRecord } from '../../records/reader.ts';

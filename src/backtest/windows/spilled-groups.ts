@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
+import { PqError } from '../../common/errors.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
 import { errorText } from '../../records/budget.ts';
 import { type LmdbRoot, OWN_READ_BUFFER } from '../../store/lmdb-open.ts';
 

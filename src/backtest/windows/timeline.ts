@@ -6,7 +6,7 @@
 
 import type { JsonRecord } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { Column } from '../../records/column.ts';
 import { RecordReader } from '../../records/reader.ts';
 import { MAX_AHEAD_MS } from '../../records/time.ts';

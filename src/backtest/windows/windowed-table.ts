@@ -1,6 +1,6 @@
 /** A table with one more column for each window. Its rows are counted in the order of time, and come out in the order of the file. */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { DEFAULT_RECORDS } from '../../home/new-genesis.ts';
 import type { RecordReader } from '../../records/reader.ts';
 import {

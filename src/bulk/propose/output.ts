@@ -16,10 +16,10 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
+import { UsageError } from '../../common/errors.ts';
+import { harmless } from '../../common/format.ts';
 import { type Paths, requireOutput } from '../../disk/output-file.ts';
 import { ifSupported, syncFolder } from '../../disk/replace-file.ts';
-import { UsageError } from '../../errors.ts';
-import { harmless } from '../../format.ts';
 import { csvText } from '../../tables/csv-text.ts';
 import { isRunning } from '../../validator/temporary-home.ts';
 import type { TableRecords } from './records.ts';

@@ -5,7 +5,7 @@ import type { KindTerms } from '../../backtest/windows/kind-terms.ts';
 import { countedColumnsOf } from '../../backtest/windows/sources.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { despiteStart } from '../../client/http/overload.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Field } from '../../records/fields.ts';
 import { kindReaderOf } from '../../records/kind-readers.ts';
 import { schemaOf } from '../../records/schema.ts';

@@ -2,11 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import type { Plain } from '../../app/masked-format.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
-import { fromHex, toHex } from '../../bytes.ts';
 import type { JsonProposal } from '../../client/http/json-outcome.ts';
 import type { Masked } from '../../client/http/mask-calls.ts';
 import type { Sent } from '../../client/http/record-sender.ts';
 import type { Outcome } from '../../client/outcome.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
 import { answerCells } from '../answer-cells.ts';
 import type { Network } from '../network.ts';
 import { ANSWER_COLUMNS, type Cells } from './output.ts';

@@ -1,7 +1,7 @@
 /** Keeps back rows whose times the node's windows do not accept. A row that was sent in time still gets its answer in a later run. */
 import type { HttpNode } from '../../client/http/http-node.ts';
 import type { Refusal } from '../../client/messages.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
 import type { Cells } from './output.ts';
 import { willNotTell } from './readings.ts';

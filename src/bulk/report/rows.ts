@@ -1,6 +1,6 @@
 /** Reads a label for a key or an id from each row of a table. */
 
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { rejects } from '../../records/class-names.ts';
 import {
   type LabelFlags,

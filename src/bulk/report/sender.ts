@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { sendInParts } from '../../client/http/proxy-answers.ts';
-import { isRetried } from '../../codes.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { isRetried } from '../../common/codes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 
 /** Milliseconds that a call may take, and between two tries. */
 const CALL_MS = 60_000;

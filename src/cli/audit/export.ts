@@ -2,9 +2,9 @@
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { MAX_WAIT_MS } from '../../client/limits.ts';
 import { type Times, timeText } from '../../client/period/lines.ts';
+import { bytes } from '../../common/format.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { Spool } from '../../disk/spool.ts';
-import { bytes } from '../../format.ts';
 import { Terminal } from '../ui/terminal.ts';
 
 interface JsonPage {

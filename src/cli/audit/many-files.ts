@@ -1,8 +1,8 @@
 /** `pq verify` for several files, or a folder. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { UsageError } from '../../errors.ts';
-import { harmless, plural } from '../../format.ts';
+import { UsageError } from '../../common/errors.ts';
+import { harmless, plural } from '../../common/format.ts';
 import { EXIT, type ExitCode, errorLine } from '../exit.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { type PeriodReport, printPeriod } from './period.ts';

@@ -3,10 +3,10 @@ import { escapeControls } from '../../api/escape.ts';
 import type { AnswerVerifier } from '../../client/http/answer-verifier.ts';
 import { isWithin, linesOf, PERIOD_FORMAT, timeText } from '../../client/period/lines.ts';
 import type { PeriodDecision, VerifiedPeriod } from '../../client/period/totals.ts';
+import { plural } from '../../common/format.ts';
+import { parseJson } from '../../common/json.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { Spool } from '../../disk/spool.ts';
-import { plural } from '../../format.ts';
-import { parseJson } from '../../json.ts';
 import { csvCell } from '../../tables/csv-text.ts';
 import type { Terminal } from '../ui/terminal.ts';
 

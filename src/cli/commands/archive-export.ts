@@ -2,10 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { RECEIPT, receiptName } from '../../app/application.ts';
-import { toHex } from '../../bytes.ts';
 import { toBase64 } from '../../client/http/json-outcome.ts';
+import { toHex } from '../../common/bytes.ts';
+import { UsageError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { UsageError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { KeptCertificates } from '../../node/archive/kept-certificates.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { UsageError } from '../../common/errors.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { UsageError } from '../../errors.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { Terminal } from '../ui/terminal.ts';

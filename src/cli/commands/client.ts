@@ -3,15 +3,15 @@
 import { fstatSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { TableFlags } from '../../backtest/flags.ts';
-import { BoundedMap } from '../../bounded-map.ts';
 import type { Client } from '../../client/client.ts';
 import { NO_COMMIT } from '../../client/messages.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { isPqError, type PqError, UsageError } from '../../common/errors.ts';
+import { harmless } from '../../common/format.ts';
 import { type PaymentRecord, readPayments, SAMPLES } from '../../devnet/records.ts';
 import { type Outcome, replay } from '../../devnet/replay.ts';
 import { requireAccounts, TransferDesk } from '../../devnet/transfers.ts';
 import { requireOutput } from '../../disk/output-file.ts';
-import { isPqError, type PqError, UsageError } from '../../errors.ts';
-import { harmless } from '../../format.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
 import { hasFailed, jsonReport } from '../client-report.ts';
 import { teachSamples } from '../devnet/sample-labels.ts';

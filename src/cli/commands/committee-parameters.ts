@@ -4,8 +4,8 @@
  */
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
-import { UsageError } from '../../errors.ts';
-import { harmless } from '../../format.ts';
+import { UsageError } from '../../common/errors.ts';
+import { harmless } from '../../common/format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { namesOf, stakeOf } from '../../node/disaster/plan.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';

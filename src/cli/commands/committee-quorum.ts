@@ -1,9 +1,9 @@
 /** Compares the stake that signs with the present and the next quorum, before a change of the committee is proposed. It also checks that new keys can catch up. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { equalBytes } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import type { NodeStatus } from '../../client/messages.ts';
-import { PqError, UsageError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { PqError, UsageError } from '../../common/errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { namesOf, stakeOf } from '../../node/disaster/plan.ts';
 import { type Committee, committeeAfter } from '../../protocol/committee/committee.ts';

@@ -2,12 +2,12 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { UsageError } from '../../common/errors.ts';
+import { bytes, harmless } from '../../common/format.ts';
 import type { Identity } from '../../crypto/identity.ts';
 import { verify } from '../../crypto/verify.ts';
 import { requireOutput } from '../../disk/output-file.ts';
 import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
-import { UsageError } from '../../errors.ts';
-import { bytes, harmless } from '../../format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { consentTo, shownParameters } from '../../node/drive/upgrades.ts';
 import { giveNetwork } from '../../node/known-network.ts';

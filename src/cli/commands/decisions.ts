@@ -5,7 +5,7 @@ import { escapeControls } from '../../api/escape.ts';
 import { answerCells } from '../../bulk/answer-cells.ts';
 import { Connection } from '../../client/http/connection.ts';
 import type { FinalOutcome, OutcomeDecision } from '../../client/outcome.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
 import { csvText } from '../../tables/csv-text.ts';

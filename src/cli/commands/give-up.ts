@@ -2,8 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { type Command, InvalidArgumentError } from 'commander';
+import { UsageError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { UsageError } from '../../errors.ts';
 import { giveUp } from '../../node/archive/give-up.ts';
 import type { Range } from '../../node/archive/ranges.ts';
 import { wantedText } from '../../node/archive/wanted.ts';

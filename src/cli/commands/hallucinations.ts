@@ -1,7 +1,7 @@
 /** `pq hallucinations`: shows how the shared models, which the members train together, have developed. */
 import type { Command } from 'commander';
 import type { LearnedState } from '../../client/learning.ts';
-import { harmless, percent, plural } from '../../format.ts';
+import { harmless, percent, plural } from '../../common/format.ts';
 import { integer } from '../options.ts';
 import { addNodeChoice, type NodeChoice, withClient } from '../reach.ts';
 import { Terminal } from '../ui/terminal.ts';

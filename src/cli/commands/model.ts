@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { TOLERANCE } from '../../agent/score-agreement.ts';
 import { DEFAULT_LABEL } from '../../backtest/model/records.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { withExitCode } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
 import { type CheckOptions, checkModelFile } from '../model/check.ts';

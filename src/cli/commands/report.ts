@@ -1,9 +1,9 @@
 /** `pq report`: tells a node whether a proposal, or each record of a table, should have been approved or rejected. */
 
 import { Argument, type Command, Option } from 'commander';
-import { toHex } from '../../bytes.ts';
-import { UsageError } from '../../errors.ts';
-import { parseUserJson } from '../../json.ts';
+import { toHex } from '../../common/bytes.ts';
+import { UsageError } from '../../common/errors.ts';
+import { parseUserJson } from '../../common/json.ts';
 import { readText } from '../files.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget } from '../propose/target.ts';

@@ -2,10 +2,10 @@
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { firstSchema, type SchemaOptions } from '../../backtest/schema/first-schema.ts';
+import { UsageError } from '../../common/errors.ts';
 import { readTextSync } from '../../disk/input-file.ts';
 import { requireOutput } from '../../disk/output-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { UsageError } from '../../errors.ts';
 import { printRemarks } from '../model/output.ts';
 import { collect } from '../options.ts';
 import { addTypeOptions, TABLE_HELP } from '../table-options.ts';

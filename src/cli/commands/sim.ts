@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { UsageError } from '../../errors.ts';
-import { plural } from '../../format.ts';
+import { UsageError } from '../../common/errors.ts';
+import { plural } from '../../common/format.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { Totals } from '../../sim/report.ts';
 import { SCENARIOS } from '../../sim/scenarios.ts';

@@ -1,10 +1,10 @@
 /** Exports the history in a store as NDJSON: one object per line, commit by commit. */
 
 import { once } from 'node:events';
-import { equalBytes, toHex } from '../../bytes.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
+import { isPqError, PqError, UsageError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { isPqError, PqError, UsageError } from '../../errors.ts';
 import { version1Genesis } from '../../home/home.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';

@@ -1,7 +1,7 @@
 /** `pq store`: checks or exports the store of a stopped validator. Only `give-up` changes it. */
 
 import { type Command, Option } from 'commander';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { readGenesis as genesisOfHome, version1Genesis } from '../../home/home.ts';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';

@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { type Effort, medians, type OwnRowSpec, type Row } from '../../bench/harness.ts';
 import type { Group } from '../../bench/wasm.ts';
 import type { Client } from '../../client/client.ts';
+import { PqError } from '../../common/errors.ts';
 import { SAMPLES } from '../../devnet/records.ts';
 import { replay } from '../../devnet/replay.ts';
 import { Testbed } from '../../devnet/testbed.ts';
 import { TransferDesk } from '../../devnet/transfers.ts';
-import { PqError } from '../../errors.ts';
 import { networkOf } from '../network.ts';
 
 const VALIDATORS = 4;

@@ -1,8 +1,8 @@
 /** Decides the records of `pq demo`: one alone, with its five phases, and then the others under a progress bar. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { toHex } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import type { NodeEvent, NodeStats, ProposalOpinion } from '../../client/events.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { PaymentRecord } from '../../devnet/records.ts';
 import { type Outcome, replay } from '../../devnet/replay.ts';
 import type { Testbed } from '../../devnet/testbed.ts';

@@ -1,6 +1,7 @@
 /** The option `--first-port`: a development network takes consecutive ports of the loopback, in place of any free ones. */
+
+import { UsageError } from '../../common/errors.ts';
 import { requireFree } from '../../devnet/ports.ts';
-import { UsageError } from '../../errors.ts';
 import { integer } from '../options.ts';
 
 /** Lower ports need privileges. */

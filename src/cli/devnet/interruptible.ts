@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import type { Terminal } from '../ui/terminal.ts';
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import type { PolicyFlags } from '../../validator/policy/flags.ts';
 import { RULES_FILE_SETTINGS } from '../../validator/settings.ts';

@@ -4,8 +4,8 @@ import type { Row } from '../../backtest/diff/shown-row.ts';
 import type { Result } from '../../backtest/diff/side.ts';
 import { isNewlyApproved } from '../../backtest/diff/unseen.ts';
 import type { RowRecord } from '../../backtest/model/records.ts';
+import { harmless, plural, shorten } from '../../common/format.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { harmless, plural, shorten } from '../../format.ts';
 import { csvText } from '../../tables/csv-text.ts';
 import type { Terminal } from '../ui/terminal.ts';
 

@@ -5,7 +5,7 @@
 
 import type { Differences } from '../../backtest/diff/differences.ts';
 import type { Result, Side } from '../../backtest/diff/side.ts';
-import { harmless, plural } from '../../format.ts';
+import { harmless, plural } from '../../common/format.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { type ChangedPart, changeLines, partsChangedBetween } from '../../validator/policy/changed-parts.ts';
 import type { Terminal } from '../ui/terminal.ts';

@@ -1,7 +1,7 @@
 /** The help of `pq`. `--help` fits a screen, and `pq help` has the rest. This folder imports no command. */
 import { fileURLToPath } from 'node:url';
 import { type Command, Help, type Option } from 'commander';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { SETTINGS_HELP } from '../operator/settings-help.ts';
 import { asCalled } from '../ui/program-name.ts';
 import { TOPICS, type Topic } from './topics.ts';

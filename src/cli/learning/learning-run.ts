@@ -4,7 +4,7 @@ import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { compare } from '../../backtest/learning/comparison.ts';
 import { Evaluation } from '../../backtest/learning/evaluation.ts';
 import type { LearningTask } from '../../backtest/learning/task.ts';
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { Testbed } from '../../devnet/testbed.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import type { LearnData } from '../../member/learning/progress-log.ts';

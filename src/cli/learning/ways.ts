@@ -10,7 +10,7 @@ import { learnOffline } from '../../backtest/learning/offline.ts';
 import { exchangeOffline, pooledScores, voteOffline } from '../../backtest/learning/offline-forests.ts';
 import type { LearningTask } from '../../backtest/learning/task.ts';
 import { areaUnderCurve, recallAt } from '../../backtest/statistics.ts';
-import { harmless, percent } from '../../format.ts';
+import { harmless, percent } from '../../common/format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { type NamedOutcomes, showOutcomes } from '../ui/budgets.ts';
 import type { Terminal } from '../ui/terminal.ts';

@@ -1,7 +1,7 @@
 /** The options `--false-alarms` and `--reviews`. */
 import type { Command } from 'commander';
 import { DEFAULT_ALARM_BUDGET } from '../../agent/training/alarm-budget.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 
 /** The command's options then are an `AlarmBudget`. */
 export function addBudgetOptions(command: Command): Command {

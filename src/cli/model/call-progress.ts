@@ -2,7 +2,7 @@
 
 import type { Model } from '../../agent/model.ts';
 import type { Listener } from '../../backtest/flags.ts';
-import { plural } from '../../format.ts';
+import { plural } from '../../common/format.ts';
 import { progressBar } from '../ui/progress.ts';
 import { printRemarks, showReading, showStatus } from './output.ts';
 

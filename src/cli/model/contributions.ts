@@ -1,8 +1,8 @@
 /** The columns of `pq model score --contributions`. */
 import type { Model } from '../../agent/model.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
-import { UsageError } from '../../errors.ts';
-import { harmless } from '../../format.ts';
+import { UsageError } from '../../common/errors.ts';
+import { harmless } from '../../common/format.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { csvText } from '../../tables/csv-text.ts';
 

@@ -2,8 +2,8 @@
 
 import type { Command } from 'commander';
 import { sendInParts } from '../../client/http/proxy-answers.ts';
-import { UsageError } from '../../errors.ts';
-import { harmless, plural } from '../../format.ts';
+import { UsageError } from '../../common/errors.ts';
+import { harmless, plural } from '../../common/format.ts';
 import { EXIT } from '../exit.ts';
 import { readText } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';

@@ -1,8 +1,8 @@
 /** The checks of `pq doctor` on a backup, and on the hand-over to a home with new keys. */
 
 import { existsSync } from 'node:fs';
+import { isPqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError } from '../../errors.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../home/backup-list.ts';
 import { checkHome } from '../../home/check-home.ts';
 import { awaitedParts, HAND_OVER_ADVICE } from '../../home/hand-over/hand-over.ts';

@@ -1,10 +1,10 @@
 /** The public part of a validator: `validator.json`, which `pq init` writes. The genesis document contains it. */
 
 import { existsSync } from 'node:fs';
+import { isPqError, UsageError } from '../../common/errors.ts';
+import { parseUserJson } from '../../common/json.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError, UsageError } from '../../errors.ts';
 import { createGenesis } from '../../home/new-genesis.ts';
-import { parseUserJson } from '../../json.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { readText } from '../files.ts';
 

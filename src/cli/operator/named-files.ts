@@ -9,11 +9,11 @@ import {
   modelFileOf,
   samplePathOf,
 } from '../../agent/card-paths.ts';
+import { isPqError } from '../../common/errors.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths, PLUGIN_DATA } from '../../disk/home-layout.ts';
 import { readTextSync } from '../../disk/input-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { isPqError } from '../../errors.ts';
 import { partOfFile } from '../../home/manifest.ts';
 import { givenSettings } from '../../validator/given-settings.ts';
 import { filesNamedIn, IN_HOME } from '../../validator/setting-files.ts';

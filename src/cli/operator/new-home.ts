@@ -2,13 +2,13 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
+import { UsageError } from '../../common/errors.ts';
+import { harmless, shellWord } from '../../common/format.ts';
 import { copyFile, makeFolder } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { readTextSync } from '../../disk/input-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { UsageError } from '../../errors.ts';
-import { harmless, shellWord } from '../../format.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../home/backup-list.ts';
 import {
   IN_PLACE_ADVICE,

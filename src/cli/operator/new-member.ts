@@ -1,6 +1,6 @@
 /** Prepares a home whose keys are not in the genesis document, so that it finds the network and catches up without options. */
-import { equalBytes } from '../../bytes.ts';
-import { isPqError, UsageError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { isPqError, UsageError } from '../../common/errors.ts';
 import { addressOf, type KnownAddress, knownAddresses } from '../../node/known-network.ts';
 import type { Settings } from '../../validator/settings.ts';
 import type { Newest } from '../commands/committee-node.ts';

@@ -2,14 +2,14 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, chownSync, constants, existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { fromHex, toHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
+import { isPqError, UsageError } from '../../common/errors.ts';
+import { harmless } from '../../common/format.ts';
 import { identityFromSeed } from '../../crypto/identity.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { makeFolder } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
-import { isPqError, UsageError } from '../../errors.ts';
-import { harmless } from '../../format.ts';
 import { isBackup } from '../../home/backup-list.ts';
 import { refuseRetired, signsIn } from '../../home/hand-over/previous-home.ts';
 import { readHomeKeys } from '../../home/home.ts';

@@ -1,4 +1,4 @@
-import { harmless } from '../../format.ts';
+import { harmless } from '../../common/format.ts';
 import type { Log } from '../../node/log.ts';
 import { type Style, Terminal } from '../ui/terminal.ts';
 

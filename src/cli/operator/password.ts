@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import { UsageError } from '../../common/errors.ts';
 import type { StoredKeys } from '../../crypto/identity.ts';
-import { UsageError } from '../../errors.ts';
 import { readHomeKeys } from '../../home/home.ts';
 import { givenSettings } from '../../validator/given-settings.ts';
 import { passwordsIn, unlockWith } from '../../validator/password-file.ts';

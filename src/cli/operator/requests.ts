@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, unwatchFile, watchFile } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { UsageError } from '../../common/errors.ts';
+import { parseJson } from '../../common/json.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { UsageError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
 import { type Actor, processUser } from '../../node/audit-log.ts';
 import { mayRun } from './running.ts';
 

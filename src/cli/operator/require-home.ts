@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
+import { UsageError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { UsageError } from '../../errors.ts';
 
 /** Throws `HOME_MISSING`. */
 export function requireHome(home: string): void {

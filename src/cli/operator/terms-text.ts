@@ -1,6 +1,6 @@
 /** The terms of a network in words. */
 import type { TermsStatus } from '../../app/terms.ts';
-import { UNIT_MS } from '../../duration.ts';
+import { UNIT_MS } from '../../common/duration.ts';
 
 /** Puts a retention into words, such as "for 30d". Null gives "for ever". */
 export function keptText(ms: number | null): string {

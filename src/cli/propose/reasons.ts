@@ -9,8 +9,8 @@ import { EXPLANATION_MS } from '../../agent/reasons/explanation.ts';
 import { MAX_SENTENCE_LENGTH } from '../../agent/reasons/reason-card.ts';
 import { REASON_COLUMNS, type ReasonCells } from '../../bulk/propose/output.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
-import { isPqError, type PqError } from '../../errors.ts';
-import { shorten } from '../../format.ts';
+import { isPqError, type PqError } from '../../common/errors.ts';
+import { shorten } from '../../common/format.ts';
 import { adverseFields, type JsonReasons, valueText } from '../ui/reasons.ts';
 
 const PLACES = [1, 2, 3] as const;

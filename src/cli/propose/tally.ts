@@ -1,7 +1,7 @@
 /** Counts the rows that a run has written, and says what is left to do. */
 
 import type { Cells } from '../../bulk/propose/output.ts';
-import { plural } from '../../format.ts';
+import { plural } from '../../common/format.ts';
 
 export class Tally {
   readonly #decisions = new Map<string, number>();

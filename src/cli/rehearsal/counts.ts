@@ -5,7 +5,7 @@ import { type Judged, refusalsIn } from '../../backtest/rehearsal/answers.ts';
 import { decide, type Rule } from '../../backtest/rehearsal/count.ts';
 import type { Plan } from '../../backtest/rehearsal/rehearsal.ts';
 import type { RuleFigures } from '../../backtest/rehearsal/rules.ts';
-import { harmless, percent, plural } from '../../format.ts';
+import { harmless, percent, plural } from '../../common/format.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import type { Terminal } from '../ui/terminal.ts';
 import { showRules } from './rule-table.ts';

@@ -11,7 +11,7 @@ import {
   rehearsedPolicy,
 } from '../../backtest/rehearsal/policy.ts';
 import type { Member } from '../../backtest/rehearsal/rehearsal.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import { knownTerms } from '../../home/known-terms.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { LabelFlags } from '../../tables/labels.ts';

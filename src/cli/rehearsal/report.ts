@@ -3,7 +3,7 @@
 import { letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
 import { type Amounts, sumText } from '../../backtest/rehearsal/amounts.ts';
 import type { Rehearsal } from '../../backtest/rehearsal/rehearsal.ts';
-import { harmless, percent, plural, shorten } from '../../format.ts';
+import { harmless, percent, plural, shorten } from '../../common/format.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
 import { escaped } from '../ui/svg.ts';

@@ -1,7 +1,7 @@
 /** Prints how often each rule fires in a rehearsal. */
 
 import type { RuleFigures } from '../../backtest/rehearsal/rules.ts';
-import { harmless, percent, plural, shorten } from '../../format.ts';
+import { harmless, percent, plural, shorten } from '../../common/format.ts';
 import type { Terminal } from '../ui/terminal.ts';
 
 const MAX_SHOWN_CONDITION = 50;

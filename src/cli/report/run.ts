@@ -7,8 +7,8 @@ import { DEFAULT_KEY, type LabelRow, LabelRows, type RowOptions } from '../../bu
 import { type JsonResult, LabelSender } from '../../bulk/report/sender.ts';
 import type { HttpNode } from '../../client/http/http-node.ts';
 import { MAX_BATCH } from '../../client/limits.ts';
-import { isPqError, UsageError } from '../../errors.ts';
-import { harmless, plural } from '../../format.ts';
+import { isPqError, UsageError } from '../../common/errors.ts';
+import { harmless, plural } from '../../common/format.ts';
 import { DEFAULT_KIND } from '../../records/proposals.ts';
 import { csvText } from '../../tables/csv-text.ts';
 import { hideCells, ProblemSummary } from '../../tables/problem.ts';

@@ -1,7 +1,7 @@
 /** Tables of what thresholds do to good and bad records. */
 import type { ThresholdsByKind } from '../../agent/thresholds.ts';
 import { type AlarmBudget, letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
-import { percent } from '../../format.ts';
+import { percent } from '../../common/format.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface NamedOutcomes extends Outcomes {

@@ -1,9 +1,9 @@
 /** Measures each burst of proposals at one node, and prints its figures when the network has become quiet. */
 
 import { percentiles } from '../../backtest/statistics.ts';
-import { BoundedMap } from '../../bounded-map.ts';
 import type { NodeEvent, NodeStats } from '../../client/events.ts';
-import { duration, percent } from '../../format.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { duration, percent } from '../../common/format.ts';
 import { isLearning } from './record-phases.ts';
 import type { Terminal } from './terminal.ts';
 

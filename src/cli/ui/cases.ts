@@ -1,7 +1,7 @@
 /** The cases of undecided records, for people. */
 import { isMaskedKind, needsMask, withoutBox } from '../../app/masked-format.ts';
 import type { CaseCause, FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../client/review.ts';
-import { harmless, shorten } from '../../format.ts';
+import { harmless, shorten } from '../../common/format.ts';
 import { answerLines, timeOf } from './answer.ts';
 import { recordLine } from './record.ts';
 import type { Terminal } from './terminal.ts';

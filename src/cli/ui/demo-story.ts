@@ -2,8 +2,8 @@
 
 import type { LearningTask } from '../../backtest/learning/task.ts';
 import { percentiles } from '../../backtest/statistics.ts';
+import { bytes, duration, harmless, plural, shorten } from '../../common/format.ts';
 import type { Outcome } from '../../devnet/replay.ts';
-import { bytes, duration, harmless, plural, shorten } from '../../format.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { DecisionName } from '../../protocol/types.ts';
 import { countDecisions, latenciesOf } from '../client-report.ts';

@@ -1,7 +1,7 @@
 /** The learning of a shared model as text. */
 
 import type { LearningTask } from '../../backtest/learning/task.ts';
-import { plural } from '../../format.ts';
+import { plural } from '../../common/format.ts';
 import type { LearningReport, Point } from '../learning/learning-run.ts';
 import { progressBar } from './progress.ts';
 import type { Style, Terminal } from './terminal.ts';

@@ -1,7 +1,7 @@
 /** The colours of the five phases, and the lines that belong to no record: learning, peers, epochs and alarms. */
 
 import type { DecisionReport, NodeEvent } from '../../client/events.ts';
-import { harmless } from '../../format.ts';
+import { harmless } from '../../common/format.ts';
 import type { Style, Terminal } from './terminal.ts';
 
 export const PHASE_STYLES = {

@@ -1,4 +1,4 @@
-import { shellWord } from '../../format.ts';
+import { shellWord } from '../../common/format.ts';
 import { TOPICS } from '../help/topics.ts';
 
 const { PQ_CALLED_AS, npm_command } = process.env;

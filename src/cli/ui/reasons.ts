@@ -1,6 +1,6 @@
 /** The reasons of a validator, for people. */
 
-import { harmless, plural, shorten } from '../../format.ts';
+import { harmless, plural, shorten } from '../../common/format.ts';
 import { table } from './table.ts';
 import type { Terminal } from './terminal.ts';
 import { type JsonWindow, windowLines } from './windows.ts';

@@ -1,9 +1,9 @@
 /** Prints records as one node sees them: in five phases, or in one line. A record is printed when it is final, so no other line comes in between. */
 import { RECEIPT, receiptName } from '../../app/application.ts';
 import { SAMPLE_LABELS_KIND } from '../../app/labels-format.ts';
-import { BoundedMap } from '../../bounded-map.ts';
 import { type DecisionReport, LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
-import { bytes, confidence, duration, harmless, plural } from '../../format.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { bytes, confidence, duration, harmless, plural } from '../../common/format.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { DECISION_STYLES, PHASE_STYLES, type Phase, printNews, VERDICT_STYLES } from './phases.ts';
 import type { Terminal } from './terminal.ts';

@@ -1,4 +1,4 @@
-import { bytes, harmless, plural } from '../../format.ts';
+import { bytes, harmless, plural } from '../../common/format.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
 import type { Terminal } from './terminal.ts';
 

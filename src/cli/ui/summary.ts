@@ -1,7 +1,7 @@
 /** The figures of a run as tables. */
 
 import type { Quality } from '../../backtest/statistics.ts';
-import { bytes, duration, percent, plural } from '../../format.ts';
+import { bytes, duration, percent, plural } from '../../common/format.ts';
 import { loadText } from '../machine-load.ts';
 import type { EqualFalseAlarms, LightLoad, Summary } from '../summary.ts';
 import { fittingTable } from './table.ts';

@@ -4,7 +4,7 @@
  */
 
 import { styleText } from 'node:util';
-import { shorten } from '../../format.ts';
+import { shorten } from '../../common/format.ts';
 import { asCalled } from './program-name.ts';
 import { fittingTable } from './table.ts';
 import { wrapLine } from './wrap.ts';

@@ -1,8 +1,8 @@
 /** The state of a test network for people: a row for each node, whether anything can be decided, and the next command. */
 
 import type { MemberVotes } from '../../client/learning.ts';
+import { harmless } from '../../common/format.ts';
 import type { MemberStatus } from '../../devnet/testnet-nodes.ts';
-import { harmless } from '../../format.ts';
 import { lineOf, problemsIn } from '../../node/problem.ts';
 import type { Terminal } from './terminal.ts';
 

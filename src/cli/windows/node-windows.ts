@@ -1,7 +1,7 @@
 /** Asks a node which windows it has. */
 
 import type { HttpNode } from '../../client/http/http-node.ts';
-import { UsageError } from '../../errors.ts';
+import { UsageError } from '../../common/errors.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';
 
 /** `method`: a request without a kind gives the node's sets. Throws `WINDOWS_NONE`, `USAGE_KIND`, and the node's errors. */

@@ -1,5 +1,5 @@
 /** Reads the fields of an answer as any parser might, so that no spelling of a field escapes its check. It runs in a browser too. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { fromBase64 } from './json-outcome.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;

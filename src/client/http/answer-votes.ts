@@ -1,6 +1,6 @@
 /** Holds the votes of an answer against its signed votes. It runs in a browser too. */
-import { toHex } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { toHex } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import type { BallotVerdict } from '../../protocol/proofs/archive-entry.ts';

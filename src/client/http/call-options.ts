@@ -1,6 +1,6 @@
 /** Refuses the options of a call that nothing would read. An ignored `key` would let a record be approved twice. */
-import { PqError } from '../../errors.ts';
-import { type NamesOf, requireKnown } from '../../spelling.ts';
+import { PqError } from '../../common/errors.ts';
+import { type NamesOf, requireKnown } from '../../common/spelling.ts';
 import type { FollowOptions, GetOptions, LapsedOptions, ListOptions, ProposeOptions } from './decisions.ts';
 
 const PROPOSE: NamesOf<ProposeOptions> = { expiryMs: true, salt: true, reconsider: true, signal: true, timeout: true };

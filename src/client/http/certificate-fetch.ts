@@ -1,7 +1,7 @@
 /** Requests with a client certificate, which the `fetch` of Node.js cannot send. */
 import { Readable } from 'node:stream';
 import { createSecureContext } from 'node:tls';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Fetch } from './http-node.ts';
 
 /** An unused connection is closed after this time, before a server or a proxy would close it. */

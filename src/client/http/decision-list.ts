@@ -1,6 +1,6 @@
 /** A list of final decisions that outlives the nodes that it comes from, and one node that lies. It runs in a browser too. */
 
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { parseCursor } from '../../protocol/cursor.ts';
 import type { FinalOutcome } from '../outcome.ts';
 import { type DecisionSource, isTemporary, proved } from './decision-source.ts';

@@ -1,6 +1,6 @@
 /** Proves the decisions that a node reports over QZMQ, where one message has hundreds of them. */
-import { equalBytes, toHex } from '../../bytes.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Kernels, MerklePath } from '../../kernels/kernels.ts';
 import { decisionLeaf, decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';
 import { identifyProposals } from '../../protocol/blocks/proposal.ts';

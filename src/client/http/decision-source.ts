@@ -1,6 +1,6 @@
 /** One node as `follow` and `list` see it. They use no socket and no real time themselves, so a simulator can run them. */
 
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { parseCursor } from '../../protocol/cursor.ts';
 import type { Heartbeat } from '../events.ts';
 import type { FinalOutcome } from '../outcome.ts';

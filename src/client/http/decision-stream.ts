@@ -1,6 +1,6 @@
 /** A stream of final decisions that outlives the nodes that it comes from, and one node that lies. It runs in a browser too. */
 
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
 import type { FinalOutcome } from '../outcome.ts';
 import {

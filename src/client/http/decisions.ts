@@ -3,7 +3,7 @@
  * browser. This file has the calls that a client shares with a validator in the program's own process.
  */
 import type { JsonRecord } from '../../app/record-format.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { NodeEvent } from '../events.ts';
 import { LAST_TIME_MS } from '../limits.ts';
 import type { Topic } from '../messages.ts';

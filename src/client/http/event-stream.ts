@@ -1,5 +1,5 @@
-import { PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
+import { PqError } from '../../common/errors.ts';
+import { parseJson } from '../../common/json.ts';
 
 /** Characters of one event; a node sends less. It may have a record and its plain form, in which an escaped byte takes six. */
 const MAX_EVENT_LENGTH = 16 * 1024 * 1024;

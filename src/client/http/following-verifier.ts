@@ -1,4 +1,4 @@
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Verifier } from '../../protocol/proofs/verifier.ts';
 
 /** The encoded chain of closing certificates from the committee of an epoch on, from any node. */

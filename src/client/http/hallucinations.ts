@@ -1,6 +1,6 @@
 /** The models that the members of a network train together, as a program gets them. */
 import type { SharedModel } from '../../app/learning/shared-model.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { decodeModelProof } from '../../protocol/proofs/model-proof.ts';
 import { type Hallucination, hallucinationOf } from '../../protocol/proofs/model-state.ts';
 import type { VerifiedModel } from '../../protocol/proofs/verifier.ts';

@@ -1,7 +1,7 @@
-import { PqError } from '../../errors.ts';
-import { http1Fetch } from '../../http1-fetch.ts';
-import { parseJson } from '../../json.ts';
-import { allowsPlainHttp, isReadableOnTheWay } from '../../plain-http.ts';
+import { PqError } from '../../common/errors.ts';
+import { http1Fetch } from '../../common/http1-fetch.ts';
+import { parseJson } from '../../common/json.ts';
+import { allowsPlainHttp, isReadableOnTheWay } from '../../common/plain-http.ts';
 import { pause } from './overload.ts';
 import { isRepeatedAtProxy, proxyError } from './proxy-answers.ts';
 

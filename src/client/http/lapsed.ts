@@ -1,6 +1,6 @@
 /** Reads the lapsed proposals of several nodes. Each node knows only those that it has accepted. It runs in a browser too. */
 
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { FinalOutcome, LapsedPage } from '../outcome.ts';
 import { isTemporary } from './decision-source.ts';
 import type { LapsedOptions } from './decisions.ts';

@@ -1,7 +1,7 @@
 /** Holds one row of a list or a stream against the caller's filter. It runs in a browser too. */
 
 import { isRulingKey, RULING_KIND } from '../../app/record-format.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { parseCursor } from '../../protocol/cursor.ts';
 import type { DecisionQuery, FinalOutcome, Outcome } from '../outcome.ts';
 import type { JsonProposal } from './json-outcome.ts';

@@ -1,5 +1,5 @@
 /** The pages of one node, checked for their order. The place that the node names for its next page is never used at another node. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { cursorFrom, type DecisionSource, type Direction, outOfOrder, type Row } from './decision-source.ts';
 
 /** Decisions that are asked for at once. */

@@ -1,7 +1,7 @@
 /** Waiting for a node that refuses calls because of load, or because it is starting. */
 
-import { isRetried } from '../../codes.ts';
-import { isPqError } from '../../errors.ts';
+import { isRetried } from '../../common/codes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { pauseMs, REAL_CLOCK, within } from './reader-clock.ts';
 
 /** A call goes on trying for this time at least, also if it does not wait for a decision. Milliseconds. */

@@ -6,7 +6,7 @@
  * connection. After 413, each half of the batch is sent by itself. A record that is too large alone gets `API_BIG`.
  */
 
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 
 /** A call is sent again so many times while a proxy turns it away. The pauses take three seconds at most. */
 const MAX_REPEATS = 5;

@@ -3,7 +3,7 @@
  * masks and does not know them, so they may be masked kinds that are misspelt.
  */
 
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { HttpNode } from './http-node.ts';
 
 /** A record waits so long for the status of the first node. Its answer holds for as long. Milliseconds. */

@@ -3,7 +3,7 @@
  * moves only as far as both nodes have covered. If one of them is honest, no decision is lost.
  */
 
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { cursorBefore, parseCursor } from '../../protocol/cursor.ts';
 import type { FinalOutcome } from '../outcome.ts';
 import {

@@ -4,8 +4,8 @@
  * So no other parser can read anything else from it.
  */
 import { RECEIPT } from '../../app/application.ts';
-import { toHex } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { toHex } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { ExecutedDecision } from '../../protocol/blocks/commit.ts';
 import { cursorText } from '../../protocol/cursor.ts';
 import { toBase64 } from '../http/json-outcome.ts';

@@ -4,9 +4,9 @@
  * proves that nothing is missing at its beginning, and a time after it proves the same for its end.
  */
 import { type JsonRecord, recordProposal, recordText } from '../../app/record-format.ts';
-import { equalBytes, toHex } from '../../bytes.ts';
-import { isPqError, PqError } from '../../errors.ts';
-import { isJsonObject, parseJson } from '../../json.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
+import { isJsonObject, parseJson } from '../../common/json.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { commitDigest, decodeCommit, decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';
 import { encodeProposal, identifyProposal, provedKindOf } from '../../protocol/blocks/proposal.ts';

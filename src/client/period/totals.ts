@@ -2,8 +2,8 @@
 import { receiptName } from '../../app/application.ts';
 import { isRulingKey, type JsonRecord, LABELS_KIND } from '../../app/record-format.ts';
 import { readRuling } from '../../app/ruling-format.ts';
-import { toHex } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { toHex } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import { CONFIDENCE_MAX, isRecordKind } from '../../protocol/constants.ts';
 import { cursorText } from '../../protocol/cursor.ts';
 import type { VerifiedEntry } from '../../protocol/proofs/verifier.ts';

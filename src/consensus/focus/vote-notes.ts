@@ -1,4 +1,4 @@
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { Vote } from '../../protocol/types.ts';
 import type { TargetSlots } from './votes.ts';
 

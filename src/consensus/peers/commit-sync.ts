@@ -4,8 +4,8 @@
  * The certificate already proves the blocks' digests. But without the checks, every user of a block would have to ask whether its
  * signature is known to be good, and a check costs less than the transfer.
  */
-import { equalBytes } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { refKey } from '../../protocol/blocks/block.ts';
 import { blocksRootOf, commitDigest } from '../../protocol/blocks/commit.ts';

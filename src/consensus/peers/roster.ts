@@ -1,4 +1,4 @@
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Keys } from '../../protocol/committee/members.ts';

@@ -4,7 +4,7 @@
  *
  * This is no guarantee: an honest peer that answers must hold the lost block. docs/protocol.md, section 8, has the rules.
  */
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Message } from '../../protocol/messages.ts';

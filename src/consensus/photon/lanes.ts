@@ -5,7 +5,7 @@
  * A node sends each kind of record as fast as a quorum's models judge it. Late votes would let proposals expire although nobody objected. A
  * vote covers a whole block, so slow kinds get blocks of their own. The slowest third of the validators cannot slow the others down.
  */
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';

@@ -8,9 +8,9 @@
 
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { isPqError } from '../../common/errors.ts';
 import { checksumOf } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError } from '../../errors.ts';
 import {
   type Carrier,
   carriersOf,

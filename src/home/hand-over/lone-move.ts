@@ -2,7 +2,7 @@
  * New keys for a validator that can decide alone: the only member, or one whose stake is a quorum. Its peers may lack its history, so the
  * previous home must run until the new one, or another member, has fetched the blocks.
  */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { NodeParts } from '../../member/host.ts';
 import { readStoreOf } from '../../member/stored/stored-values.ts';
 import type { StatsSources } from '../../node/monitor/stats.ts';

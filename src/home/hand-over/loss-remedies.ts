@@ -1,5 +1,5 @@
 /** The two ways in which an operator ends a loss: a backup fills the part in, or the home goes on without the data. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { carriersOf, type HomePart } from '../../member/stored/part.ts';
 import { checkBackup } from '../backup-list.ts';
 import { watchFiles } from '../deleted-files.ts';

@@ -2,16 +2,16 @@
 
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
+import { PqError } from '../../common/errors.ts';
+import { parseJson } from '../../common/json.ts';
+import { decodeText } from '../../common/text.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isDraft, replaceFile, syncFolder } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
 import { keyName } from '../../member/review/finding-log.ts';
 import type { PreviousHome } from '../../member/stored/part.ts';
 import { notedMembers } from '../../node/known-network.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
 import { isRevoked } from '../../store/signed-record.ts';
-import { decodeText } from '../../text.ts';
 import { backupListOf, isBackup } from '../backup-list.ts';
 
 const FORMAT = 1;

@@ -1,8 +1,8 @@
 /** Chooses the folders that `pq keys hand-over` reads. */
 import { relative } from 'node:path';
+import { isPqError, UsageError } from '../../common/errors.ts';
 import { checksumOf } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError, UsageError } from '../../errors.ts';
 import type { PreviousHome } from '../../member/stored/part.ts';
 import { isBackup, requireWhole } from '../backup-list.ts';
 import { allLossesOf } from '../losses.ts';

@@ -1,5 +1,5 @@
 /** Takes one part from a previous home or a copy, and warns if that fails. */
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Carrier, HomePart, PartSettings, TakeOverContext } from '../../member/stored/part.ts';
 import type { Log } from '../../node/log.ts';
 import type { Store } from '../../store/store.ts';

@@ -1,5 +1,5 @@
 /** Argument checks of the learning kernels, shared by the core's wrappers and the twins. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { MAX_AUTHORS } from '../checks.ts';
 import type { AggregatorOptions, LearningRate, NeuralNetworkOptions, TrainingBatch } from './learning.ts';
 

@@ -1,5 +1,5 @@
 /** The block arena and the commit rule on the WebAssembly core. Each arena has its own instance. */
-import type { PqError } from '../../errors.ts';
+import type { PqError } from '../../common/errors.ts';
 import { checkBound, checkStakes, checkThreshold, DIGEST_BYTES, isU32 } from '../checks.ts';
 import { BAD_BLOCK, badBlock, badSlots, checkHandle, dagFull, firstKept, rulesOf, twoCommits } from '../dag-checks.ts';
 import { type DagKernel, type DagOptions, type DecidedSlot, NO_LEADER } from '../kernels.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { parseJson } from '../../common/json.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { parseJson } from '../../json.ts';
 import { contentOf } from '../../store/json-file.ts';
 import { damagedAmong, pathsIn } from '../stored/damage.ts';
 import { type Head, peerFile } from './stored.ts';

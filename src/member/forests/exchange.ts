@@ -3,8 +3,8 @@
  * own forest, so that the peer learns of a new one at once. The answer is the forest, or empty.
  */
 import { hash } from 'node:crypto';
-import { utf8 } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { PeerChannel } from '../../node/peer-channel.ts';
 import type { PeerNumber } from '../../protocol/types.ts';

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import type { OwnSeat, Seat } from '../../agent/forest/builder.ts';
 import type { Column } from '../../agent/forest/columns.ts';
 import type { GuardState } from '../../agent/forest/guard.ts';
-import { utf8 } from '../../bytes.ts';
+import { utf8 } from '../../common/bytes.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import { readJson, writeJson } from '../../store/json-file.ts';
 

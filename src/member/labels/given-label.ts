@@ -2,7 +2,7 @@
 
 import type { Source } from '../../app/learning/agreed-features.ts';
 import type { Reported } from '../../client/learning.ts';
-import type { PqError } from '../../errors.ts';
+import type { PqError } from '../../common/errors.ts';
 import type { DecidedVotes } from '../../node/archive/votes.ts';
 import type { NodeApplication } from '../../node/drive/application.ts';
 import type { Label } from './label-book.ts';

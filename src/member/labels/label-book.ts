@@ -5,10 +5,10 @@
 
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { fromHex, toHex, utf8 } from '../../bytes.ts';
+import { fromHex, toHex, utf8 } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
+import { parseJson } from '../../common/json.ts';
 import { LABELS_FILE } from '../../disk/home-layout.ts';
-import { PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
 import type { ValidatorVote } from '../../node/archive/votes.ts';
 import type { Log } from '../../node/log.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';

@@ -1,5 +1,5 @@
 /** Brings the members' copy of some labels up to the label book. A label whose record of labels stands is not published again. */
-import { isPqError, type PqError } from '../../errors.ts';
+import { isPqError, type PqError } from '../../common/errors.ts';
 import type { Label } from './label-book.ts';
 import type { LabelPublisher } from './publisher.ts';
 

@@ -1,6 +1,6 @@
-import { utf8 } from '../../bytes.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import { laneOf } from '../../consensus/photon/lanes.ts';
-import { parseJson } from '../../json.ts';
 import { type ValidatorVote, verdictOf } from '../../node/archive/votes.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import { isRecordKind } from '../../protocol/constants.ts';

@@ -7,8 +7,8 @@
 import { LABELS_KIND, labelsDigest, type MemberLabels, readLabels } from '../../app/labels-format.ts';
 import { LEARNING_CONTEXT } from '../../app/learning/learning-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
+import { PqError } from '../../common/errors.ts';
 import { kernelCheck, verifySync } from '../../crypto/verify.ts';
-import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';

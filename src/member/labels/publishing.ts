@@ -1,8 +1,8 @@
 /** Publishes labels to the other members: as evidence for shared models, and then in records of labels for their windows. */
 
 import { sourceOf } from '../../app/learning/agreed-features.ts';
-import { toHex } from '../../bytes.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { toHex } from '../../common/bytes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { ownData } from '../../node/drive/described.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import { fieldText } from '../../records/fields.ts';

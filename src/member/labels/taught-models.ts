@@ -2,7 +2,7 @@
  * Tells which shared models have had a label that the book calls taught. Those of the genesis document always have. A model that an
  * amendment has added may be younger than the label, so its name is noted under the label's id.
  */
-import { utf8 } from '../../bytes.ts';
+import { utf8 } from '../../common/bytes.ts';
 import type { Store } from '../../store/store.ts';
 
 export class TaughtModels {

@@ -1,5 +1,5 @@
 /** Finds the labels that a retired shared model had, and that its successor lacks. */
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { Problem } from '../../node/problem.ts';
 import type { Reports } from '../learning/reports.ts';
 import type { GivenLabel } from './given-label.ts';

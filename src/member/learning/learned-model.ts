@@ -7,13 +7,13 @@ import { parseModelJson } from '../../agent/onnx/card.ts';
 import { parseThresholds, type Thresholds } from '../../agent/thresholds.ts';
 import { treeFormOf } from '../../agent/trees/forms.ts';
 import { firstWeights, parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
+import { decodeText } from '../../common/text.ts';
 import { readBounded } from '../../disk/read-bounded.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { bytesOf } from '../../protocol/proofs/model-state.ts';
 import type { FieldReader } from '../../records/fields.ts';
 import type { ProposalData } from '../../records/proposals.ts';
-import { decodeText } from '../../text.ts';
 import { SharedScorer } from './shared-scorer.ts';
 
 /** The content of a learned model's file. Without its thresholds, it describes a shared model that begins with these weights. */

@@ -1,8 +1,8 @@
 import type { SharedModel } from '../../app/learning/shared-model.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import type { LearnedState, MemberVotes } from '../../client/learning.ts';
+import { PqError } from '../../common/errors.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
-import { PqError } from '../../errors.ts';
 import type { NodeApplication } from '../../node/drive/application.ts';
 import { recordData } from '../../node/drive/described.ts';
 import type { Certificates } from '../../node/history/certificates.ts';

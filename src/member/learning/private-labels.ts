@@ -2,7 +2,7 @@
 
 import type { Source } from '../../app/learning/agreed-features.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import { ANY_KIND, KIND_NAME } from '../../records/proposals.ts';
 import { SourceReader } from './source-reader.ts';
 

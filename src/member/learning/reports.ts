@@ -1,9 +1,9 @@
 /** The rows that shared models and forests learn from, made of the labels that people give at this node. They outlive a restart. */
 
 import type { Source } from '../../app/learning/agreed-features.ts';
-import { BoundedMap } from '../../bounded-map.ts';
-import { utf8 } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import type { Store } from '../../store/store.ts';
 import type { NamedValues } from '../stored/stored-values.ts';
 import { MAX_ROWS } from './private-labels.ts';

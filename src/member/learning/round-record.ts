@@ -1,7 +1,7 @@
 import type { NamedState, SharedModel } from '../../app/learning/shared-model.ts';
-import { toHex, utf8 } from '../../bytes.ts';
 import type { LearnedState } from '../../client/learning.ts';
-import { parseJson } from '../../json.ts';
+import { toHex, utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import type { ModelState } from '../../protocol/proofs/model-state.ts';
 import type { Store } from '../../store/store.ts';
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { LABELS_KIND } from '../../app/labels-format.ts';
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import { laneOf } from '../../consensus/photon/lanes.ts';
 import { type ValidatorVote, verdictOf } from '../../node/archive/votes.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';

@@ -6,7 +6,7 @@
  */
 import { MASK_FIELD } from '../../app/masked-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { ArchiveReader } from '../../node/archive/reader.ts';
 import { type Cursor, compareCursors } from '../../node/archive/segment.ts';

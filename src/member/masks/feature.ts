@@ -1,6 +1,6 @@
 /** Holds back the records of a new mask until it is compared with this member's earlier records, and refuses them if it differs. */
 import type { Refusal } from '../../client/messages.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Cursor } from '../../node/archive/segment.ts';
 import type { Feature } from '../../node/feature.ts';
 import { type Problem, problemsOf } from '../../node/problem.ts';

@@ -9,9 +9,9 @@
 
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
+import { PqError } from '../../common/errors.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
 import type { OwnerRow } from '../../store/owners.ts';
 import type { StoreOnDisk } from '../../store/read-only.ts';
 import type { Carrier, TakeOverContext } from '../stored/part.ts';

@@ -4,8 +4,8 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { BoundedMap } from '../../bounded-map.ts';
-import { isPqError } from '../../errors.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Submitter } from '../../node/access/scope.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { ArchiveReader } from '../../node/archive/reader.ts';

@@ -1,8 +1,8 @@
 /** Decides which records a client with a scope may see. Every answer to such a client rests on {@link Visibility.sees}. */
 
-import { fromHex } from '../../bytes.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { Review } from '../../client/review.ts';
+import { fromHex } from '../../common/bytes.ts';
 import { hasKind, type Submitter } from '../../node/access/scope.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { ArchiveReader } from '../../node/archive/reader.ts';

@@ -1,9 +1,10 @@
 /** Cuts the events of a node down to the records that a client may see. */
-import { BoundedMap } from '../../bounded-map.ts';
-import { fromHex } from '../../bytes.ts';
+
 import type { NodeEvent } from '../../client/events.ts';
 import type { Topic } from '../../client/messages.ts';
-import { isPqError } from '../../errors.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { fromHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { ArchiveReader } from '../../node/archive/reader.ts';
 import type { EventHub } from '../../node/monitor/event-hub.ts';
 import type { Visibility } from './visibility.ts';

@@ -4,8 +4,8 @@
  * Beyond 20 records a minute, the log gets summaries.
  */
 import type { Basis } from '../../agent/reasons/grounds.ts';
-import { BoundedMap } from '../../bounded-map.ts';
-import { toHex } from '../../bytes.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { Range } from '../../node/archive/ranges.ts';
 import { commitsText } from '../../node/archive/wanted.ts';
 import type { Clock } from '../../node/clock.ts';

@@ -1,7 +1,7 @@
 /** Counts each rule and check in the metrics, and notes vetoed records in the audit log. No other place has a trace of such a record. */
 import type { Policy } from '../../agent/policy.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { Vetoed } from '../../node/admission/screening.ts';
 import type { Audit } from '../../node/audit-log.ts';
 import type { JudgedRecord } from '../../node/drive/judge.ts';

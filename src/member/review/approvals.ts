@@ -8,7 +8,7 @@
 import type { Answer } from '../../app/ruling-format.ts';
 import type { Refusal } from '../../client/messages.ts';
 import type { CaseCause, FindingSource } from '../../client/review.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { type Case, type Finding, senderOf } from './case-book.ts';
 import type { Named } from './causes.ts';
 import { findingIn } from './finding-log.ts';

@@ -2,11 +2,11 @@
 
 import { type JsonRecord, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import { type Answer, beginRecord, rulingRecord } from '../../app/ruling-format.ts';
-import { fromHex, toHex } from '../../bytes.ts';
 import { DEFAULT_EXPIRY_MS } from '../../client/limits.ts';
 import type { SubmitResult } from '../../client/messages.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
-import { isPqError } from '../../errors.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { NodeTime } from '../../node/time/timekeeper.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';

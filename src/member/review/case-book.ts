@@ -4,8 +4,8 @@
  * A member that fetches its history after the records were deleted cannot tell which ids had the same record. It shows a case for each id.
  */
 import type { Answer } from '../../app/ruling-format.ts';
-import { toHex } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { toHex } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import { type Cursor, compareCursors } from '../../node/archive/segment.ts';
 import type { Store } from '../../store/store.ts';
 import type { Named } from './causes.ts';

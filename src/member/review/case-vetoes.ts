@@ -1,6 +1,6 @@
 /** Tells the open cases whose records a rule of this member forbids. No finding of this member approves those. */
 
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Screening, VetoRefusal } from '../../node/admission/screening.ts';
 import type { ArchiveReader } from '../../node/archive/reader.ts';
 import type { Rulebook } from '../../records/rules/rulebook.ts';

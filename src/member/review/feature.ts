@@ -1,4 +1,4 @@
-import { fromHex, toHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
 import type { Screening } from '../../node/admission/screening.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import { recordData } from '../../node/drive/described.ts';

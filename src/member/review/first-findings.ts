@@ -4,7 +4,7 @@
  * A member that missed the vote judges the record when it returns, and shows the result as "At the vote". Its windows may still have been
  * unknown at that moment.
  */
-import { equalBytes, toHex } from '../../bytes.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { type Case, type CaseBook, type Finding, recordName } from './case-book.ts';

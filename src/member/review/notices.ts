@@ -1,5 +1,5 @@
 /** Short messages about cases to other members. A notice only makes a member look at a case, so a false one changes no finding. */
-import { fromHex, toHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { BeginningParts } from './beginning.ts';
 import { PROPOSALS_PER_LOOK } from './limits.ts';

@@ -7,7 +7,7 @@
 import { recordKindOf } from '../../app/decision-rules.ts';
 import { type JsonRecord, RULING_KIND, recordKey, recordText, SALT_BYTES, saltIn } from '../../app/record-format.ts';
 import { beginRecord, CLIENT_OVERFLOW, type Ruling, readRuling, rulingRecord } from '../../app/ruling-format.ts';
-import { concatBytes, toHex, utf8 } from '../../bytes.ts';
+import { concatBytes, toHex, utf8 } from '../../common/bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { ApprovedKeys } from '../../node/archive/approved-keys.ts';
 import { type ArchivedDecision, proposalWith } from '../../node/archive/archived-decision.ts';

@@ -2,9 +2,9 @@
 
 import { RULING_KIND } from '../../app/record-format.ts';
 import { type Answer, CLIENT_OVERFLOW } from '../../app/ruling-format.ts';
-import { fromHex } from '../../bytes.ts';
 import type { Act } from '../../client/outcome.ts';
 import type { Review, ReviewAnswer } from '../../client/review.ts';
+import { fromHex } from '../../common/bytes.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import { compareCursors } from '../../node/archive/segment.ts';
 import type { Visibility } from '../owners/visibility.ts';

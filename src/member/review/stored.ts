@@ -1,6 +1,6 @@
 /** The named values in which reviews are stored. Each is JSON. */
-import { utf8 } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import type { Store } from '../../store/store.ts';
 
 export type StoredValues = Pick<Store, 'getMeta' | 'setMeta'>;

@@ -1,8 +1,8 @@
 /** This node's votes on rulings, and on records that people or rulings have answered. They read only what the node has stored. */
 import { isRulingKey, type JsonRecord, RULING_KIND, readRecord, saltIn } from '../../app/record-format.ts';
 import { type Ruling, readBegin, readRuling } from '../../app/ruling-format.ts';
-import { equalBytes, fromHex, toHex } from '../../bytes.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { equalBytes, fromHex, toHex } from '../../common/bytes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind, POOLED_RECORD_KIND } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, Proposal } from '../../protocol/types.ts';

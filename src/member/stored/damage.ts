@@ -1,7 +1,7 @@
 /** Helps the parts of a home to look for damage in their files. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 
 /** A start leaves out the checks that it makes anyway when it opens a part, and reads less. */
 export type Depth = 'start' | 'full';

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { parseJson } from '../../common/json.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { parseJson } from '../../json.ts';
 
 /** Characters between two writes. */
 const PIECE_LENGTH = 1024 * 1024;

@@ -2,9 +2,9 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { isPqError, PqError } from '../../common/errors.ts';
+import { parseJson } from '../../common/json.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError, PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
 import { metaKey } from '../../store/keys.ts';
 import { checkLmdb } from '../../store/lmdb-check.ts';
 import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';

@@ -5,12 +5,12 @@
 
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { utf8 } from '../../bytes.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { copyFile, filesIn } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { Inventory } from '../../disk/inventory.ts';
 import { syncFolder } from '../../disk/replace-file.ts';
-import { isPqError, PqError } from '../../errors.ts';
 import { Database } from '../../store/database.ts';
 import { contentOf } from '../../store/json-file.ts';
 import type { Operation } from '../../store/operation.ts';

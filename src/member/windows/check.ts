@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError, PqError } from '../../errors.ts';
 import { contentOf } from '../../store/json-file.ts';
 import { checkLmdb } from '../../store/lmdb-check.ts';
 import { readLog } from '../../store/log-reader.ts';

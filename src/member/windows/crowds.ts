@@ -14,7 +14,7 @@
  * Two shortcuts are unsafe. One author's records are company too, because several members can carry the same ids in different orders. A group
  * that is far from its limit must wait too, because an unseen large record can be ordered before the small ones.
  */
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import type { Occasion } from '../../node/drive/counting-queue.ts';
 import type { PolicyReaders } from '../../records/kind-readers.ts';
 import type { Counter } from '../../records/windows/counter.ts';

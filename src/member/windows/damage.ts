@@ -3,7 +3,7 @@
  *
  * The validator rebuilds damaged windows once in each run.
  */
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 
 export const REBUILT =
   'A start fills the windows from the archive and the kept imports. If rows are not kept, pq status asks for pq windows import.';

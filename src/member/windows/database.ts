@@ -2,10 +2,10 @@
 
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { utf8 } from '../../bytes.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { syncFolder } from '../../disk/replace-file.ts';
-import { isPqError } from '../../errors.ts';
 import { Database } from '../../store/database.ts';
 import { refuseWindows } from './damage.ts';
 import { ImportLog } from './import-log.ts';

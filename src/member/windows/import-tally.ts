@@ -1,6 +1,6 @@
 /** Release 0.3.0 kept no imported rows, but tallies of them. These tell which series lack such rows. Nothing adds to them any more. */
 import type { JsonRecord } from '../../app/record-format.ts';
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import { addDigests, digestOf, type RowFields } from './row-digest.ts';
 
 const DAY_MS = 86_400_000;

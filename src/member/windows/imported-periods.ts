@@ -1,6 +1,6 @@
 /** A row with a key and the same row without one cannot be matched. So each period of a kind is imported in one way. */
 
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { type ImportTally, joinTallies } from './import-tally.ts';
 import type { RowFields } from './row-digest.ts';
 import { joinTables, type TableSpan } from './unfinished-imports.ts';

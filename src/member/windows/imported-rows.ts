@@ -1,6 +1,6 @@
 /** Masks and checks imported rows before they are counted or logged. Pseudonyms stay as they are, so the rows may come from another member. */
 import { isMaskedKind } from '../../app/masked-format.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Mask } from '../../records/mask.ts';
 import { partSchemaOf, sourceSchemaOf } from '../../records/windows/source-schema.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';

@@ -1,10 +1,10 @@
 /** A copy of the imported periods, outside the windows' folder. Windows that are built again are then unknown until they have these rows. */
 import { existsSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { Inventory } from '../../disk/inventory.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
 import { contentOf, jsonFileOf } from '../../store/json-file.ts';
 import { hasOnlyTimes, type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 

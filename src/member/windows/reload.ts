@@ -6,7 +6,7 @@
  * A start or reload fails if a window or computed field is gone that the policy still reads, because a client could then set that field.
  * `pq model reload --force` allows it.
  */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts';
 import { KindWindows } from './kind-windows.ts';
 import { lackedImportsOf } from './lacked-imports.ts';

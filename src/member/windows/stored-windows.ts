@@ -1,8 +1,8 @@
 /** Reads the windows of a home without changing them, also while its validator runs. */
 import { existsSync } from 'node:fs';
-import { equalBytes, utf8 } from '../../bytes.ts';
+import { equalBytes, utf8 } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError } from '../../errors.ts';
 import { ArchiveDirectory } from '../../store/archive-disk.ts';
 import { openStoreToRead } from '../../store/read-only.ts';
 import { RUNS_KEY, runListOf } from './pages/page-store.ts';

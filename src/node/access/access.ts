@@ -2,12 +2,12 @@
 
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { BoundedMap } from '../../bounded-map.ts';
-import { toHex } from '../../bytes.ts';
 import { MAX_CONNECTIONS } from '../../client/limits.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { toHex } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
 import type { Log } from '../log.ts';
 import {

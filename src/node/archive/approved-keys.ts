@@ -1,6 +1,6 @@
 import type { RecordKeys } from '../../app/records.ts';
-import { equalBytes } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';

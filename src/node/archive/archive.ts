@@ -5,8 +5,8 @@
  * New entries are not synced one by one, because a start executes the commits after the newest snapshot again. So the archive must be synced
  * before a snapshot is written.
  */
-import { fromHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { fromHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';

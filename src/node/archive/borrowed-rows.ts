@@ -1,4 +1,4 @@
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { ArchiveContext } from './context.ts';
 import { PeerRows } from './peer-rows.ts';

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import { bisect } from '../../store/bisect.ts';

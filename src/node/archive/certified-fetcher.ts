@@ -1,4 +1,4 @@
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { commitDigest, DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { decodeEntry, writeEntry } from '../../protocol/proofs/archive-entry.ts';

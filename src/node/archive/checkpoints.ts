@@ -1,6 +1,6 @@
-import { BoundedMap } from '../../bounded-map.ts';
-import { toHex } from '../../bytes.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { toHex } from '../../common/bytes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import {
   CHECKPOINT_PAGE_SEGMENTS,

@@ -1,4 +1,4 @@
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { type CommitVotes, UNKNOWN_LOGIT } from '../../consensus/focus/vote-notes.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';

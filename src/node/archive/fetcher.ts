@@ -1,5 +1,5 @@
-import { equalBytes, fromHex, toHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { equalBytes, fromHex, toHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Seal } from '../../protocol/proofs/seal.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import { type ArchiveContext, countUnseen } from './context.ts';

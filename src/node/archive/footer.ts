@@ -6,7 +6,7 @@
  *   footer   JSON, see `Footer` ‖ its length u32 ‖ its crc32 u32
  */
 import { crc32 } from 'node:zlib';
-import { parseJson } from '../../json.ts';
+import { parseJson } from '../../common/json.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 
 const TAIL_BYTES = 8;

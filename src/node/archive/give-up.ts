@@ -1,5 +1,5 @@
 import type { WantedHistory } from '../../client/messages.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Range } from './ranges.ts';
 import { readState, useNextState, writeNextState } from './state-file.ts';

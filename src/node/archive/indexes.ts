@@ -1,4 +1,4 @@
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ENTRY_AT, hasKey } from '../../protocol/proofs/archive-entry.ts';
 import { DECISION } from '../../protocol/types.ts';

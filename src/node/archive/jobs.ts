@@ -1,4 +1,4 @@
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Clock } from '../clock.ts';
 
 /** Milliseconds from one step of a job to the next. */

@@ -1,4 +1,4 @@
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { orUndefined } from '../or-undefined.ts';
 import type { ApprovedKeys } from './approved-keys.ts';

@@ -1,5 +1,5 @@
-import { fromHex, toHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { BorrowedRows } from './borrowed-rows.ts';
 import type { Part } from './catalog.ts';

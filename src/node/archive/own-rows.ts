@@ -1,4 +1,4 @@
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Archive } from './archive.ts';
 import type { Row } from './messages.ts';

@@ -3,8 +3,6 @@
  * two pages, because the token names the next place.
  */
 import { checkedKindOf, saltIn, textIn } from '../../app/record-format.ts';
-import { BoundedMap } from '../../bounded-map.ts';
-import { toHex } from '../../bytes.ts';
 import {
   type DecisionLine,
   decisionLine,
@@ -14,7 +12,9 @@ import {
   type Times,
   timeText,
 } from '../../client/period/lines.ts';
-import { PqError } from '../../errors.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { toHex } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import { DECISION_LEAF_BYTES, decodeCommit, encodeCommit } from '../../protocol/blocks/commit.ts';
 import { provingHeadOf } from '../../protocol/blocks/proposal.ts';
 import { isRecordKind } from '../../protocol/constants.ts';

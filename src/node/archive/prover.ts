@@ -1,5 +1,5 @@
-import { equalBytes, toHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { decodeCertificate, type VerifySignature, verifyCertificate } from '../../protocol/proofs/certificate.ts';
 import { leafOf } from '../../protocol/proofs/checkpoint.ts';
 import { decodeSeal, type Seal } from '../../protocol/proofs/seal.ts';

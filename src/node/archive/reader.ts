@@ -1,5 +1,5 @@
-import { equalBytes } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import { type HashIndex, prefixOf } from '../../store/hash-index.ts';
 import type { Archive } from './archive.ts';

@@ -1,4 +1,4 @@
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
 import type { Part } from './catalog.ts';
 import { CertifiedFetcher } from './certified-fetcher.ts';

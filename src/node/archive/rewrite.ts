@@ -3,7 +3,7 @@
  * has it: this node's files, its block log, or its peers. One peer is enough for a body, because the id proves it. Kinds, models and logits
  * have no proof, so they stay unknown until peers with f + 1 stake agree.
  */
-import { equalBytes, toHex } from '../../bytes.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { type ArchiveEntry, decodeEntry } from '../../protocol/proofs/archive-entry.ts';

@@ -1,5 +1,5 @@
 /** Reads a file of the archive that has no footer. Its rows have their own checksums, and only its names are lost. */
-import { equalBytes, toHex } from '../../bytes.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';

@@ -1,6 +1,6 @@
-import { BoundedMap } from '../../bounded-map.ts';
-import { equalBytes, fromHex, toHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { equalBytes, fromHex, toHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';

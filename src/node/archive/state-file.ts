@@ -3,8 +3,8 @@
  * copy, because no peer can replace it.
  */
 import { crc32 } from 'node:zlib';
-import { PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
+import { PqError } from '../../common/errors.ts';
+import { parseJson } from '../../common/json.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Footer } from './footer.ts';
 import type { IndexRuns } from './indexes.ts';

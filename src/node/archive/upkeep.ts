@@ -1,5 +1,5 @@
-import { concatBytes } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { concatBytes } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import type { HashIndex } from '../../store/hash-index.ts';

@@ -1,4 +1,4 @@
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { decodeOldBlock, HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import { isStripped } from '../../protocol/blocks/stripped-block.ts';
 import type { SignedBlock } from '../../protocol/types.ts';

@@ -1,5 +1,5 @@
-import { equalBytes } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';

@@ -1,6 +1,6 @@
 /** The store and the tools that all parts of a check share. */
 
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { VerifySignature } from '../../protocol/proofs/certificate.ts';

@@ -1,4 +1,4 @@
-import { concatBytes, equalBytes } from '../../bytes.ts';
+import { concatBytes, equalBytes } from '../../common/bytes.ts';
 import {
   blocksRootOf,
   commitDigest,

@@ -1,6 +1,6 @@
 /** The damages that a check of a store finds. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 
 /** Findings that are kept. Further ones are counted only. */
 const MAX_FINDINGS = 100;

@@ -1,4 +1,4 @@
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { decodeOldBlock } from '../../protocol/blocks/block.ts';
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { GC_DEPTH_ROUNDS } from '../../protocol/constants.ts';

@@ -1,7 +1,7 @@
 /** Signing a recovery plan, and putting a signed one into a store. */
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Signer } from '../../crypto/identity.ts';
-import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { HEADER_CONTEXT, headerPreimage } from '../../protocol/blocks/block.ts';
 import { encodeCommit } from '../../protocol/blocks/commit.ts';

@@ -1,6 +1,6 @@
 /** Works out whether every member can reach the last commit after a recovery. Signatures cannot be taken back, so this comes before them. */
-import { equalBytes } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Validator } from '../../protocol/committee/members.ts';
 import { namesOf, type SurvivorReport, stakeOf } from './plan.ts';

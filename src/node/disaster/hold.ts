@@ -3,9 +3,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
-import { PqError } from '../../errors.ts';
 import type { CheckedPlan } from './plan.ts';
 
 async function write(path: string, text: string): Promise<void> {

@@ -7,8 +7,8 @@
  * A recovery ends an epoch with an ordinary closing certificate, so verifiers and signers need no second kind of proof.
  */
 
-import { equalBytes, toHex } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { equalBytes, toHex } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import { commitDigest } from '../../protocol/blocks/commit.ts';

@@ -1,7 +1,7 @@
 /** Gets the signatures of this validator's blocks from a signer that may be away for a while. */
 import type { SignerStats } from '../../client/events.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Signer } from '../../crypto/identity.ts';
-import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { HEADER_CONTEXT, headerPreimage } from '../../protocol/blocks/block.ts';
 import type { Block } from '../../protocol/types.ts';

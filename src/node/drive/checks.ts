@@ -1,8 +1,8 @@
 /** Checks the block signatures and the proposals of other validators, as far as this needs no state. */
 import type { VotingContext } from '../../app/application.ts';
+import type { PqError } from '../../common/errors.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import { kernelCheck, verify } from '../../crypto/verify.ts';
-import type { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';

@@ -5,8 +5,8 @@ import type { DescribedTransfer, ProposalDescription } from '../../app/applicati
 import { ROLLBACK_KIND } from '../../app/learning/learning-format.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
-import { toHex } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { toHex } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import { LazyData, PROTOCOL_DATA, type ProposalData } from '../../records/proposals.ts';
 
 /** A record as models see it, also outside of a network. */

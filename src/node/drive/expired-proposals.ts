@@ -8,7 +8,7 @@
  * Reloads and explanations do not judge a skipped record either, and its review waits for a person. At a member without code of its own,
  * such as a plugin, this holds only for records that ended as `TIMEOUT`.
  */
-import { fromHex, toHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';

@@ -1,4 +1,4 @@
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Block, BlockDigest, SignedRecord } from '../../protocol/types.ts';
 import type { LastSigned } from '../../store/last-signed.ts';
 import { mark } from '../marks.ts';

@@ -1,6 +1,6 @@
 /** The time that models get (`timeoutPhase`, a local setting) must fit into the voting window (`openMs`, agreed by all validators). */
 import { LIMITS_PER_WINDOW } from '../../agent/limits.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import type { Log } from '../log.ts';
 

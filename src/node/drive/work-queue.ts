@@ -1,4 +1,4 @@
-import { FairQueue } from '../../fair-queue.ts';
+import { FairQueue } from '../../common/fair-queue.ts';
 
 /**
  * Signature checks that the thread pool gets at once. Node's pool has four threads. One stays free for syncs of the log and for this node's

@@ -1,5 +1,5 @@
 /** Compares a node's history with the checkpoint that its operator has given. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import type { TrustedCheckpoint } from '../../protocol/proofs/checkpoint.ts';

@@ -1,6 +1,6 @@
 /** Answers peers that ask for old blocks and commits, which the consensus no longer holds. Each peer has a budget. */
 
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import { servingCost } from '../../consensus/peers/serve-budget.ts';
 import { decodeRef } from '../../protocol/blocks/block.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';

@@ -1,8 +1,9 @@
 /**
  * The history that a node keeps: all of it, or only what is newer than a snapshot from which the node can start.
  */
+
+import { PqError } from '../../common/errors.ts';
 import { COMMON_SNAPSHOT_EVERY, type ConsensusSnapshot } from '../../consensus/snapshot.ts';
-import { PqError } from '../../errors.ts';
 import type { Store } from '../../store/store.ts';
 import { Bodies, type BodiesParts } from './bodies.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../bounded-map.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import { MAX_CERTIFICATE_COMMITS } from '../../protocol/constants.ts';
 import type { ModelProof } from '../../protocol/proofs/model-proof.ts';
 import type { NodeApplication } from '../drive/application.ts';

@@ -1,9 +1,9 @@
 /** Executes stored history as a starting node does, but sends, signs and stores nothing. */
 import { randomBytes } from 'node:crypto';
 import { pooledKindsOf } from '../../app/decision-rules.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { type Consensus, createConsensus } from '../../consensus/consensus.ts';
 import type { Input, Output } from '../../consensus/io.ts';
-import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';

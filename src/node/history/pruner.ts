@@ -1,4 +1,4 @@
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import { isRecoveryCommit } from '../../protocol/proofs/recovery.ts';
 import type { HistoryStart } from '../../store/prune.ts';

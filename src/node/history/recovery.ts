@@ -1,11 +1,11 @@
 /** Recovers the state of the consensus at a start, from the store and the last-signed record. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { equalBytes } from '../../bytes.ts';
+import { equalBytes } from '../../common/bytes.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { Input } from '../../consensus/io.ts';
 import { COMMIT_VOTE_WINDOW } from '../../consensus/limits.ts';
-import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { decodeBlock, decodeOldBlock, digestKey } from '../../protocol/blocks/block.ts';
 import { decodeCommit, encodeCommit } from '../../protocol/blocks/commit.ts';

@@ -4,14 +4,14 @@
  * A snapshot depends only on the commits, so it has the same bytes on every validator.
  */
 import { type StateSnapshot, taggedPiece } from '../../app/state-view.ts';
-import { concatBytes, free } from '../../bytes.ts';
+import { concatBytes, free } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import {
   COMMON_SNAPSHOT_EVERY,
   type ConsensusSnapshot,
   decodeSnapshot,
   encodeSnapshot,
 } from '../../consensus/snapshot.ts';
-import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { SnapshotFiles } from '../../store/snapshot-files.ts';
 import type { Store } from '../../store/store.ts';

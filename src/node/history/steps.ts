@@ -1,4 +1,4 @@
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Clock } from '../clock.ts';
 
 /** Milliseconds from one step to the next. At this pace, work is ten times faster than a busy network adds data, and does not disturb the node. */

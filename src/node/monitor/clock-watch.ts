@@ -9,8 +9,8 @@
  * (`CLOCK_SKEW`).
  */
 
-import { BoundedMap } from '../../bounded-map.ts';
-import { equalBytes } from '../../bytes.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AcceptedBlock, AuthorIndex } from '../../protocol/types.ts';

@@ -4,8 +4,8 @@
  * If the other members cannot judge some kinds, a validator stays ready, and refuses those kinds after five seconds.
  */
 import { crc32 } from 'node:zlib';
-import { BoundedMap } from '../../bounded-map.ts';
 import type { Refusal } from '../../client/messages.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';

@@ -1,7 +1,7 @@
 /** The note that a validator adds to its reports on signing. Earlier releases send none, and ignore it. None of this is an input of the consensus. */
 
-import { utf8 } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../../records/proposals.ts';
 
 /** `REVIEW_ONLY`: it has no model or rule for the kind, but its people review it. Release 0.3.0 reads `NO_SCORES` as no hindrance. */

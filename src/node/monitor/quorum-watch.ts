@@ -1,4 +1,4 @@
-import type { PqError } from '../../errors.ts';
+import type { PqError } from '../../common/errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';

@@ -1,5 +1,3 @@
-import { BoundedMap } from '../../bounded-map.ts';
-import { toHex } from '../../bytes.ts';
 import {
   type BlockName,
   type DecisionReport,
@@ -9,6 +7,8 @@ import {
 } from '../../client/events.ts';
 import { withoutFolders } from '../../client/file-names.ts';
 import type { Topic } from '../../client/messages.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { CommitVotes } from '../../consensus/focus/vote-notes.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';

@@ -5,8 +5,8 @@
 import { VERDICT } from '../../agent/opinion.ts';
 import { modelsFor } from '../../agent/policy.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
-import { BoundedMap } from '../../bounded-map.ts';
-import { toHex } from '../../bytes.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { BALLOT_CONFIDENCE_BITS, OPINION } from '../../kernels/kernels.ts';
 import type { CoreHost } from '../core.ts';

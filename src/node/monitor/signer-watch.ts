@@ -4,8 +4,9 @@
  * Each validator tells its peers why it cannot sign. Earlier releases tell nothing, and a member may be wrong or lie. So a member also
  * counts as absent while it makes no block in a round that others have reached. None of this is an input of the consensus.
  */
-import { equalBytes } from '../../bytes.ts';
+
 import type { NotSigning, NotSigningReason } from '../../client/messages.ts';
+import { equalBytes } from '../../common/bytes.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { AuthorIndex, PeerNumber } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';

@@ -1,6 +1,7 @@
 /** Notes when this node sent its blocks, got votes on them, committed and certified. It does no work for single records. */
-import { BoundedMap } from '../../bounded-map.ts';
+
 import { ID_BYTES } from '../../client/messages.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import type { AcceptedBlock, Vote } from '../../protocol/types.ts';

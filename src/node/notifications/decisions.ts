@@ -1,5 +1,5 @@
-import { BoundedMap } from '../../bounded-map.ts';
 import { type DecidedProposal, type DecisionAnswer, NO_COMMIT } from '../../client/messages.ts';
+import { BoundedMap } from '../../common/bounded-map.ts';
 import { MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import { decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';

@@ -1,6 +1,6 @@
 import { requestIdOf } from '../../client/messages.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Input } from '../../consensus/io.ts';
-import { PqError } from '../../errors.ts';
 import { REF_BYTES } from '../../protocol/blocks/header.ts';
 import { CHANNEL_KIND } from '../../protocol/channel-messages.ts';
 import { firstByteOf } from '../../protocol/messages.ts';

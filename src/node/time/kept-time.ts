@@ -1,6 +1,6 @@
 /** Keeps the state of a node's clock in its store. */
-import { utf8 } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';

@@ -1,8 +1,8 @@
 /** Tells the operator and the clients what is wrong with the time, and takes the confirmations of a leap. */
 import type { ClockStatus, Refusal } from '../../client/messages.ts';
 import { commonCodeOf } from '../../client/node-problems.ts';
+import { PqError } from '../../common/errors.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
-import { PqError } from '../../errors.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import { ClockWatch, type ClockWatchParts } from '../monitor/clock-watch.ts';
 import { keepTime, type TimeStore } from './kept-time.ts';

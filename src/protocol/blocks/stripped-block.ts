@@ -1,5 +1,5 @@
 /** Stripped blocks are blocks whose records have lost their bodies. This file makes them and recognises them. */
-import { concatBytes } from '../../bytes.ts';
+import { concatBytes } from '../../common/bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { OFFSET_BYTES } from '../ssz.ts';
 import { BLOCK_FIXED_BYTES, decodeOldBlock } from './block.ts';

@@ -2,8 +2,8 @@
  * An amendment changes the application's settings of the genesis document, and ends the epoch. Its text travels in parts, and each part has
  * the form of a gate (switch-gate.ts): earlier releases find it well-formed, and vote against it. So it needs no new encoding.
  */
-import { concatBytes, equalBytes } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { concatBytes, equalBytes } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../blocks/header.ts';
 import { MAX_LEADERS_PER_ROUND, MAX_VALIDATORS, PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from '../constants.ts';

@@ -1,5 +1,5 @@
 /** Names that all validators agree on, and that people compare by eye. */
-import { utf8 } from '../../bytes.ts';
+import { utf8 } from '../../common/bytes.ts';
 
 /**
  * Control characters, spaces other than U+0020, and characters that are not drawn: first and last of each range. Classes of regular

@@ -3,8 +3,8 @@
  * runs one of them. The gate is an upgrade that they all find well-formed and vote against: a join whose keys and consent cannot be valid.
  * Its approval therefore shows that the members know rules 3. docs/protocol.md, section 9, has the argument.
  */
-import { equalBytes, utf8 } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { equalBytes, utf8 } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from '../constants.ts';
 import { SszWriter } from '../ssz.ts';

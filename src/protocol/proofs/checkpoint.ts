@@ -2,8 +2,8 @@
  * A checkpoint fixes the past of a network: the end of each finished epoch, the committee after them, and a Merkle root over sealed segments.
  * It has no signature. Its user trusts its source, so stolen keys of earlier epochs cannot change what it covers.
  */
-import { equalBytes, fromHex, toHex, utf8 } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { equalBytes, fromHex, toHex, utf8 } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { MAX_EPOCH_LINKS } from '../constants.ts';
 import type { Commit } from '../types.ts';

@@ -1,4 +1,4 @@
-import { concatBytes } from '../../bytes.ts';
+import { concatBytes } from '../../common/bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DECISION_LEAF_BYTES } from '../blocks/commit.ts';
 import { DIGEST_BYTES } from '../blocks/header.ts';

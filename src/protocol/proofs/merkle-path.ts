@@ -2,7 +2,7 @@
  * A Merkle path proves that a leaf is at its place in a tree of which only the root is known. The tree is that of `kernels.merkleRoot`. The
  * kernels compute the hashes, and this file refuses paths of a wrong form.
  */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels, MerklePath } from '../../kernels/kernels.ts';
 import { MAX_PATH_SIBLINGS } from '../constants.ts';
 import { refuseAbove } from '../ssz.ts';

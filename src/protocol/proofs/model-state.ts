@@ -1,6 +1,6 @@
 /** One state of a model that the members of a network train together: a hallucination that the network agrees on. */
-import { toHex, utf8 } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { toHex, utf8 } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { byteList, container, list, uint, vector } from '../ssz-types.ts';
 

@@ -3,10 +3,10 @@
  * signature. It is a filter against denial of service, not authentication: if X25519 is broken, only the filter is lost.
  */
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import { utf8 } from '../../bytes.ts';
+import { utf8 } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import { hkdfSha384 } from '../../crypto/bytes.ts';
 import type { Identity, PublicIdentity } from '../../crypto/identity.ts';
-import { PqError } from '../../errors.ts';
 import { HINT_MINUTES } from '../constants.ts';
 import { u32 } from './frames.ts';
 import { shortMac } from './schedule.ts';

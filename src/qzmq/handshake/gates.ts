@@ -1,7 +1,7 @@
 /** The gate keys that a node shares with its possible peers. */
 import type { KeyObject } from 'node:crypto';
+import { isPqError, type PqError } from '../../common/errors.ts';
 import type { Identity } from '../../crypto/identity.ts';
-import { isPqError, type PqError } from '../../errors.ts';
 import { gateKey } from './gate.ts';
 import type { Member } from './handshake.ts';
 

@@ -2,9 +2,10 @@
  * Types and errors that both roles of the handshake share. The two state machines are pure: they take and return bytes, and the caller
  * supplies time and randomness.
  */
+
+import { PqError } from '../../common/errors.ts';
 import { equalBytes } from '../../crypto/bytes.ts';
 import type { Identity, PublicIdentity } from '../../crypto/identity.ts';
-import { PqError } from '../../errors.ts';
 import { CARRIED_VERSION, SUITE, type Suite } from '../constants.ts';
 import { type Ephemerals, systemEphemerals } from './ephemerals.ts';
 import type { CommitteeId } from './frames.ts';

@@ -1,5 +1,5 @@
 /** A batch: short messages of one tick in one record. Each is `channel u8 ‖ length u16 ‖ bytes`. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { BATCH_BYTES_MAX } from '../constants.ts';
 
 /** The purpose of a message. Validators with different committees do not exchange `CONSENSUS` messages. */

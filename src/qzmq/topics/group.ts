@@ -3,9 +3,9 @@
  * for receipts that `close` waits for, and the receipts.
  */
 
-import { free } from '../../bytes.ts';
+import { free } from '../../common/bytes.ts';
+import { PqError } from '../../common/errors.ts';
 import type { Identity } from '../../crypto/identity.ts';
-import { PqError } from '../../errors.ts';
 import { type Endpoint, isSameEndpoint } from '../endpoint.ts';
 import { checkSize } from '../session/batch.ts';
 import { createTransport, type MessageKind, type Transport } from '../transport.ts';

@@ -1,8 +1,9 @@
 /** The identities of a group. Programs see only the public half, as text, so that no log or JSON shows a secret. */
+
+import { PqError } from '../../common/errors.ts';
 import { CURVE_KEY_BYTES } from '../../crypto/curves.ts';
 import { type Identity, identityFromSeed, nodeIdOf, type PublicIdentity } from '../../crypto/identity.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES } from '../../crypto/mldsa.ts';
-import { PqError } from '../../errors.ts';
 import { MEMBERS_MAX } from './limits.ts';
 import type { QzmqIdentity } from './qzmq.ts';
 

@@ -1,5 +1,5 @@
 /** The unread messages of one subscriber. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { MESSAGE_COST_BYTES, WAITING_BYTES_MAX } from './limits.ts';
 import type { QzmqMessage } from './qzmq.ts';
 

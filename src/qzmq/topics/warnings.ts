@@ -1,5 +1,5 @@
 /** The transport's warnings speak of validators and their genesis document. These texts replace them for the users of `openQzmq`. */
-import type { PqError } from '../../errors.ts';
+import type { PqError } from '../../common/errors.ts';
 
 /** Undefined for a notice that needs no warning. */
 export function warningOf({ code, message, data }: PqError): string | undefined {

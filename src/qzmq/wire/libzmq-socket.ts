@@ -3,7 +3,7 @@ import { capability } from 'zeromq';
 // The import skips `zeromq/draft.js`, which only prints a warning to stderr and then loads this file. The capability that it checks is
 // checked below.
 import { Client } from 'zeromq/lib/draft.js';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { FRAME_BYTES_MAX } from '../constants.ts';
 import { type Endpoint, formatEndpoint } from '../endpoint.ts';
 import { WELCOME } from '../listener.ts';

@@ -2,8 +2,8 @@
  * The wire over TCP: dialed sockets, and a {@link Listener}. Both speak ZeroMQ's protocol. A wire that only dials belongs to a client, and
  * dials with libzmq.
  */
-import { connectionsAllowed } from '../../descriptors.ts';
-import { PqError } from '../../errors.ts';
+import { connectionsAllowed } from '../../common/descriptors.ts';
+import { PqError } from '../../common/errors.ts';
 import { CONNECTIONS_MAX, CONNECTIONS_SHARE, type Standing } from '../constants.ts';
 import { type Endpoint, requireEndpoint } from '../endpoint.ts';
 import { Listener } from '../listener.ts';

@@ -1,5 +1,5 @@
 /** Tries new rules on recent records before they replace others. A misspelt field shows only here. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { fieldValue } from '../fields.ts';
 import type { ProposalData } from '../proposals.ts';
 import type { PolicyRule, Rulebook } from './rulebook.ts';

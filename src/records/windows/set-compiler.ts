@@ -1,5 +1,5 @@
 /** Compiles the expressions in a file of windows. This file loads the CEL library, so it is imported on demand. */
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import { Compiler, type Condition, parsed } from '../rules/conditions.ts';
 import type { Lookup } from '../rules/entry-list.ts';
 import { withoutDisputes } from '../rules/held-list.ts';

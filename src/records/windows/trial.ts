@@ -1,5 +1,5 @@
 /** Checks a change of the windows before it is made. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { ReadingModel } from '../kind-readers.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import type { Rulebook } from '../rules/rulebook.ts';

@@ -4,7 +4,7 @@
  */
 import { endianness } from 'node:os';
 import { promisify } from 'node:util';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 
 /** Position in CK_FUNCTION_LIST, and parameters: n is a number, p a pointer. Some modules export nothing but this list. */
 const FUNCTIONS = {

@@ -5,7 +5,7 @@
 import { randomBytes, scrypt } from 'node:crypto';
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import { storageError, syncDirectory } from '../../store/durable-file.ts';
 
 const REFUSED = /^refused-pin-([0-9a-f]{32})-([0-9a-f]{32})$/;

@@ -1,12 +1,12 @@
 /** An ML-DSA-65 key in a PKCS#11 token that never releases it. */
 import { randomBytes } from 'node:crypto';
+import { isPqError, PqError } from '../../common/errors.ts';
 import {
   ML_DSA_PUBLIC_KEY_BYTES,
   ML_DSA_SIGNATURE_BYTES,
   type SigningContext,
   signingContext,
 } from '../../crypto/mldsa.ts';
-import { isPqError, PqError } from '../../errors.ts';
 import { loadModule, type Pkcs11, type Word, wordIn } from './module.ts';
 import { tryPin } from './pin.ts';
 import { type KeyUri, parseKeyUri, TOKEN_FIELDS } from './uri.ts';

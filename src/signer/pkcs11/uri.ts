@@ -1,5 +1,5 @@
 /** The URI that names a key in a token: RFC 7512, without its query. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 
 /** The fields of CK_TOKEN_INFO that a URI can name, with their first byte and their end. */
 export const TOKEN_FIELDS = { token: [0, 32], manufacturer: [32, 64], model: [64, 80], serial: [80, 96] } as const;

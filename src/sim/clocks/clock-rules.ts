@@ -7,8 +7,8 @@
  * while commit time was behind looks older by that much. The third cannot hold for a record that is open when commit time leaps.
  */
 
-import { fromHex } from '../../bytes.ts';
 import type { Outcome } from '../../client/outcome.ts';
+import { fromHex } from '../../common/bytes.ts';
 import { VoteLog } from '../../member/policies/vote-log.ts';
 import type { Invariants } from '../rules/invariants.ts';
 import type { SimValidator } from '../validator.ts';

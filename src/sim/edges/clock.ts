@@ -1,4 +1,4 @@
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 
 interface Event {
   readonly atMs: number;

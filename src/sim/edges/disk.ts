@@ -1,5 +1,5 @@
 /** The disk of one simulated validator. It keeps synced data. When the process dies, data that was not synced may be lost or half written. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { SignedRecord } from '../../protocol/types.ts';
 import type { OrderedBytes } from '../../store/database.ts';
 import { type DecisionPlace, placesOf } from '../../store/decision-index.ts';

@@ -1,6 +1,6 @@
 /** The network between simulated validators. Sessions open and break. Messages are delayed, lost, duplicated or reordered. */
 
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import { CHANNEL_KIND } from '../../protocol/channel-messages.ts';
 import { PEER_MESSAGE_BYTES_MAX } from '../../qzmq/constants.ts';
 import { Counters as TransportCounters } from '../../qzmq/counters.ts';

@@ -1,5 +1,5 @@
 import { RUN_MS } from '../../agent/limits.ts';
-import { FairQueue } from '../../fair-queue.ts';
+import { FairQueue } from '../../common/fair-queue.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import type { Life } from '../life.ts';
 import type { SimWorld } from '../world.ts';

@@ -2,7 +2,7 @@
  * Replaces ML-DSA-65 in the simulator by a keyed hash, which is a hundred times cheaper and the same in every run. No liar in a simulation
  * tries to forge signatures. Tests with real signatures show that forged ones are refused.
  */
-import { equalBytes, utf8 } from '../../bytes.ts';
+import { equalBytes, utf8 } from '../../common/bytes.ts';
 import type { Signer } from '../../crypto/identity.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from '../../protocol/constants.ts';

@@ -1,4 +1,4 @@
-import { concatBytes } from '../../bytes.ts';
+import { concatBytes } from '../../common/bytes.ts';
 import type { SnapshotStore } from '../../node/history/snapshots.ts';
 
 /** Snapshots of one simulated validator. Each is written whole and at once, and survives every crash, like a file that was renamed. */

@@ -8,7 +8,7 @@ import { ForestBuilder } from '../../agent/forest/builder.ts';
 import { GUARD_REJECTIONS } from '../../agent/forest/guard.ts';
 import { VERDICT } from '../../agent/opinion.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { Builders } from '../../member/forests/builders.ts';
 import { Forests } from '../../member/forests/forests.ts';
 import type { NodeParts } from '../../member/host.ts';

@@ -3,8 +3,8 @@
  * the rest of the simulator may.
  */
 import { SALT_BYTES } from '../../app/record-format.ts';
-import { toHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { toHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { NodeParts } from '../../member/host.ts';
 import { DEFAULT_WITHIN_MS } from '../../member/review/limits.ts';
 import { KindReaders } from '../../records/kind-readers.ts';

@@ -1,7 +1,7 @@
 /** A member that keeps to the consensus, and abuses reviews. It votes on rulings at random, and proposes whatever might end a case. */
 import { type JsonRecord, RULING_KIND, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import { CLIENT_OVERFLOW, rulingRecord } from '../../app/ruling-format.ts';
-import { fromHex, utf8 } from '../../bytes.ts';
+import { fromHex, utf8 } from '../../common/bytes.ts';
 import { NOTICE_FEATURES } from '../../member/review/notices.ts';
 import { ABSTAIN, AGAINST, FOR } from '../../member/review/votes.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';

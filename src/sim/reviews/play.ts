@@ -3,7 +3,7 @@
  * follows the decisions. This folder may import what the rest of the simulator may, and the library's verifier and follower.
  */
 import { SALT_BYTES } from '../../app/record-format.ts';
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import { previousFindingsIn } from '../../member/review/finding-log.ts';
 import type { Callers } from '../callers.ts';
 import type { AnswerRules } from '../rules/answer-rules.ts';

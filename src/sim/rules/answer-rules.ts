@@ -2,8 +2,8 @@
 
 import { RECEIPT } from '../../app/application.ts';
 import { type JsonRecord, recordKey, recordText } from '../../app/record-format.ts';
-import { toHex } from '../../bytes.ts';
 import type { Outcome } from '../../client/outcome.ts';
+import { toHex } from '../../common/bytes.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import { orUndefined } from '../../node/or-undefined.ts';
 import type { NodeService } from '../../service/service.ts';

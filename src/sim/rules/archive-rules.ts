@@ -1,6 +1,6 @@
-import { toHex } from '../../bytes.ts';
 import type { WantedHistory } from '../../client/messages.ts';
 import type { DecisionQuery, FinalOutcome } from '../../client/outcome.ts';
+import { toHex } from '../../common/bytes.ts';
 import { BEGINNING } from '../../protocol/cursor.ts';
 import { isArchiveProof } from '../../protocol/proofs/seal.ts';
 import type { NodeService } from '../../service/service.ts';

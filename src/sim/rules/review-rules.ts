@@ -2,11 +2,11 @@
 
 import { type JsonRecord, RULING_KIND, recordText } from '../../app/record-format.ts';
 import { readRuling } from '../../app/ruling-format.ts';
-import { fromHex, toHex } from '../../bytes.ts';
 import { AnswerVerifier } from '../../client/http/answer-verifier.ts';
 import { FollowingVerifier } from '../../client/http/following-verifier.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { ReviewAnswer, ReviewCase } from '../../client/review.ts';
+import { fromHex, toHex } from '../../common/bytes.ts';
 import type { ArchiveEntry } from '../../protocol/proofs/archive-entry.ts';
 import { verdictOfBallot } from '../../protocol/proofs/archive-entry.ts';
 import type { NodeService } from '../../service/service.ts';

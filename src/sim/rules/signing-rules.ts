@@ -1,4 +1,4 @@
-import { equalBytes, fromHex, toHex } from '../../bytes.ts';
+import { equalBytes, fromHex, toHex } from '../../common/bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { decodeBlock } from '../../protocol/blocks/block.ts';
 import type { SimValidator } from '../validator.ts';

@@ -1,8 +1,8 @@
 /** A second implementation of amendments. It follows the approved parts, and knows the terms of each epoch. */
 import type { Amendment } from '../../app/amendment.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import { toHex } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { toHex } from '../../common/bytes.ts';
+import { parseJson } from '../../common/json.ts';
 import { createApplication } from '../../node/drive/applications.ts';
 import { type AmendmentPart, hashesIn } from '../../protocol/committee/amendment-parts.ts';
 import { DEFAULT_RECORD_BYTES } from '../../protocol/constants.ts';

@@ -1,6 +1,6 @@
 /** The windows as docs/windows.md defines them, counted from a whole archive. It shares no code with the nodes' windows. */
 import { type JsonRecord, recordText, saltIn } from '../../app/record-format.ts';
-import { toHex } from '../../bytes.ts';
+import { toHex } from '../../common/bytes.ts';
 import { labelsIn } from '../../member/labels/published.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 

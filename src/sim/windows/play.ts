@@ -4,8 +4,8 @@
  */
 import { LABELS_KIND, labelsDigest, labelsRecord } from '../../app/labels-format.ts';
 import { type JsonRecord, recordProposal, SALT_BYTES, saltIn } from '../../app/record-format.ts';
-import { toHex } from '../../bytes.ts';
-import { isPqError } from '../../errors.ts';
+import { toHex } from '../../common/bytes.ts';
+import { isPqError } from '../../common/errors.ts';
 import { LABELS_CONTEXT } from '../../member/labels/published.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';

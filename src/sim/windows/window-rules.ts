@@ -1,6 +1,6 @@
 /** Checks the windows of honest validators against a naive count over their archives. */
 import type { JsonRecord } from '../../app/record-format.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError } from '../../common/errors.ts';
 import type { NodeService } from '../../service/service.ts';
 import type { Invariants } from '../rules/invariants.ts';
 import type { SimValidator } from '../validator.ts';

@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { PluginCode } from '../../agent/plugin-code.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../common/errors.ts';
 import type { Log } from '../../node/log.ts';
 import type { Problem } from '../../node/problem.ts';
 import { errorText } from '../../records/budget.ts';

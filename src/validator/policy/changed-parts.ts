@@ -2,8 +2,8 @@
 import { basename } from 'node:path';
 import type { Agent } from '../../agent/agent.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
-import { UNIT_MS } from '../../duration.ts';
-import { isJsonObject } from '../../json.ts';
+import { UNIT_MS } from '../../common/duration.ts';
+import { isJsonObject } from '../../common/json.ts';
 import { sortedJson } from '../../records/json-hash.ts';
 import type { EntryList } from '../../records/rules/entry-list.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';

@@ -1,8 +1,8 @@
 /** The one way from settings to an agent that judges by them: for a start, the doctor, tests, a rehearsal, a diff and a test network. */
 import { basename } from 'node:path';
 import { VOTE_SETTINGS } from '../../agent/config.ts';
+import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { PqError } from '../../errors.ts';
 import { type KnownTerms, knownTerms } from '../../home/known-terms.ts';
 import { checkMasks } from '../../home/mask-notes.ts';
 import { openModelFile } from '../../member/learning/learned-model.ts';

@@ -1,5 +1,5 @@
 /** Checks the setting `forests` against the other settings and the network. */
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import type { Settings } from '../settings.ts';
 

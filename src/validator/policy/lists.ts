@@ -3,7 +3,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import type { PseudonymKey } from '../../records/mask.ts';
 import {
   EntryList,

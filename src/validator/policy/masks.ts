@@ -2,11 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { isMaskedKind } from '../../app/masked-format.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
+import { decodeText } from '../../common/text.ts';
 import { Mask, type MaskFields } from '../../records/mask.ts';
 import { maskedSchemaOf } from '../../records/masked-schema.ts';
 import { readSchemas, type Schemas } from '../../records/schema.ts';
-import { decodeText } from '../../text.ts';
 import type { Settings } from '../settings.ts';
 
 /** `throwaway`: random secrets, for a check or a rehearsal that sends no record. */

@@ -1,7 +1,7 @@
 /** Compares a new policy with the one that the validator has judged by. */
 
 import type { Policy } from '../../agent/policy.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { fieldValue } from '../../records/fields.ts';
 import { judgedFieldsOf, type PolicyReaders } from '../../records/kind-readers.ts';
 import { kindsRefusedByMasks } from '../../records/policy-check.ts';

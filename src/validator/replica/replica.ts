@@ -4,7 +4,7 @@ import type { Module } from '../../agent/modules.ts';
 import { MASKED_PREFIX, recordText } from '../../app/record-format.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../client/http/decisions.ts';
 import type { Outcome } from '../../client/outcome.ts';
-import { PqError } from '../../errors.ts';
+import { PqError } from '../../common/errors.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
 import type { Agent } from '../agent.ts';

@@ -6,7 +6,7 @@ import { EnsembleBuilder, READING } from '../../../src/agent/trees/ensemble.ts';
 import { marginScorer } from '../../../src/agent/trees/margins.ts';
 import { contributionsOf } from '../../../src/agent/trees/shap.ts';
 import { readTrees } from '../../../src/agent/trees/tree-file.ts';
-import { isPqError } from '../../../src/errors.ts';
+import { isPqError } from '../../../src/common/errors.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { SeededRandom } from '../../../src/sim/random.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';

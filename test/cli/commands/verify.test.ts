@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { encodeCertificate } from '../../../src/protocol/proofs/certificate.ts';
 import { encodeProof } from '../../../src/protocol/proofs/proof.ts';
 import type { Certificate } from '../../../src/protocol/types.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { exitCodeOf } from '../../../src/cli/exit.ts';
+import { isPqError } from '../../../src/common/errors.ts';
 import { readPayments, SAMPLES } from '../../../src/devnet/records.ts';
-import { isPqError } from '../../../src/errors.ts';
 import { KEPT } from '../../../src/tables/limits.ts';
 import { fileOf } from '../../tables/files.ts';
 

@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { connect, createGenesis, initHome, validatorEntry } from '../../../src/index.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { seedOf } from '../../node/test-validator.ts';

@@ -1,6 +1,5 @@
 import { createServer } from 'node:http';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { concatBytes, fromHex, toHex } from '../../../src/bytes.ts';
 import { printReport } from '../../../src/cli/commands/verify.ts';
 import { Terminal } from '../../../src/cli/ui/terminal.ts';
 import { encodeNodeMessage } from '../../../src/client/answers.ts';
@@ -9,6 +8,7 @@ import { idOf } from '../../../src/client/http/answer-verifier.ts';
 import { DecisionProver } from '../../../src/client/http/decision-prover.ts';
 import { decodeClientMessage } from '../../../src/client/messages.ts';
 import { encodeRecord } from '../../../src/client.ts';
+import { concatBytes, fromHex, toHex } from '../../../src/common/bytes.ts';
 import { connect } from '../../../src/connect.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { decisionLeaf, decisionsRootOf } from '../../../src/protocol/blocks/commit.ts';

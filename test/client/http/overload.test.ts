@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { despiteOverload } from '../../../src/client/http/overload.ts';
-import { PqError } from '../../../src/errors.ts';
+import { PqError } from '../../../src/common/errors.ts';
 
 /** Runs a call that is refused with these codes first. Returns its result or code, and the number of tries. */
 async function tried(codes: string[], timeoutMs: number, signal?: AbortSignal) {

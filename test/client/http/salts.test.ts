@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
 import { randomSalt } from '../../../src/client/http/salts.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 
 test('salts differ, and none is kept beyond its turn of the event loop', async () => {
   const draws = vi.spyOn(crypto, 'getRandomValues');

@@ -1,9 +1,9 @@
 /** Answers of `ProposeMany`, whose proofs share their certificates, from a node that may lie. */
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { concatBytes, fromHex } from '../../../src/bytes.ts';
 import { idOf } from '../../../src/client/http/answer-verifier.ts';
 import { OutcomeChecker } from '../../../src/client/http/outcome-checker.ts';
+import { concatBytes, fromHex } from '../../../src/common/bytes.ts';
 import { connect } from '../../../src/connect.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { decisionLeaf, decisionsRootOf } from '../../../src/protocol/blocks/commit.ts';

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { listNodes } from '../../../src/client/http/decision-list.ts';
 import { followNodes } from '../../../src/client/http/decision-stream.ts';
-import { PqError } from '../../../src/errors.ts';
+import { PqError } from '../../../src/common/errors.ts';
 import { cursorText } from '../../../src/protocol/cursor.ts';
 import { VirtualClock } from '../../../src/sim/edges/clock.ts';
 

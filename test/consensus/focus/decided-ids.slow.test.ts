@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { type DecidedId, DecidedIds, NOBODY, readDecidedIds } from '../../../src/consensus/focus/decided-ids.ts';
 import type { ProposalId } from '../../../src/protocol/types.ts';
 

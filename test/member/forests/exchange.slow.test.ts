@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimpleModel } from '../../../src/agent/simple-model.ts';
-import { utf8 } from '../../../src/bytes.ts';
+import { utf8 } from '../../../src/common/bytes.ts';
 import { parseWindowSet } from '../../../src/records/windows/window-set.ts';
 import { withWindows } from '../../../src/records/windows/window-values.ts';
 import { SimArchiveDisk } from '../../../src/sim/edges/archive-disk.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { LABELS_KIND, labelsDigest, labelsRecord, type MemberLabels } from '../../../src/app/labels-format.ts';
 import { recordProposal } from '../../../src/app/record-format.ts';
-import { fromHex, toHex } from '../../../src/bytes.ts';
+import { fromHex, toHex } from '../../../src/common/bytes.ts';
 import { LABELS_CONTEXT, labelsIn } from '../../../src/member/labels/published.ts';
 import { POOLED_RECORD_KIND } from '../../../src/protocol/constants.ts';
 import { cheapSignature } from '../../../src/sim/edges/signatures.ts';

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { GAP } from '../../../src/agent/assessment.ts';
 import { Jury } from '../../../src/agent/vote/jury.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { Labeller } from '../../../src/member/labels/labeller.ts';
 import { SimArchiveDisk } from '../../../src/sim/edges/archive-disk.ts';
 import { budgetOf } from '../../agent/budget.ts';

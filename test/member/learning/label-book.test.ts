@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { TrackRecord } from '../../../src/agent/pooling/track-record.ts';
-import { utf8 } from '../../../src/bytes.ts';
+import { utf8 } from '../../../src/common/bytes.ts';
 import { LABELS_FILE } from '../../../src/disk/home-layout.ts';
 import { type Label, LabelBook } from '../../../src/member/labels/label-book.ts';
 import { Reports } from '../../../src/member/learning/reports.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { kernelsFor } from '../../../src/app/learning/evidence.ts';
 import type { SharedModelSpec } from '../../../src/app/learning/model-spec.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { MAX_ROUNDS, RoundRecord } from '../../../src/member/learning/round-record.ts';
 

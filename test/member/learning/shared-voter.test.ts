@@ -3,7 +3,7 @@ import { assess, GAP } from '../../../src/agent/assessment.ts';
 import { sigmoid } from '../../../src/agent/calibration.ts';
 import type { SharedModelSpec } from '../../../src/app/learning/model-spec.ts';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { SharedVoter } from '../../../src/member/learning/shared-voter.ts';
 import { recordData } from '../../../src/node/drive/described.ts';

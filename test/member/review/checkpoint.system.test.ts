@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { fromHex } from '../../../src/bytes.ts';
 import { AnswerVerifier } from '../../../src/client/http/answer-verifier.ts';
+import { fromHex } from '../../../src/common/bytes.ts';
 import { loan, reviewNetwork } from './network.ts';
 
 test('a ruling verifies under a checkpoint that covers it, and under one that covers only its record', async () => {

@@ -3,7 +3,7 @@ import { RECEIPT } from '../../../src/app/application.ts';
 import { RULING_KIND, recordKey } from '../../../src/app/record-format.ts';
 import { Records } from '../../../src/app/records.ts';
 import { beginRecord, CLIENT_OVERFLOW, rulingRecord } from '../../../src/app/ruling-format.ts';
-import { fromHex, utf8 } from '../../../src/bytes.ts';
+import { fromHex, utf8 } from '../../../src/common/bytes.ts';
 import { sampleOf } from '../../node/metrics/figures.ts';
 import { HONEST, LIAR, loan, reviewNetwork, WITHIN_MS } from './network.ts';
 

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { GRADIENT_KIND } from '../../../src/app/learning/learning-format.ts';
 import { recordProposal } from '../../../src/app/record-format.ts';
 import type { SubmitResult } from '../../../src/client/messages.ts';
-import { PqError } from '../../../src/errors.ts';
+import { PqError } from '../../../src/common/errors.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { Admission, type AdmissionParts } from '../../../src/node/admission/admission.ts';

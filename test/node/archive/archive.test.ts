@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { cursorBehind } from '../../../src/node/archive/reader.ts';
 import { encodeEpochChain } from '../../../src/protocol/proofs/epoch-chain.ts';
 import { seeded } from '../../support/random.ts';

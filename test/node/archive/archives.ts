@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type JsonRecord, recordKey, recordProposal } from '../../../src/app/record-format.ts';
 import { Records } from '../../../src/app/records.ts';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { Archivist, type ArchivistParts } from '../../../src/node/archive/archivist.ts';
 import type { DecidedRows } from '../../../src/node/archive/commit-rows.ts';

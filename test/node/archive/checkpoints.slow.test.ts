@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { listSegment } from '../../../src/node/archive/leaves.ts';
 import { type Checkpoint, spansOf } from '../../../src/protocol/proofs/checkpoint.ts';
 import { decodeArchiveProof, encodeArchiveProof } from '../../../src/protocol/proofs/seal.ts';

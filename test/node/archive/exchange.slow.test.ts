@@ -1,7 +1,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { encodeOffer, HOLDING, type Request } from '../../../src/node/archive/messages.ts';
 import { decodeArchiveProof, encodeArchiveProof } from '../../../src/protocol/proofs/seal.ts';
 import { Verifier } from '../../../src/protocol/proofs/verifier.ts';

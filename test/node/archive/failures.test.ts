@@ -1,6 +1,6 @@
 /** A disk that fills up, and damage that no peer can repair. */
 import { expect, test, vi } from 'vitest';
-import { PqError } from '../../../src/errors.ts';
+import { PqError } from '../../../src/common/errors.ts';
 import { Archives, COMMIT_MS, idsOf, type Member, proposalOf } from './archives.ts';
 
 const problemOf = (member: Member, key: string) => member.archivist.keys.problemOf(proposalOf(key, 2));

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { readState, useNextState, writeNextState } from '../../../src/node/archive/state-file.ts';
 import { cursorText, pageTokenOf } from '../../../src/protocol/cursor.ts';
 import { DecisionFinder } from '../../../src/service/finder.ts';

@@ -1,6 +1,6 @@
 /** Whatever an archive lacks is wanted until it is restored or given up. */
 import { describe, expect, test } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { encodeFooters } from '../../../src/node/archive/footer.ts';
 import { giveUp, type Loss } from '../../../src/node/archive/give-up.ts';
 import { decodeRows, encodeRow } from '../../../src/node/archive/messages.ts';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { PqError } from '../../../src/errors.ts';
+import { PqError } from '../../../src/common/errors.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { wallClock } from '../../../src/node/clock.ts';
 import { BlockSigner } from '../../../src/node/drive/block-signer.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { fromHex } from '../../../src/bytes.ts';
 import { MAX_KEPT_EVIDENCE } from '../../../src/client/messages.ts';
+import { fromHex } from '../../../src/common/bytes.ts';
 import type { Execution } from '../../../src/consensus/io.ts';
 import { identityFromSeed } from '../../../src/crypto/identity.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { concatBytes } from '../../../src/bytes.ts';
+import { concatBytes } from '../../../src/common/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { Certificates } from '../../../src/node/history/certificates.ts';
 import { Epochs } from '../../../src/node/history/epochs.ts';

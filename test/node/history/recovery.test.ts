@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { equalBytes } from '../../../src/bytes.ts';
+import { equalBytes } from '../../../src/common/bytes.ts';
 import { createConsensus } from '../../../src/consensus/consensus.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { type HistoryParts, recover, restoreNewest } from '../../../src/node/history/recovery.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PqError } from '../../../src/errors.ts';
+import { PqError } from '../../../src/common/errors.ts';
 import { QuorumWatch } from '../../../src/node/monitor/quorum-watch.ts';
 
 test('a loss of the quorum right after the start is logged only if it lasts', () => {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../../src/bytes.ts';
+import { concatBytes, utf8 } from '../../../src/common/bytes.ts';
 import { MAX_VOTES_BYTES, OWN_PAYLOAD_BYTES, OWN_PROPOSALS } from '../../../src/consensus/limits.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import {

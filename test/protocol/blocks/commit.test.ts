@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../../src/bytes.ts';
+import { concatBytes, utf8 } from '../../../src/common/bytes.ts';
 import {
   blocksRootOf,
   COMMIT_BYTES,

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { concatBytes } from '../../../src/bytes.ts';
+import { concatBytes } from '../../../src/common/bytes.ts';
 import { decisionLeaf, type ExecutedDecision, splitLeaves } from '../../../src/protocol/blocks/commit.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import { DECISION, type DecisionName, type ProposalId, REASON, type ReasonName } from '../../../src/protocol/types.ts';

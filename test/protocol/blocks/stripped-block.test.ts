@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { equalBytes } from '../../../src/bytes.ts';
+import { equalBytes } from '../../../src/common/bytes.ts';
 import { decodeBlock, decodeOldBlock } from '../../../src/protocol/blocks/block.ts';
 import { encodeProposal, identifyProposals, strippedProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { isStripped, stripBlock } from '../../../src/protocol/blocks/stripped-block.ts';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../../src/bytes.ts';
+import { concatBytes, utf8 } from '../../../src/common/bytes.ts';
 import {
   type Committee,
   genesisRef,

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../../src/bytes.ts';
-import { isPqError } from '../../../src/errors.ts';
+import { utf8 } from '../../../src/common/bytes.ts';
+import { isPqError } from '../../../src/common/errors.ts';
 import { canonicalJson, chainIdOf, type Genesis, parseGenesis } from '../../../src/protocol/committee/genesis.ts';
 import { makeGenesis } from '../../support/chain.ts';
 import { hashing } from '../../support/hashing.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { utf8 } from '../../../src/bytes.ts';
+import { utf8 } from '../../../src/common/bytes.ts';
 import { committeeAfter, committeeHash } from '../../../src/protocol/committee/committee.ts';
 import {
   applyUpgrade,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { decisionLeaf } from '../../../src/protocol/blocks/commit.ts';
 import { CommitProofs } from '../../../src/protocol/proofs/commit-proofs.ts';

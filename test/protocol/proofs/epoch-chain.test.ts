@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { verify } from '../../../src/crypto/verify.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { HEADER_CONTEXT } from '../../../src/protocol/blocks/block.ts';

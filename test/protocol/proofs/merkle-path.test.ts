@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { MAX_PATH_SIBLINGS } from '../../../src/protocol/constants.ts';
 import { merklePath, rootOfPath } from '../../../src/protocol/proofs/merkle-path.ts';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { decisionLeaf, decodeDecisionLeaf, type ExecutedDecision } from '../../../src/protocol/blocks/commit.ts';
 import { MAX_PATH_SIBLINGS } from '../../../src/protocol/constants.ts';

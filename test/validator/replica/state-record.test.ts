@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recordText } from '../../../src/app/record-format.ts';
-import { toHex } from '../../../src/bytes.ts';
+import { toHex } from '../../../src/common/bytes.ts';
 import { MAX_BLOCK_RECORDS, sharedAttemptOf, stateRecordOf } from '../../../src/validator/replica/state-record.ts';
 
 test('a state record keeps the format of its fixture, which is never regenerated', () => {

@@ -1,7 +1,7 @@
 /** `pq audit` prints the audit log of a home. Commands that change a home write to it with {@link auditCommand}. */
 import { once } from 'node:events';
 import { type Command, Option } from 'commander';
-import { harmless } from '../../../format.ts';
+import { harmless } from '../../../common/format.ts';
 import {
   AUDIT_SUBJECTS,
   type AuditEntry,

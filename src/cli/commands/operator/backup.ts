@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { harmless, shellWord } from '../../../common/format.ts';
 import { parseKeystore } from '../../../crypto/keystore-format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { harmless, shellWord } from '../../../format.ts';
 import { checkHome } from '../../../home/check-home.ts';
 import { awaitedParts } from '../../../home/hand-over/hand-over.ts';
 import { knowsAsQuorum } from '../../../home/hand-over/previous-home.ts';

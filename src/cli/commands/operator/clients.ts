@@ -1,7 +1,7 @@
 /** `pq clients`: the programs and people that may call a validator. */
 
 import type { Command } from 'commander';
-import { UsageError } from '../../../errors.ts';
+import { UsageError } from '../../../common/errors.ts';
 import { refuseRetired } from '../../../home/hand-over/previous-home.ts';
 import {
   addClient,

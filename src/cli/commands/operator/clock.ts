@@ -1,8 +1,8 @@
 /** `pq clock confirm`: the operator tells a running validator that the clock of its machine is right. */
 import type { Command } from 'commander';
+import { isPqError, PqError, UsageError } from '../../../common/errors.ts';
+import { harmless } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { isPqError, PqError, UsageError } from '../../../errors.ts';
-import { harmless } from '../../../format.ts';
 import type { Actor } from '../../../node/audit-log.ts';
 import type { Log } from '../../../node/log.ts';
 import { errorText } from '../../../records/budget.ts';

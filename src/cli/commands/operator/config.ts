@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { harmless } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { harmless } from '../../../format.ts';
 import { notedRetention } from '../../../home/noted-retention.ts';
 import { givenSettings } from '../../../validator/given-settings.ts';
 import { parseSettings, type SettingName } from '../../../validator/settings.ts';

@@ -3,10 +3,11 @@ import type { Command } from 'commander';
 import { parseSpecs } from '../../../app/learning/model-spec.ts';
 import { KEEP_BODIES_MS } from '../../../app/records.ts';
 import { firstTerms, retentionIn, sharedModelsIn } from '../../../app/terms.ts';
-import { toHex } from '../../../bytes.ts';
+import { toHex } from '../../../common/bytes.ts';
+import { isPqError, UsageError } from '../../../common/errors.ts';
+import { harmless } from '../../../common/format.ts';
+import { parseUserJson } from '../../../common/json.ts';
 import { replaceJsonFile } from '../../../disk/replace-file.ts';
-import { isPqError, UsageError } from '../../../errors.ts';
-import { harmless } from '../../../format.ts';
 import {
   type ConsensusRules,
   createGenesis,
@@ -15,7 +16,6 @@ import {
   withConsensus,
   withPooled,
 } from '../../../home/new-genesis.ts';
-import { parseUserJson } from '../../../json.ts';
 import { loadKernels } from '../../../kernels/load.ts';
 import { parseModelFile } from '../../../member/learning/learned-model.ts';
 import { longestTimeoutPhase } from '../../../node/drive/time-limit.ts';

@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import { UsageError } from '../../../common/errors.ts';
+import { harmless } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { UsageError } from '../../../errors.ts';
-import { harmless } from '../../../format.ts';
 import { isBackup } from '../../../home/backup-list.ts';
 import { HandOver } from '../../../home/hand-over/hand-over.ts';
 import { acceptLoss, fillIn } from '../../../home/hand-over/loss-remedies.ts';

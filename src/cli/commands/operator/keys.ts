@@ -2,11 +2,11 @@
 
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { fromHex, toHex } from '../../../bytes.ts';
+import { fromHex, toHex } from '../../../common/bytes.ts';
+import { UsageError } from '../../../common/errors.ts';
+import { harmless } from '../../../common/format.ts';
 import { publicKeysOf } from '../../../crypto/identity.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { UsageError } from '../../../errors.ts';
-import { harmless } from '../../../format.ts';
 import { shortKey } from '../../../node/drive/upgrades.ts';
 import { readKeys, writeKeystore } from '../../../store/keystore.ts';
 import { entryOfHome } from '../../operator/entry.ts';

@@ -2,13 +2,13 @@
 
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { equalBytes, fromHex } from '../../../bytes.ts';
+import { equalBytes, fromHex } from '../../../common/bytes.ts';
+import { isPqError, UsageError } from '../../../common/errors.ts';
+import { harmless, shellWord } from '../../../common/format.ts';
 import { verify } from '../../../crypto/verify.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
 import { requireOutput } from '../../../disk/output-file.ts';
 import { replaceFile } from '../../../disk/replace-file.ts';
-import { isPqError, UsageError } from '../../../errors.ts';
-import { harmless, shellWord } from '../../../format.ts';
 import { readGenesis, readHomeKeys } from '../../../home/home.ts';
 import { markAgreed, wholeNextKeys } from '../../../home/next-keys.ts';
 import { loadKernels } from '../../../kernels/load.ts';

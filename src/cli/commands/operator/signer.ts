@@ -1,7 +1,7 @@
 /** `pq signer`: the process that keeps a validator's ML-DSA-65 key, and never signs two headers of one round. */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { isPqError, type PqError, UsageError } from '../../../errors.ts';
+import { isPqError, type PqError, UsageError } from '../../../common/errors.ts';
 import { shortKey } from '../../../node/drive/upgrades.ts';
 import type { Log } from '../../../node/log.ts';
 import { type SignerAddress, signerAddress } from '../../../signer/address.ts';

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { sendDoubtsTo, uncomparedNotes } from '../../../agent/model-doubt.ts';
-import { equalBytes } from '../../../bytes.ts';
+import { equalBytes } from '../../../common/bytes.ts';
+import { UsageError } from '../../../common/errors.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { UsageError } from '../../../errors.ts';
 import { readGenesis as genesisOfHome, refuseVersion1 } from '../../../home/home.ts';
 import { keysForStart, nextKeyOf } from '../../../home/next-keys.ts';
 import { loadKernels } from '../../../kernels/load.ts';

@@ -8,9 +8,9 @@ import type {
   NotSigningReason,
   ShadowStatus,
 } from '../../../client/messages.ts';
-import { CODES } from '../../../codes.ts';
+import { CODES } from '../../../common/codes.ts';
+import { age, bytes, harmless, percent, shellWord } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { age, bytes, harmless, percent, shellWord } from '../../../format.ts';
 import { refusalText, wantedText } from '../../../node/archive/wanted.ts';
 import { lineOf, problemsIn } from '../../../node/problem.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../../protocol/constants.ts';

@@ -4,7 +4,7 @@
  *
  * Tests check the accounting against Google's dp-accounting.
  */
-import { PqError } from '../../../errors.ts';
+import { PqError } from '../../../common/errors.ts';
 
 /** The setting `privacy`. */
 export interface Privacy {

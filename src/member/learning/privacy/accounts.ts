@@ -11,8 +11,8 @@
  * Release 0.1.0-c reads a head of format 2 as NaN. It then finds no row with a budget, and pauses.
  */
 import { hash } from 'node:crypto';
-import { utf8 } from '../../../bytes.ts';
-import { parseJson } from '../../../json.ts';
+import { utf8 } from '../../../common/bytes.ts';
+import { parseJson } from '../../../common/json.ts';
 import type { Store } from '../../../store/store.ts';
 import { PRIVATE_ROUNDS } from './accountant.ts';
 

@@ -5,7 +5,7 @@
  * if no record of the two wider groups is absent: it might be that record with another label, or from an export with other columns.
  */
 import { hash } from 'node:crypto';
-import { BoundedMap } from '../../../bounded-map.ts';
+import { BoundedMap } from '../../../common/bounded-map.ts';
 import { HELD_OUT, type LabelledRow, MAX_ROWS } from '../private-labels.ts';
 import { PRIVATE_ROUNDS } from './accountant.ts';
 import { Accounts, type BudgetStore, type Cohort, digestOf, type Head, placeName, sizeOf } from './accounts.ts';

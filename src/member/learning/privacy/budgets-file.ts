@@ -1,8 +1,8 @@
 /** The file `privacy.jsonl` carries the spent privacy budgets. Each entry has the part of its name in the store after {@link PREFIX}. */
 import { existsSync } from 'node:fs';
+import { PqError } from '../../../common/errors.ts';
+import { parseJson } from '../../../common/json.ts';
 import { HOME_LAYOUT, homePaths } from '../../../disk/home-layout.ts';
-import { PqError } from '../../../errors.ts';
-import { parseJson } from '../../../json.ts';
 import type { StoreOnDisk } from '../../../store/read-only.ts';
 import { type Entry, readEntries, writeEntries } from '../../stored/entries-file.ts';
 import type { Carrier, TakeOverContext } from '../../stored/part.ts';

@@ -1,5 +1,5 @@
 /** Describes the windows of one kind for the kernel. The order of the words is that of the classes in `assembly/window-plan.ts`. */
-import { utf8 } from '../../../bytes.ts';
+import { utf8 } from '../../../common/bytes.ts';
 import { widthOf } from '../../../records/windows/buckets.ts';
 import type { Counter } from '../../../records/windows/counter.ts';
 import { bucketMsOf } from '../../../records/windows/series.ts';

@@ -4,8 +4,8 @@
  * Windows are stored in sorted files, because LMDB would write a whole page for each new customer. Merging these files deletes old counts.
  * A customer's older counts are stored apart, so a new record rewrites only the recent ones.
  */
-import { utf8 } from '../../../bytes.ts';
-import { parseJson } from '../../../json.ts';
+import { utf8 } from '../../../common/bytes.ts';
+import { parseJson } from '../../../common/json.ts';
 import type { Heap } from '../../../kernels/region.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { Database } from '../../../store/database.ts';

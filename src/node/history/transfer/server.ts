@@ -1,6 +1,7 @@
 /** Answers the requests of peers that fetch a snapshot. */
+
+import { isPqError, PqError } from '../../../common/errors.ts';
 import { sha3_256 } from '../../../crypto/bytes.ts';
-import { isPqError, PqError } from '../../../errors.ts';
 import { MAX_CHANNEL_BODY_BYTES } from '../../../protocol/channel-messages.ts';
 import { encodeCertificate } from '../../../protocol/proofs/certificate.ts';
 import { OFFSET_BYTES } from '../../../protocol/ssz.ts';

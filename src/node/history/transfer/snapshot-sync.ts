@@ -2,12 +2,13 @@
  * Snapshot sync brings a node that cannot replay the history to a recent commit. It follows the closing certificates to the newest
  * committee, asks its members for offers, fetches the newest one that f + 1 stake shares, and installs it. Commit sync does the rest.
  */
-import { equalBytes } from '../../../bytes.ts';
+
 import type { SnapshotProgress } from '../../../client/messages.ts';
+import { equalBytes } from '../../../common/bytes.ts';
+import { isPqError, PqError } from '../../../common/errors.ts';
 import type { Consensus } from '../../../consensus/consensus.ts';
 import type { ConsensusEvent } from '../../../consensus/events.ts';
 import { kernelCheck, verify } from '../../../crypto/verify.ts';
-import { isPqError, PqError } from '../../../errors.ts';
 import type { Committee } from '../../../protocol/committee/committee.ts';
 import type { Validator } from '../../../protocol/committee/members.ts';
 import { MAX_VALIDATORS } from '../../../protocol/constants.ts';

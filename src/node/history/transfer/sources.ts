@@ -1,4 +1,4 @@
-import { isPqError, type PqError } from '../../../errors.ts';
+import { isPqError, type PqError } from '../../../common/errors.ts';
 import type { PeerNumber } from '../../../protocol/types.ts';
 import type { PeerChannel } from '../../peer-channel.ts';
 import { encodeRequest, SNAPSHOTS_FEATURE, type SnapshotRequest } from './messages.ts';
