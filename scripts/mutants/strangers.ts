@@ -210,14 +210,14 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a pause earns credit',
-    file: 'fair-queue.ts',
+    file: 'common/fair-queue.ts',
     from: 'served: this.#level }',
     to: 'served: 0 }',
     tests: ['agent/fair-queue'],
   },
   {
     name: 'owners that are gone stay in memory',
-    file: 'fair-queue.ts',
+    file: 'common/fair-queue.ts',
     from: 'if (this.#size === 0) this.#lanes.clear();',
     to: '',
     tests: ['agent/fair-queue'],
