@@ -13,6 +13,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   audit: { measures: 'the CPU time and memory of exporting and verifying a period, and of many proofs' },
   blocks: { measures: 'the latency, CPU time and memory of large records, and small ones beside them' },
   consensus: { measures: 'the rate, latency and CPU time of whole networks' },
+  cost: { measures: 'the CPU time and garbage of a record, against another build in the same network' },
   features: { measures: 'windows over a table, against DuckDB' },
   finality: { measures: 'where the time of a lone proposal goes' },
   history: { measures: 'lookups and restarts with a large archive' },

@@ -55,7 +55,8 @@ export class RecordsNetwork {
   ports: readonly number[];
   /** The time from the start of the processes until all were ready. */
   startMs = 0;
-  readonly #folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
+  /** The working folder of the validators. */
+  readonly folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
   readonly #processes = new ChildProcesses();
   readonly #children: ChildProcess[] = [];
 
@@ -80,7 +81,7 @@ export class RecordsNetwork {
     } finally {
       await network.#processes.stop();
       await Promise.all(proxies.map((proxy) => proxy.close()));
-      rmSync(network.#folder, { recursive: true, force: true });
+      rmSync(network.folder, { recursive: true, force: true });
     }
   }
 
@@ -97,7 +98,7 @@ export class RecordsNetwork {
   }
 
   get genesis(): unknown {
-    return JSON.parse(readFileSync(join(this.#folder, 'genesis.json'), 'utf8'));
+    return JSON.parse(readFileSync(join(this.folder, 'genesis.json'), 'utf8'));
   }
 
   /** The round of the first validator. */
@@ -115,6 +116,10 @@ export class RecordsNetwork {
   /** The bytes that the first validator has written to files and sockets. It needs Linux. */
   writtenBytes(): number {
     return Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${this.#children[0]!.pid}/io`, 'utf8'))?.[1]);
+  }
+
+  pidOf(validator: number): number {
+    return this.#children[validator]!.pid!;
   }
 
   async killLast(): Promise<void> {
@@ -142,7 +147,7 @@ export class RecordsNetwork {
     peerPorts: readonly number[],
     listenPorts: readonly number[],
   ): Promise<void> {
-    const cwd = this.#folder;
+    const cwd = this.folder;
     const run = (...args: string[]) =>
       promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: environment() });
     const homes = peerPorts.map((_, i) => `v${i}`);
@@ -189,8 +194,8 @@ export class RecordsNetwork {
   }
 
   async #launch(validator: number, args: readonly string[]): Promise<void> {
-    const log = openSync(join(this.#folder, 'log'), 'a');
-    const child = spawn(process.execPath, args, { cwd: this.#folder, env: environment(), stdio: ['ignore', log, log] });
+    const log = openSync(join(this.folder, 'log'), 'a');
+    const child = spawn(process.execPath, args, { cwd: this.folder, env: environment(), stdio: ['ignore', log, log] });
     closeSync(log);
     this.#children[validator] = this.#processes.add(child);
     await once(child, 'spawn');
@@ -201,7 +206,7 @@ export class RecordsNetwork {
     for (const port of this.ports) {
       while (!(await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => undefined))?.ok) {
         if (performance.now() > untilMs || this.#children.some(({ exitCode }) => exitCode !== null)) {
-          throw new Error(`The validators did not start:\n${readFileSync(join(this.#folder, 'log'), 'utf8')}`);
+          throw new Error(`The validators did not start:\n${readFileSync(join(this.folder, 'log'), 'utf8')}`);
         }
         await delay(200);
       }
