@@ -8,6 +8,7 @@ import { filesOf, RELEASES, type Release } from '../test/compatibility/release.t
 import { releasedProgram } from '../test/support/released-program.ts';
 import { writeDescription } from './release/description.ts';
 import { writeHome } from './release/home.ts';
+import { writeTestnet } from './release/testnet.ts';
 import { beginVersion, isLater, versionIn } from './release/version.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -57,6 +58,7 @@ async function hold(revision: string, { port }: { port?: number }): Promise<void
   await fill(filesOf(commit).path(''), commit, async (pq, out, work) => {
     writeDescription(pq, out, work);
     await writeHome({ program: pq, out, folder: join(work, 'network'), port });
+    writeTestnet(pq, join(out, 'testnet'), join(work, 'testnet'));
   });
   writeFileSync(join(ROOT, 'CHANGELOG.md'), changelog.replace(openRow, `| ${version} | ${commit} |`));
   const rows = [{ version, commit }, ...RELEASES].map(

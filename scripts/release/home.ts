@@ -2,7 +2,7 @@
 import { equal, rejects } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { freePorts } from '../../src/devnet/ports.ts';
@@ -63,6 +63,7 @@ export async function writeHome({ program, out, folder, port }: Options): Promis
     save('calls', await callsOf(alice, ids));
     save('windows', await windowsOf(alice));
     writeFileSync(join(out, 'routes.txt'), await routesOf(alice, ids.approved!));
+    writePeriod(alice, out, folder);
   } finally {
     await alice.stop();
   }
@@ -147,6 +148,14 @@ async function object(alice: ReleasedValidator, ids: Ids, folder: string): Promi
       async () => (await alice.call<{ act: string }>('Get', { kind: 'payout', key })).act === 'YES',
     );
   }
+}
+
+/** Exports all decisions, and keeps the table that the release's verifier makes of them. */
+function writePeriod(alice: ReleasedValidator, out: string, folder: string): void {
+  alice.pq('proof --home alice --since 2024-06-03 --out period.jsonl');
+  alice.pq('verify period.jsonl --genesis alice/genesis.json --out period.csv');
+  writeFileSync(join(out, 'period.jsonl.br'), brotliCompressSync(readFileSync(join(folder, 'period.jsonl'))));
+  cpSync(join(folder, 'period.csv'), join(out, 'period.csv'));
 }
 
 async function callsOf(alice: ReleasedValidator, ids: Ids): Promise<object[]> {

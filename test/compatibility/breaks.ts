@@ -9,11 +9,6 @@ interface Break {
   readonly defaults?: readonly string[];
 }
 
-export const BREAKS: readonly Break[] = [
-  { step: '`TreeModel#withFacts`', lines: /TreeModel\.withFacts/ },
-  { step: '`CoreSource`, `NetworkBatch`', lines: / (?:CoreSource|Network(?:Batch|Kernel|Options))$/ },
-  { step: 'a test network that runs', lines: /^flag pq node --testnet-(?:policy|rules) / },
-  { step: 'a `NodeStatus` by hand', lines: /NodeStatus\.(?:signers|terms) may be left out/ },
-];
+export const BREAKS: readonly Break[] = [];
 
 export const isBroken = (line: string): boolean => BREAKS.some(({ lines }) => lines?.test(line));

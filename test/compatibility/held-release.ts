@@ -1,10 +1,13 @@
 /** The tests of the files that `scripts/release.ts hold` writes. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { brotliDecompressSync } from 'node:zlib';
+import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { checkBackup } from '../../src/home/backup-list.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { startService, written } from '../agent/llm/endpoint.ts';
 import { testReleasedHome } from './released-home.ts';
+import { expectTestnet } from './released-testnet.ts';
 
 const POLL = { timeout: 50_000, interval: 200 };
 const roundOf = (states) => Math.max(...states.map(({ round }) => round));
@@ -155,6 +158,21 @@ export function testHeldRelease(version: string, commit: string): void {
     await start('dave');
     onTestFinished(stop);
     expect(await call('Explain', { id }, 'dave')).toMatchObject(reasons);
+  });
+
+  // Releases before 0.12.0 were held without these parts.
+  const hasPeriod = existsSync(files.path('period.csv'));
+
+  test.runIf(hasPeriod)(`a period of release ${version} verifies, and its table keeps every cell`, async () => {
+    writeFileSync(pathOf('period.jsonl'), brotliDecompressSync(readFileSync(files.path('period.jsonl.br'))));
+    await pq('verify', 'period.jsonl', '--genesis', 'alice/genesis.json', '--out', 'period.csv');
+    const rowsOf = (path) => parse(readFileSync(path), { columns: true, bom: true });
+    expect(rowsOf(pathOf('period.csv'))).toMatchObject(rowsOf(files.path('period.csv')));
+  });
+
+  test.runIf(hasPeriod)(`a test network of release ${version} starts with its chain id and policy ids`, () => {
+    const ids = files.json('testnet/ids.json');
+    return expectTestnet({ files: files.path('testnet'), network: files.path('testnet'), ...ids });
   });
 
   test(`a backup of release ${version} is whole`, () => {
