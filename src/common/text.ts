@@ -17,6 +17,9 @@ const SIGNATURES = [
   ['\0\0\xfe\xff', 'UTF-32'],
 ] as const;
 
+/** Node.js lacks some characters of these encodings, such as those of Hong Kong. It gives private or control characters in their place. */
+const PARTLY_KNOWN = ['big5', 'euc-jp', 'euc-kr'];
+
 /** The format that the first bytes of a file show, or null if the file may be text. */
 export function binaryFormatOf(head: Uint8Array): (typeof SIGNATURES)[number][1] | null {
   const start = String.fromCharCode(...head.subarray(0, 16));
@@ -49,14 +52,13 @@ export function decoderOf(name: string, decoding: Decoding = {}): (bytes?: Uint8
     } catch (error) {
       if (!(error instanceof TypeError)) throw error;
     }
-    throw new UsageError('FILE_TEXT', otherEncodingText(name, decoding), { path: name });
+    throw new UsageError('FILE_TEXT', otherEncodingText(name, decoding, decoder.encoding), { path: name });
   };
 }
 
 /** Most other encodings take any bytes. So the returned function tells a file that plainly has another encoding than the named one. */
 function misnamingOf(encoding: string): (bytes: Uint8Array | undefined, text: string, stream: boolean) => boolean {
   if (encoding === 'utf-8') return () => false;
-  const hasGaps = encoding === 'big5' || encoding === 'euc-kr';
   if (encoding.startsWith('utf-16')) {
     let hasZero = false;
     let isEmpty = true;
@@ -70,8 +72,7 @@ function misnamingOf(encoding: string): (bytes: Uint8Array | undefined, text: st
   const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   let seen: 'ascii' | 'utf-8' | 'other' = 'ascii';
   return (bytes, text, stream) => {
-    // Node.js lacks the characters of Hong Kong and of Windows-949, and gives these in their place.
-    if (hasGaps && /[\p{Co}\x80-\x9f]/u.test(text)) return true;
+    if (PARTLY_KNOWN.includes(encoding) && /[\p{Co}\x80-\x9f]/u.test(text)) return true;
     try {
       if (seen !== 'other' && /[^\0-\x7f]/.test(utf8.decode(bytes, { stream }))) seen = 'utf-8';
     } catch {
@@ -82,11 +83,14 @@ function misnamingOf(encoding: string): (bytes: Uint8Array | undefined, text: st
   };
 }
 
-function otherEncodingText(name: string, { encoding, encodingSetting }: Decoding): string {
+function otherEncodingText(name: string, { encoding, encodingSetting }: Decoding, standardName: string): string {
+  const rare = PARTLY_KNOWN.includes(standardName)
+    ? ', or has rare characters that cannot be read in that encoding'
+    : '';
   const inExcel = encodingSetting === undefined ? '' : ' ("CSV UTF-8" in Excel)';
   const unnamed = encoding === undefined ? '' : ' and name no encoding';
   const other = encodingSetting
     ? `, or name its encoding with ${encodingSetting}, such as windows-1252 (Western Europe), windows-1250 (Central Europe), utf-16le or utf-16be`
     : '';
-  return `${name} is not ${encoding ?? 'UTF-8'} text. Save it as UTF-8${inExcel}${unnamed}${other}.`;
+  return `${name} is not ${encoding ?? 'UTF-8'} text${rare}. Save it as UTF-8${inExcel}${unnamed}${other}.`;
 }

@@ -1,0 +1,82 @@
+/** No value changes its zone, its unit or its letters on the way from a file to a record. */
+import { expect, test } from 'vitest';
+import { withCheckedTypes } from '../../src/tables/parquet-types.ts';
+import { read, readFile } from './files.ts';
+
+const readTypes = (name) => readFile(`${import.meta.dirname}/fixtures/types/${name}.parquet`);
+const column = (element, more = {}) => ({
+  schema: [
+    { name: 'root', num_children: 1 },
+    { name: 'time', ...element },
+  ],
+  ...more,
+});
+
+test("Spark's times are the moments that other writers store in UTC", async () => {
+  const { data } = await readTypes('int96');
+  expect(data).toEqual((await readTypes('utc')).data);
+  expect(data[0].time).toBe('2026-06-30T22:30:00.000Z');
+});
+
+test("an INT96 stays a local time if Arrow's note gives it no zone", async () => {
+  const { data } = await readTypes('arrow-int96');
+  expect(data).toEqual([{ tags: ['a'], local: '2026-01-15T23:30:00', utc: '2026-01-15T23:30:00.000Z' }]);
+});
+
+test.for([
+  [{ type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' }, 'parquet-mr', true],
+  [{ type: 'INT64', converted_type: 'TIMESTAMP_MICROS' }, 'parquet-mr', true],
+  [{ type: 'INT96' }, 'impala version 4.4.0', false],
+])('a time of the type %j by %s is in UTC: %s', ([element, created_by, isAdjustedToUTC]) => {
+  const { schema } = withCheckedTypes(column(element, { created_by }), 'times.parquet');
+  expect(schema[1].logical_type).toMatchObject({ type: 'TIMESTAMP', isAdjustedToUTC });
+});
+
+test('a decimal that has only the new form of its type is read by its digits too', () => {
+  const { schema } = withCheckedTypes(column({ type: 'INT64', logical_type: { type: 'DECIMAL', scale: 2 } }), 'a');
+  expect(schema[1]).toMatchObject({ converted_type: 'DECIMAL', scale: 2 });
+});
+
+test.for([
+  ['variant', 'account', 'VARIANT'],
+  ['duration', 'waited', 'durations'],
+  ['arrow-duration', 'waited', 'durations'],
+  ['polars-duration', 'waited', 'durations'],
+  ['spark-duration', 'waited', 'durations'],
+  ['nested-duration', 'steps', 'durations'],
+  ['period', 'month', 'periods'],
+  ['decimal-keys', 'prices', 'maps'],
+  ['date-keys', 'prices', 'maps'],
+])('%s.parquet is refused, and the error names the column %s with its %s', async ([file, name, type]) => {
+  const message = expect.stringMatching(new RegExp(`column ${name} .* ${type}.*Export it as a number or as text`));
+  await expect(readTypes(file)).rejects.toMatchObject({ code: 'FILE_FORMAT', message });
+});
+
+test('a decimal in a struct, a duration in seconds and a period as text keep their values', async () => {
+  expect((await readTypes('struct')).data).toMatchObject([{ account: { balance: 12.1, amount: 500 } }]);
+  expect((await readTypes('exported')).data).toEqual([{ waited: 90, month: '2026-01' }]);
+});
+
+test.for(['latin-1', 'json'])('%s.parquet is refused, because its text has no sure reading', async (file) => {
+  await expect(readTypes(file)).rejects.toMatchObject({ code: 'FILE_DAMAGED' });
+});
+
+test('consecutive ids in an index of pandas are a column', async () => {
+  const { data } = await readTypes('range-index');
+  expect(data.map(({ order_id }) => order_id)).toEqual([101, 102, 103]);
+});
+
+const names = (hex) => Buffer.concat([Buffer.from('name\n'), Buffer.from(hex, 'hex'), Buffer.from('\n')]);
+
+test.for([
+  ['big5-hkscs', 'b3affbdf', 'a4fda46aa9fa', '王大明'],
+  ['windows-949', '8c63bee7bbf3bbe7', 'c7d1b1b9bbf3bbe7', '한국상사'],
+  ['euc-jp', '8c41', 'c5c4c3e6', '田中'],
+])(
+  'in %s, a character that Node.js would misread is refused, and others are read',
+  async ([encoding, rare, usual, name]) => {
+    const message = expect.stringMatching(/rare characters.*Save it as UTF-8/);
+    await expect(read(names(rare), { encoding })).rejects.toMatchObject({ code: 'FILE_TEXT', message });
+    expect((await read(names(usual), { encoding })).data).toEqual([{ name }]);
+  },
+);
