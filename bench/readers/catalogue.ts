@@ -1,6 +1,6 @@
 /** Every reader of records, each with a small policy of its own. A reader does the work of a validator's main thread. */
 import { readFileSync } from 'node:fs';
-import { allocateRows, type Extractor, extractorFor } from '../../src/agent/features/extractor.ts';
+import { type Extractor, extractorFor, featuresOf } from '../../src/agent/features/extractor.ts';
 import { tokensExtractor } from '../../src/agent/onnx/tokens.ts';
 import { checkedKindOf, type JsonRecord, readRecord, recordProposal } from '../../src/app/record-format.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
@@ -166,8 +166,7 @@ function features(extractor: Extractor): Read {
       recordData({ kind, data: extractor.fields[0]!.path === 'origin' ? { origin: data.a! } : data }),
     );
     if (row === null) return null;
-    const out = allocateRows(extractor, 1);
-    extractor.extract(extractor.legible ? [extractor.legible(row[0] as string)] : row, 0, out);
+    const out = featuresOf(extractor, extractor.legible ? [extractor.legible(row[0] as string)] : row);
     return [out, extractor.isPartial?.(row)];
   };
 }

@@ -12,6 +12,7 @@ import { recordData } from '../../src/node/drive/described.ts';
 import { hash32 } from '../../src/protocol/text-hash.ts';
 import { FieldReader, fieldText } from '../../src/records/fields.ts';
 import { RecordReader } from '../../src/records/reader.ts';
+import { Columns } from '../../src/records/vector.ts';
 import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { withWindows } from '../../src/records/windows/window-values.ts';
 
@@ -123,8 +124,7 @@ describe('origin-ngrams/1', () => {
     expect(['example.net', 'example.org.evil.example', 'co.uk', ''].map(isKnown)).toEqual([false, false, false, false]);
     const extractor = extractorFor('origin-ngrams/1', { ...PARAMETERS, known }, []);
     const rows = allocateRows(extractor, 2);
-    extractor.extract(['example.org'], 0, rows);
-    extractor.extract(['example.net'], 1, rows);
+    extractor.extract(Columns.of([['example.org'], ['example.net']]), rows);
     expect([...rows[0]!.slice(0, 4)]).toEqual([1010, 1010, 1010, 0]);
     expect([...rows[0]!.slice(300)]).not.toContain(1010);
   });
@@ -142,7 +142,7 @@ describe('origin-ngrams/1', () => {
         head: { ...head, transform: 'none', calibration: { method: 'none' } },
       });
       let given: Feeds = {};
-      await scorer.score(origins, async ([feeds]) => {
+      await scorer.score(Columns.of(origins), async ([feeds]) => {
         given = feeds!;
         return null;
       });
@@ -176,8 +176,8 @@ async function numbers(names: readonly string[], data: Readonly<Record<string, J
   const extractor = listExtractor(names, [{ isText: false, width: null }]);
   const rows = allocateRows(extractor, 1);
   let isMade = false;
-  await new FieldReader(extractor.fields).score([recordData({ kind: 'loan', data })], async ([values]) => {
-    isMade = extractor.extract(values!, 0, rows);
+  await new FieldReader(extractor.fields).score([recordData({ kind: 'loan', data })], async (values) => {
+    isMade = extractor.extract(values, rows)[0] === 0;
     return Float64Array.of(0);
   });
   return isMade ? [...(rows[0] as Float64Array)] : null;
@@ -240,7 +240,7 @@ describe('features of a list', () => {
     const extractor = listExtractor(['a', 'b', 'country', 'c', 'a'], slots);
     expect(extractor.fields.map(({ path }) => path)).toEqual(['a', 'b', 'country', 'c']);
     const rows = allocateRows(extractor, 1);
-    expect(extractor.extract([1, 2, 'DE', 3], 0, rows)).toBe(true);
+    expect(extractor.extract(Columns.of([[1, 2, 'DE', 3]]), rows)).toEqual(Uint8Array.of(0));
     expect(rows.map((row) => [...row])).toEqual([[1, 2], ['DE'], [3, 1]]);
     expect(() => listExtractor(['a', 'b', 'c'], slots)).toThrow(code('MODEL_INPUT'));
     expect(() => listExtractor(['a', 'b', 'c'], slots.slice(0, 2).reverse().slice(1))).toThrow(code('MODEL_INPUT'));
@@ -302,8 +302,7 @@ describe('a reader of fields', () => {
 test('bytes/1 takes head and tail and pads between', () => {
   const extractor = extractorFor('bytes/1', { head: 3, tail: 2, padding: 256 }, []);
   const rows = allocateRows(extractor, 2);
-  extractor.extract(['\u0001'], 0, rows);
-  extractor.extract(['\u0001\u0002\u0003\u0004\u0005\u0006'], 1, rows);
+  extractor.extract(Columns.of([['\u0001'], ['\u0001\u0002\u0003\u0004\u0005\u0006']]), rows);
   expect([...rows[0]!]).toEqual([1, 256, 256, 256, 1, 1, 2, 3, 5, 6]);
   expect(extractor.fields[0]?.path).toBe('text()');
   expect(extractorFor('bytes/1', { field: 'script' }, []).fields[0]?.path).toBe('script');

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { featuresOf } from '../../src/agent/features/extractor.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { isPlainField } from '../../src/agent/forest/format.ts';
 import { recordData } from '../../src/node/drive/described.ts';
@@ -37,8 +38,8 @@ test.each([
 ])('the feature %s of %j gives %s', (feature, data, wanted) => {
   const extractor = extractorOf(feature);
   const row = new FieldReader(extractor.fields).read(recordData({ kind: 'loan', data }));
-  const out = new Float64Array(1);
-  expect(row !== null && extractor.extract(row, 0, [out]) ? out[0] : 'nothing').toBe(wanted);
+  const arrays = row && featuresOf(extractor, row);
+  expect(arrays ? arrays[0][0] : 'nothing').toBe(wanted);
 });
 
 test.each([

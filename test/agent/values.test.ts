@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { allocateRows, extractorFor } from '../../src/agent/features/extractor.ts';
+import { extractorFor, featuresOf } from '../../src/agent/features/extractor.ts';
 import { FieldTally } from '../../src/agent/features/field-tally.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { NeuralModel } from '../../src/agent/neural-model.ts';
@@ -20,9 +20,9 @@ const item = (data) => recordData({ kind: 'loan', data });
 function cell(feature, data, slot = {}) {
   const extractor = listExtractor([feature], [{ isText: false, width: 1, ...slot }]);
   const reader = new FieldReader(extractor.fields, extractor.refusal);
-  const arrays = allocateRows(extractor, 1);
   const values = reader.read(item(data));
-  const isJudged = values !== null && extractor.extract(values, 0, arrays);
+  const arrays = values && featuresOf(extractor, values);
+  const isJudged = arrays !== null;
   const reasons = reader.missing(item(data)).map(unreadText);
   expect(reasons.length === 0).toBe(isJudged);
   return isJudged ? arrays[0][0] : { abstains: reasons.join('; ') };
@@ -112,7 +112,7 @@ test.each([
 ])('%s says why a text gives no features', (name, parameters, origin, reason) => {
   const extractor = extractorFor(name, parameters, []);
   const reader = new FieldReader(extractor.fields, extractor.refusal);
-  expect(extractor.extract([origin], 0, allocateRows(extractor, 1))).toBe(false);
+  expect(featuresOf(extractor, [origin])).toBeNull();
   expect(reader.missing(item({ origin })).map(unreadText)).toEqual([reason]);
   expect(reader.missing(item({ origin: 'a.b' }))).toEqual([]);
 });

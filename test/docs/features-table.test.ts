@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { allocateRows } from '../../src/agent/features/extractor.ts';
+import { featuresOf } from '../../src/agent/features/extractor.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
 import { TRANSFORMATION_TEXTS } from '../../src/agent/features/transformations.ts';
 import type { JsonObject } from '../../src/app/record-format.ts';
@@ -25,9 +25,8 @@ it('the values in that table are those that models get', () => {
   const features = rows.flatMap(([feature]) => feature!.split('`, `').map((each) => each.replaceAll('`', '')));
   const wanted = rows.flatMap(([, , values]) => values!.split(', ').map(Number));
   const extractor = listExtractor(features, [{ isText: false, width: null }]);
-  const arrays = allocateRows(extractor, 1);
   const values = new FieldReader(extractor.fields).read(recordData({ kind: 'loan', data }));
-  expect(extractor.extract(values!, 0, arrays)).toBe(true);
+  const arrays = featuresOf(extractor, values);
   expect(wanted).toHaveLength(features.length);
   for (const [i, value] of wanted.entries()) expect(arrays[0]![i], features[i]).toBeCloseTo(value, 5);
 });

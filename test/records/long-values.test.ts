@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { allocateRows } from '../../src/agent/features/extractor.ts';
+import { featuresOf } from '../../src/agent/features/extractor.ts';
 import { tokensExtractor } from '../../src/agent/onnx/tokens.ts';
 import { FieldNames } from '../../src/records/names.ts';
 import { normalized } from '../../src/records/normalized.ts';
@@ -86,11 +86,7 @@ test.each(['Left', 'Right'])(
     const tokenizer = readFileSync(new URL('../agent/fixtures/exports/tokenizer.json', import.meta.url), 'utf8');
     const files = { tokenizer, config: '{}', maxTokens: 32, overrides: { truncation: { direction } } };
     const extractor = tokensExtractor(files, {}, [{ name: 'input_ids', dims: [null, null] }]);
-    const idsOf = (text) => {
-      const out = allocateRows(extractor, 1);
-      extractor.extract([text], 0, out);
-      return out;
-    };
+    const idsOf = (text) => featuresOf(extractor, [text]);
     const text = `${'a '.repeat(5000)}${'§ '.repeat(5000)}`;
     expect(extractor.legible(text)).toHaveLength(8192);
     expect(idsOf(extractor.legible(text))).toEqual(idsOf(text));

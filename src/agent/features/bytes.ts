@@ -1,6 +1,7 @@
 /** Raw bytes of a text as a model reads them: its beginning and its end, with padding between them. */
 import { PqError } from '../../common/errors.ts';
 import { WHOLE_RECORD } from '../../records/fields.ts';
+import { eachText } from './each-text.ts';
 import type { Extractor } from './extractor.ts';
 import { partialIf } from './long-text.ts';
 
@@ -42,14 +43,14 @@ export function bytesExtractor(parameters: unknown): Extractor {
     fields: [{ path: field, wants: 'text', isOptional: false }],
     tensors: [{ type: 'int32', width }],
     ...partialIf((text) => Buffer.byteLength(text) > width, parameters),
-    extract: ([text], row, out) => {
+    extract: eachText((text, row, out) => {
       const target = out[0] as Int32Array;
-      const bytes = Buffer.from(text as string);
+      const bytes = Buffer.from(text);
       target.fill(padding, row * width, (row + 1) * width);
       target.set(bytes.subarray(0, head), row * width);
       const last = bytes.subarray(Math.max(0, bytes.length - tail));
       target.set(last, (row + 1) * width - last.length);
       return true;
-    },
+    }),
   };
 }

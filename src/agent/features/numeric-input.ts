@@ -1,7 +1,8 @@
 import { PqError } from '../../common/errors.ts';
 import { FieldReader, type Row, type Unread } from '../../records/fields.ts';
+import { Columns } from '../../records/vector.ts';
 import type { Card } from '../onnx/card.ts';
-import { allocateRows, type Extractor, extractorFor } from './extractor.ts';
+import { type Extractor, extractorFor } from './extractor.ts';
 
 /** Reads the list `field` of a card. Throws `MODEL_CARD` unless it has `length` finite numbers. */
 export function numbersOf(value: unknown, field: string, length: number): readonly number[] {
@@ -9,6 +10,14 @@ export function numbersOf(value: unknown, field: string, length: number): readon
   throw new PqError('MODEL_CARD', `"${field}" of this model must be ${length} finite numbers, one per feature.`, {
     field,
   });
+}
+
+/** Rows whose numbers are made at once. A row may have thousands. */
+export const NUMERIC_ROWS = 256;
+
+interface Scaled {
+  readonly numbers: Float64Array;
+  readonly lacks: Uint8Array;
 }
 
 /** The numeric input of a model without ONNX. Each number is centred and scaled as in training: (x − mean) / scale. */
@@ -40,21 +49,28 @@ export class NumericInput {
     if (this.#scale.includes(0)) throw new PqError('MODEL_CARD', '"scale" of this model must not contain 0.');
   }
 
-  /** The numbers of one proposal, or null if its values give no valid numbers. */
-  rowOf(values: Row): Float64Array | null {
-    const row = this.#scaled(values);
-    return row?.every((x) => Math.abs(x) <= this.#largest) ? row : null;
+  /** The numbers of all rows, one row after another. `lacks` has 1 for a row that gives no valid numbers, and such a row has zeros. */
+  numbersOf(rows: Columns): Scaled {
+    const { numbers, lacks } = this.#scaled(rows);
+    for (let row = 0, from = 0; row < rows.length; row++, from += this.width) {
+      for (let i = from; i < from + this.width; i++) if (!(Math.abs(numbers[i]!) <= this.#largest)) lacks[row] = 1;
+      if (lacks[row] === 1) numbers.fill(0, from, from + this.width);
+    }
+    return { numbers, lacks };
   }
 
-  #scaled(values: Row): Float64Array | null {
-    const arrays = allocateRows(this.extractor, 1);
-    const [row] = arrays as [Float64Array];
-    return this.extractor.extract(values, 0, arrays) ? row.map((x, i) => (x - this.#mean[i]!) / this.#scale[i]!) : null;
+  #scaled(rows: Columns): Scaled {
+    const { width } = this;
+    const numbers = new Float64Array(rows.length * width);
+    const lacks = this.extractor.extract(rows, [numbers]);
+    for (let from = 0; from < numbers.length; from += width)
+      for (let i = 0; i < width; i++) numbers[from + i] = (numbers[from + i]! - this.#mean[i]!) / this.#scale[i]!;
+    return { numbers, lacks };
   }
 
   #refusal(values: Row, names: readonly string[]): Unread | null {
-    const row = this.#scaled(values);
-    if (row === null) return this.extractor.refusal?.(values) ?? null;
+    const { numbers: row, lacks } = this.#scaled(Columns.of([values]));
+    if (lacks[0] === 1) return this.extractor.refusal?.(values) ?? null;
     const at = row.findIndex((x) => !(Math.abs(x) <= this.#largest));
     if (at < 0) return null;
     const problem = Number.isNaN(row[at]) ? 'is nan, which only ONNX models take' : 'is too large for the model';

@@ -1,6 +1,7 @@
 /** `origin-ngrams/1`: hashed character n-grams, words and shape of the web origin in the field `origin`. */
 import { PqError } from '../../common/errors.ts';
 import { hash32, hashEnd, hashStart, hashStep, hashText } from '../../protocol/text-hash.ts';
+import { eachText } from './each-text.ts';
 import type { Extractor } from './extractor.ts';
 import { decodeKnown, domainIn } from './known.ts';
 import { foldedOf, hostOf, type OriginParts, partsOf, skeletonOf } from './origin.ts';
@@ -206,12 +207,12 @@ export function originNgrams(value: unknown): Extractor {
   return {
     fields: [field],
     tensors: [{ type: 'int32', width: maxIds, isPadded: true }],
-    extract: ([origin], row, out) => {
-      const parts = partsOf(origin as string);
+    extract: eachText((origin, row, out) => {
+      const parts = partsOf(origin);
       if (parts.host === '') return false;
       (out[0] as Int32Array).set(idsOf(parts), row * maxIds);
       return true;
-    },
+    }),
     refusal: ([origin]) =>
       hostOf(origin as string) === '' ? { ...field, problem: 'has no host, or is too long' } : null,
   };

@@ -1,6 +1,7 @@
 /** Hashed character n-grams of one text, as numbers for models that are trained by this project. */
 import { ngramPlaces } from '../../app/learning/agreed-features.ts';
 import { PqError } from '../../common/errors.ts';
+import { eachText } from './each-text.ts';
 import type { Extractor } from './extractor.ts';
 import { partialIf } from './long-text.ts';
 
@@ -45,12 +46,12 @@ export function textNgrams(parameters: unknown): Extractor {
     fields: [read],
     tensors: [{ type: 'float64', width: size }],
     ...partialIf((text) => text.length > MAX_TEXT, parameters),
-    extract: ([text], row, out) => {
-      const found = ngramPlaces((text as string).slice(0, MAX_TEXT), size, lengths);
+    extract: eachText((text, row, out) => {
+      const found = ngramPlaces(text.slice(0, MAX_TEXT), size, lengths);
       const target = out[0] as Float64Array;
       for (const id of found) target[row * size + id] = 1 / Math.sqrt(found.size);
       return found.size > 0;
-    },
+    }),
     refusal: ([text]) => (`<${text}>`.length < shortest ? { ...read, problem: 'is too short for the model' } : null),
   };
 }

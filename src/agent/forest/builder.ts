@@ -1,8 +1,10 @@
 /** Keeps a member's labelled records of one kind, trains its forest, and measures all forests on its good records. It takes seconds. */
+
 import { hash } from 'node:crypto';
 import { isPqError, PqError } from '../../common/errors.ts';
 import { weightOf } from '../../protocol/record-weight.ts';
 import type { Row } from '../../records/fields.ts';
+import { Columns } from '../../records/vector.ts';
 import { type Reference, referenceOf } from '../pooling/rarity.ts';
 import { generator } from '../training/random.ts';
 import { type Column, type LabelledRow, type Layout, type Lesson, layoutOf, rowsOf } from './columns.ts';
@@ -145,8 +147,8 @@ export class ForestBuilder {
       throw new PqError('FOREST_INVALID', `The forest cannot be used: it is for the kind ${forest.kind}.`);
     const scorer = new ForestScorer(trained, columns);
     const step = Math.ceil(good.length / COVER_ROWS);
-    const copy = forestText({ ...forest, covers: scorer.covers(good.filter((_, i) => i % step === 0)) });
-    return { sha256: hash('sha256', published), copy, reference: referenceOf(scorer.scores(good)) };
+    const copy = forestText({ ...forest, covers: scorer.covers(Columns.of(good.filter((_, i) => i % step === 0))) });
+    return { sha256: hash('sha256', published), copy, reference: referenceOf(scorer.scores(Columns.of(good))) };
   }
 }
 
@@ -167,7 +169,7 @@ function remeasured(own: OwnSeat, columns: readonly Column[], rows: readonly Lab
 }
 
 function scoresOf(text: string, columns: readonly Column[], rows: readonly Row[]): Float64Array {
-  return new ForestScorer(readForest(text).trained, columns).scores(rows);
+  return new ForestScorer(readForest(text).trained, columns).scores(Columns.of(rows));
 }
 
 /** The result, or the message of a coded error. */

@@ -1,7 +1,8 @@
 /** The forests of all members for one kind, as one validator judges by them. A panel never changes: a new forest makes a new one. */
 
-import { cannotJudgeText, type FieldReader, type Row } from '../../records/fields.ts';
+import { cannotJudgeText, type FieldReader } from '../../records/fields.ts';
 import type { ProposalData } from '../../records/proposals.ts';
+import { at } from '../../records/vector.ts';
 import { GAP } from '../assessment.ts';
 import type { ForestOpinion, ForestPanel, ForestRule, PolicyForests } from '../forest-panel.ts';
 import { modelKeyOf } from '../model-source.ts';
@@ -52,11 +53,13 @@ export class Panel implements ForestPanel {
     if (reader === undefined) return items.map(() => NOT_READY);
     let opinions: ForestOpinion[] = [];
     const places = await reader.score(items, async (rows) => {
-      const isEmpty = (row: Row): boolean => row.every((value) => value === undefined);
+      const isEmpty = (row: number): boolean => rows.vectors.every((vector) => at(vector, row) === undefined);
       const scores = this.#forests.map(({ scorer }) => scorer.scores(rows));
       const raritiesAt = (row: number): number[] =>
         this.#forests.map(({ reference, isOwn }, i) => rarityOf(reference, scores[i]![row]!, isOwn));
-      opinions = rows.map((row, place) => (isEmpty(row) ? NOT_READY : this.#weigher.weigh(raritiesAt(place), isVote)));
+      opinions = Array.from({ length: rows.length }, (_, row) =>
+        isEmpty(row) ? NOT_READY : this.#weigher.weigh(raritiesAt(row), isVote),
+      );
       return Float64Array.from(opinions, (opinion, place) => (opinion === NOT_READY ? Number.NaN : place));
     });
     return items.map(

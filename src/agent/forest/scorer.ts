@@ -1,7 +1,7 @@
 /** Runs a forest on rows that a validator has read by its own columns. So a peer's forest has no say in whether a record is readable. */
 import { PqError } from '../../common/errors.ts';
 import { childOf } from '../../kernels/twin/leaf-sums.ts';
-import type { Row } from '../../records/fields.ts';
+import { at, type Columns } from '../../records/vector.ts';
 import type { Ensemble } from '../trees/ensemble.ts';
 import { marginScorer, readInputs } from '../trees/margins.ts';
 import type { TrainedTrees } from '../trees/trained.ts';
@@ -29,16 +29,16 @@ export class ForestScorer {
   }
 
   /** In log-odds. */
-  scores(rows: readonly Row[]): Float64Array {
+  scores(rows: Columns): Float64Array {
     return this.#margins(this.#valuesOf(rows));
   }
 
   /** How many of the rows reach each node. */
-  covers(rows: readonly Row[]): number[] {
+  covers(rows: Columns): number[] {
     const ensemble = this.#ensemble;
     const [values, inputs] = [this.#valuesOf(rows), new Float64Array(ensemble.width)];
     const covers = Array.from(ensemble.lefts, () => 0);
-    for (const row of rows.keys()) {
+    for (let row = 0; row < rows.length; row++) {
       readInputs(ensemble, values, row, inputs, 0);
       for (let node of ensemble.roots) {
         for (; ensemble.lefts[node] !== node; node = childOf(ensemble, node, inputs, 0)) covers[node]!++;
@@ -48,13 +48,13 @@ export class ForestScorer {
     return covers;
   }
 
-  #valuesOf(rows: readonly Row[]): Float64Array {
+  #valuesOf(rows: Columns): Float64Array {
     const width = this.#inputs.length;
     const values = new Float64Array(rows.length * width);
     for (let i = 0; i < width; i++) {
       const { place, codes } = this.#inputs[i]!;
       for (let row = 0; row < rows.length; row++) {
-        const value = rows[row]![place];
+        const value = at(rows.vectors[place]!, row);
         values[row * width + i] = (codes ? codes.get(value) : (value as number | undefined)) ?? Number.NaN;
       }
     }

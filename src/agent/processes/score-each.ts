@@ -1,6 +1,6 @@
 /** Scores rows in runs, and finds the row that is to blame if a run is late or fails. */
 import type { Budget } from '../../records/budget.ts';
-import type { Row } from '../../records/fields.ts';
+import type { Columns } from '../../records/vector.ts';
 import { RUN_MS, STEPWISE_ROWS } from '../limits.ts';
 import { LATE, RUN_SHARE, type Watch } from './job.ts';
 import type { Pace } from './pace.ts';
@@ -17,7 +17,7 @@ interface Runner {
 /** See `ModelPool.scoreEach`. */
 export async function scoreEach(
   { model, pace, ask, isClosed, failure }: Runner,
-  rows: readonly Row[],
+  rows: Columns,
   budget: Budget,
 ): Promise<Float64Array | null> {
   const { owner, limitMs, untilMs, signal, onFailure } = budget;

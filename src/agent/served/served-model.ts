@@ -150,7 +150,8 @@ export class ServedModel implements Model {
   }
 
   #outputsInBudget(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
-    return this.reader.score(items, async (rows) => {
+    return this.reader.score(items, async (columns) => {
+      const rows = columns.rows();
       const places = [...rows.keys()].filter((i) => this.#unread(rows[i]!) === null);
       const usable = places.map((i) => rows[i]!);
       const results = usable.length === 0 ? [] : await this.#resultsOf(usable, budget);

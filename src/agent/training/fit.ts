@@ -5,7 +5,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { unreadText } from '../../records/fields.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { sigmoid } from '../calibration.ts';
-import { NumericInput } from '../features/numeric-input.ts';
+import { NUMERIC_ROWS, NumericInput } from '../features/numeric-input.ts';
 import { type LabelledRecord, labelledItem } from './labelled-records.ts';
 import { generator, shuffle } from './random.ts';
 
@@ -99,14 +99,20 @@ function rowsOf(records: readonly LabelledRecord[], kind: string, numeric: Numer
     throw new PqError('MODEL_BIG', message, { limit: MAX_NUMBERS });
   }
   let unread = '';
-  const rows = records.flatMap((record) => {
-    const { item, reject } = labelledItem(record);
-    if (kind !== ANY_KIND && item.kind !== kind) return [];
-    const values = numeric.reader.read(item);
-    const numbers = values && numeric.rowOf(values);
-    if (numbers === null) unread ||= numeric.reader.missing(item).map(unreadText).join('; ');
-    return numbers === null ? [] : [{ numbers: Float32Array.from(numbers), reject }];
-  });
+  const { reader, width } = numeric;
+  const labelled = records.map(labelledItem).filter(({ item }) => kind === ANY_KIND || item.kind === kind);
+  const rows: Row[] = [];
+  for (let from = 0; from < labelled.length; from += NUMERIC_ROWS) {
+    const some = labelled.slice(from, from + NUMERIC_ROWS);
+    const read = reader.readAll(some.map(({ item }) => item));
+    const { numbers, lacks } = numeric.numbersOf(read.rows);
+    let next = 0;
+    for (const [place, { item, reject }] of some.entries()) {
+      const row = read.places[next] === place ? next++ : undefined;
+      if (row === undefined || lacks[row] === 1) unread ||= reader.missing(item).map(unreadText).join('; ');
+      else rows.push({ numbers: new Float32Array(numbers.subarray(row * width, (row + 1) * width)), reject });
+    }
+  }
   const rejected = rows.filter(({ reject }) => reject).length;
   if (Math.min(rejected, rows.length - rejected) >= MIN_LABELLED) return rows;
   const message = `${rejected} records to reject and ${rows.length - rejected} to approve are of this kind and have all fields: a model needs ${MIN_LABELLED} of each.${unread && ` In the first record that was left out, ${unread}.`}`;

@@ -1,4 +1,5 @@
 /** The exchange of forests without a network: training, references and votes are those of real validators. */
+
 import { type Built, ForestBuilder } from '../../agent/forest/builder.ts';
 import { readerOf, valuesOf } from '../../agent/forest/columns.ts';
 import { readForest } from '../../agent/forest/format.ts';
@@ -15,6 +16,7 @@ import { voteOn } from '../../agent/vote/ballot.ts';
 import { UsageError } from '../../common/errors.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
 import type { Row } from '../../records/fields.ts';
+import { Columns } from '../../records/vector.ts';
 
 type Items = readonly TrainingItem[];
 
@@ -60,7 +62,9 @@ export class OfflineMember {
 
   /** The scores of a forest that fits this member's columns. */
   scores(forest: string, items: Items): Float64Array {
-    return new ForestScorer(readForest(forest).trained, this.#built.columns).scores(this.#rowsOf(items));
+    return new ForestScorer(readForest(forest).trained, this.#built.columns).scores(
+      Columns.of(this.#rowsOf(items), this.#built.columns.length),
+    );
   }
 
   /** For each of its seats, the rarity of each item. */

@@ -88,15 +88,20 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
   let printed = 0;
   for await (const batch of batchesOf(recordsOf(table, reading))) {
     const lines: string[] = [];
-    for (const { item, line, label, problems } of batch) {
-      for (const problem of problems) summary.add(problem);
-      if (problems.length > 0) continue;
-      const values = reader.read(item);
-      const arrays = allocateRows(extractor, 1);
-      const isWhole = values !== null && extractor.extract(values, 0, arrays);
+    for (const { problems } of batch) for (const problem of problems) summary.add(problem);
+    const whole = batch.filter(({ problems }) => problems.length === 0);
+    const { rows, places } = reader.readAll(whole.map(({ item }) => item));
+    const arrays = allocateRows(extractor, rows.length);
+    const lacks = extractor.extract(rows, arrays);
+    let next = 0;
+    for (const [place, { item, line, label }] of whole.entries()) {
+      const row = places[next] === place ? next++ : undefined;
+      const isWhole = row !== undefined && lacks[row] === 0;
       fields.add(item, line, isWhole);
-      const labels = hasLabels ? [label === null ? '' : Number(label)] : [];
-      if (isWhole) lines.push(csvLine([...arrays.flatMap((array: FeatureArray) => [...array]), ...labels], line));
+      if (!isWhole) continue;
+      const cells = cellsOf(extractor, arrays, row);
+      if (hasLabels) cells.push(label === null ? '' : Number(label));
+      lines.push(csvLine(cells, line));
     }
     printed += lines.length;
     await printLines(lines);
@@ -109,6 +114,15 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
     ...writer.remarks(),
   ]);
   return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
+}
+
+function cellsOf({ tensors }: Extractor, arrays: readonly FeatureArray[], row: number): FeatureArray[number][] {
+  const cells: FeatureArray[number][] = [];
+  for (let i = 0; i < arrays.length; i++) {
+    const { width } = tensors[i]!;
+    for (let at = row * width; at < (row + 1) * width; at++) cells.push(arrays[i]![at]!);
+  }
+  return cells;
 }
 
 /** Prints every column of a table with windows. A missing value is an empty cell, and the label is 1 or 0. */

@@ -29,7 +29,7 @@ export class SharedScorer {
 
   /** P(should be rejected) of each item at `weights`; NaN for an item that the model cannot read. */
   async score(weights: Float32Array, items: readonly ProposalData[]): Promise<Float64Array> {
-    return (await this.sources.reader.score(items, async (rows) => this.#scoresOf(weights, rows)))!;
+    return (await this.sources.reader.score(items, async (rows) => this.#scoresOf(weights, rows.rows())))!;
   }
 
   #scoresOf(weights: Float32Array, rows: readonly Row[]): Float64Array {

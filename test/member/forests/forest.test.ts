@@ -17,6 +17,7 @@ import { voteOn } from '../../../src/agent/vote/ballot.ts';
 import { exchangeOffline, OfflineMember, voteOffline } from '../../../src/backtest/learning/offline-forests.ts';
 import { POOLED_MARGIN } from '../../../src/protocol/constants.ts';
 import { Unusable } from '../../../src/records/values.ts';
+import { Columns } from '../../../src/records/vector.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { FAMILIES, loans, USUAL } from './loans.ts';
 
@@ -42,8 +43,8 @@ describe('the format', () => {
       [undefined, 1],
       ['car', undefined],
     ];
-    expect([...scorer.scores(rows)].map((score) => 256 * score)).toEqual([40, 7, -12, -12, 40]);
-    expect(scorer.covers(rows)).toEqual([5, 4, 1, 2, 2]);
+    expect([...scorer.scores(Columns.of(rows))].map((score) => 256 * score)).toEqual([40, 7, -12, -12, 40]);
+    expect(scorer.covers(Columns.of(rows))).toEqual([5, 4, 1, 2, 2]);
   });
 
   test('the 32nd and later categories of an input are told apart', () => {
@@ -52,7 +53,7 @@ describe('the format', () => {
       readForest(JSON.stringify({ ...FOREST, input: ['amount', 'purpose'], trees })).trained,
       COLUMNS,
     );
-    expect([...scorer.scores([['t31'], ['t32'], ['t69'], ['t70']])].map((score) => 256 * score)).toEqual([
+    expect([...scorer.scores(Columns.of([['t31'], ['t32'], ['t69'], ['t70']]))].map((score) => 256 * score)).toEqual([
       32, 33, 70, 0,
     ]);
   });
@@ -97,7 +98,9 @@ describe('the format', () => {
     );
     const outcomeOf = (text) => {
       try {
-        return String(new ForestScorer(readForest(text).trained, COLUMNS).scores([['car', 1]]).every(Number.isFinite));
+        return String(
+          new ForestScorer(readForest(text).trained, COLUMNS).scores(Columns.of([['car', 1]])).every(Number.isFinite),
+        );
       } catch (error) {
         return error.code;
       }
