@@ -164,11 +164,11 @@ export const LAW_MUTANTS: readonly Mutant[] = [
     tests: ['laws/parts'],
   },
   {
-    name: 'with worst, a model that has drifted drops out',
+    name: 'a model that has drifted drops out',
     file: 'agent/pooling/guards.ts',
-    from: 'answer === undefined ? !isWorst :',
-    to: 'answer === undefined ? true :',
-    tests: ['laws/parts'],
+    from: 'answer !== undefined && !answer.gaps?.[i]',
+    to: '!answer?.gaps?.[i]',
+    tests: ['agent/lost-parts'],
   },
   {
     name: 'with worst, a slow model settles a case that lacks a score',

@@ -1,5 +1,6 @@
 /** The operator and each plugin configure the same agent. It remembers who has chosen what, so that nobody erases the settings of another. */
 import { type AgentConfig, changedConfig, DEFAULT_AGENT_CONFIG } from './config.ts';
+import type { Confidence } from './thresholds.ts';
 
 /** One setting, or its entry for one kind. */
 export interface Choice {
@@ -21,6 +22,11 @@ export function withChanges(choices: readonly Choice[], changes: object, plugin?
   const isReplaced = (old: Choice): boolean =>
     old.plugin === plugin && added.some(({ name, kind = old.kind }) => name === old.name && kind === old.kind);
   return [...choices.filter((old) => !isReplaced(old)), ...added];
+}
+
+export function confidenceOf(choices: readonly Choice[]): Confidence {
+  const tightens = choices.some(({ name }) => name === 'confidenceThreshold');
+  return { confidenceThreshold: configOf(choices).confidenceThreshold, tightens };
 }
 
 /** If two choices name the same setting and kind, the later one counts. */

@@ -87,6 +87,20 @@ export function thresholdsInForce(stated: Thresholds | undefined, confidence: nu
   };
 }
 
+/** The setting `confidenceThreshold`. The default yields to all thresholds, but a written value `tightens` them. */
+export interface Confidence {
+  readonly confidenceThreshold: number;
+  readonly tightens?: boolean | undefined;
+}
+
+/** Returns the same object if no threshold is looser than the written `confidenceThreshold`. */
+export function tightened(given: Thresholds, { confidenceThreshold, tightens }: Confidence): Thresholds {
+  if (!tightens) return given;
+  const approveBelow = Math.min(given.approveBelow, Number((1 - confidenceThreshold).toPrecision(12)));
+  const rejectAbove = Math.min(given.rejectAbove, confidenceThreshold);
+  return approveBelow < given.approveBelow || rejectAbove < given.rejectAbove ? { approveBelow, rejectAbove } : given;
+}
+
 /** The thresholds of models whose log-odds are averaged: the mean of their log-odds. Undefined if no model has any. */
 export function meanThresholds(all: readonly (Thresholds | undefined)[]): Thresholds | undefined {
   if (all.length === 1 || all.every((thresholds) => thresholds === undefined)) return all[0];

@@ -31,7 +31,7 @@ test.for([
 ])('beside three heavy approvals, a check that answers %j gives %s', async ([answer, expected]) => {
   for (const check of [() => answer, async () => answer]) {
     const agent = newAgent();
-    for (const name of 'abc') agent.addModule(name, APPROVE);
+    for (const name of 'abc') agent.addModule(name, APPROVE, ['*']);
     agent.addCheck('limit', check, ['order']);
     expect(await verdictOf(agent)).toBe(expected);
     expect(await verdictOf(agent, { kind: 'loan', data: {} })).toBe('approve');

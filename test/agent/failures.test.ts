@@ -127,14 +127,14 @@ test.each([
 describe('a model without an opinion', () => {
   const reads = (field: string, kind = 'loan') => SimpleModel.of({ kind, input: [field], weights: [0], bias: -5 });
 
-  test('does not leave the approval to modules, unless it is for every kind and the record lacks its fields', async () => {
+  test('does not leave the approval to modules, even if it is for every kind and the record lacks its fields', async () => {
     const silent = model('silent', async (items) => new Float64Array(items.length).fill(Number.NaN));
     const verdicts = [silent, reads('risk'), reads('risk', '*')].map((each) => {
       const agent = agentOf(each);
       agent.addModule('eager', APPROVES);
       return verdictsOf(agent, [loan(), loan({ risk: 'high' })]);
     });
-    expect(await inWindow(Promise.all(verdicts))).toEqual(['--', '--', 'A-']);
+    expect(await inWindow(Promise.all(verdicts))).toEqual(['--', '--', '--']);
   });
 
   test('with combine: mean, leaves the vote to other models if a field is absent, but not if it cannot read a value', async () => {

@@ -72,8 +72,9 @@ function excuseForOmitting(policy, name) {
   if (isReadByCode(policy, name)) return 'own code';
   if (policy.combine === 'worst' || ![...FIELDS, 'shared'].includes(name)) return undefined;
   if (policy.combine === 'mean') return 'combine: mean';
-  const mayPassOver = ({ isGeneral, isKindless }) => isGeneral && (!isKindless || policy.models.length === 1);
-  return name !== 'shared' && readersOf(policy, name).every(mayPassOver) && 'a model for every kind';
+  const mayPassOver = ({ isGeneral, isKindless }) => isGeneral && !isKindless;
+  const hasOthers = policy.models.length > 1 || policy.labels;
+  return name !== 'shared' && hasOthers && readersOf(policy, name).every(mayPassOver) && 'a model for every kind';
 }
 
 const OMISSIONS = ['has()', 'own code', 'combine: mean', 'a model for every kind'];
@@ -81,7 +82,10 @@ const OMISSIONS = ['has()', 'own code', 'combine: mean', 'a model for every kind
 law('law 3: leaving out a field never helps', OMISSIONS, (drawn, holds) => {
   // An omission can help only if another part is ready to approve.
   const ready = { role: 'module', limit: 9000, otherwise: 'approve', weight: 0.2, kinds: 'own' };
-  const models = drawn.turn % 8 ? drawn.policy.models : [{ type: 'simple', field: 'x', isGeneral: true }];
+  const general = ['x', 'a']
+    .slice(0, drawn.turn % 16 ? 1 : 2)
+    .map((field) => ({ type: 'simple', field, isGeneral: true }));
+  const models = drawn.turn % 8 ? drawn.policy.models : general;
   const policy = drawn.turn % 2 ? drawn.policy : { ...drawn.policy, models, code: [...drawn.policy.code, ready] };
   return neverHelps({ ...drawn, policy }, holds, (record, i) =>
     fieldsRead(policy, record).map((name) => ({
@@ -125,8 +129,8 @@ law("law 1: a case without one model's score waits for a person", [], async ({ p
   if (models.length === 0) return;
   const { field, each = field } = models[turn % models.length];
   const changed = records.map((record, i) => (i % 2 ? without(record, each) : { ...record, [each]: 'high' }));
-  // By default, a model that has drifted is not asked, and a model for every kind passes over records without its fields.
-  const combine = turn % 2 || policy.labels || models[0].isGeneral ? 'worst' : undefined;
+  // By default, a model for every kind passes over records without its fields.
+  const combine = turn % 2 || models[0].isGeneral ? 'worst' : undefined;
   const validator = await Validator.of({ ...policy, combine });
   for (const [i, verdict] of (await validator.reviewed(changed)).entries()) holds(verdict !== 'approve', changed[i]);
 });

@@ -118,7 +118,7 @@ export class TrackRecord {
   /** Describes the drift; null while the model votes. */
   problem(): string | null {
     if (!this.#hasDrifted) return null;
-    return `is worse than its card says by more than ${DRIFT_TOLERANCE} (Brier score of ${DRIFT_PROPOSALS} labelled proposals): it abstains until it has judged ${RECOVERY_PROPOSALS} well. Train it again`;
+    return `is worse than its card says by more than ${DRIFT_TOLERANCE} (Brier score of ${DRIFT_PROPOSALS} labelled proposals): it abstains, and its records are not approved without it, until it has judged ${RECOVERY_PROPOSALS} well. Train it again`;
   }
 }
 

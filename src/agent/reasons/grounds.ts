@@ -9,9 +9,10 @@ import type { WindowValue } from '../../records/windows/window-values.ts';
 import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
 import type { Model } from '../model.ts';
 import { modelKeyOf } from '../model-source.ts';
-import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
+import { isAsked, type NamedVerdict, type PolicyModule, shownVerdict } from '../modules.ts';
+import { strayTestOf } from '../own-kinds.ts';
 import { modelsFor, type Policy } from '../policy.ts';
-import { type Thresholds, thresholdsInForce } from '../thresholds.ts';
+import { type Thresholds, thresholdsInForce, tightened } from '../thresholds.ts';
 import type { Answer } from '../vote/answers.ts';
 import { type Ballot, ballotOf } from '../vote/ballot.ts';
 
@@ -82,9 +83,7 @@ export class Basis {
   constructor(policy: Policy, items: readonly ProposalData[], answers: readonly Answer[]) {
     this.policy = policy;
     this.#answers = answers;
-    this.ballots = answers.map((answer, i) =>
-      ballotOf(answer, policy.confidenceThreshold, entryFor(policy.thresholds, items[i]!.kind)),
-    );
+    this.ballots = answers.map((answer, i) => ballotOf(answer, policy, entryFor(policy.thresholds, items[i]!.kind)));
   }
 
   /** The models that were asked about any of the proposals. */
@@ -176,14 +175,16 @@ export function groundsOf(
       .filter(({ key }) => !own.some((model) => model.key === key))
       .map((each) => ({ name: '', sha256: '', ...each })),
   ];
+  const isIgnored = ({ kinds, verdict }: PolicyModule): boolean =>
+    kinds === null && verdict?.verdict === 'approve' && strayTestOf(policy)(kind);
   const fixed = policy.modules.flatMap((module) =>
-    module.verdict && module.verdict.verdict !== 'abstain' && isAsked(module, kind)
+    module.verdict && module.verdict.verdict !== 'abstain' && isAsked(module, kind) && !isIgnored(module)
       ? [shownVerdict(module.name, module.verdict)]
       : [],
   );
   const { confidenceThreshold } = policy;
   const stated = details.scores === undefined ? own[0]?.thresholds : details.thresholds;
-  const thresholds = entryFor(policy.thresholds, kind) ??
+  const chosen = entryFor(policy.thresholds, kind) ??
     stated ?? { approveBelow: Number((1 - confidenceThreshold).toPrecision(12)), rejectAbove: confidenceThreshold };
   const { rules } = details;
   const fired = (policy.rules ?? [])
@@ -211,7 +212,7 @@ export function groundsOf(
   return {
     verdict,
     p: numberOr(p),
-    thresholds,
+    thresholds: tightened(chosen, policy),
     scores,
     modules,
     failed: details.failed === true,

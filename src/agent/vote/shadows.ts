@@ -6,7 +6,7 @@ import type { Model } from '../model.ts';
 import { ModuleSet } from '../modules.ts';
 import type { Opinion } from '../opinion.ts';
 import type { TrackedItem } from '../pooling/track-record.ts';
-import type { Thresholds } from '../thresholds.ts';
+import type { Confidence, Thresholds } from '../thresholds.ts';
 import { answersOf } from './answers.ts';
 import { ballotOf } from './ballot.ts';
 import { Jury } from './jury.ts';
@@ -34,7 +34,7 @@ export interface ShadowStanding {
 /** The settings of the agent that a shadow model belongs to. */
 export interface ShadowHost {
   readonly budget: () => Budget;
-  readonly confidenceThreshold: () => number;
+  readonly confidence: () => Confidence;
   /** They count if the shadow model's file has none. */
   readonly thresholdsFor: (kind: string) => Thresholds | undefined;
 }
@@ -71,9 +71,9 @@ export class Shadow {
     const tookMs = performance.now() - startedMs;
     this.#freeMs = tookMs < FREE_RUN_MS ? 0 : performance.now() + REST_FACTOR * tookMs;
     if (answers === null) return this.#skip(own.length);
-    const { confidenceThreshold, thresholdsFor } = this.#host;
+    const { confidence, thresholdsFor } = this.#host;
     const ballots = answers.map((answer, i) =>
-      ballotOf(answer, confidenceThreshold(), this.model.thresholds ?? thresholdsFor(own[i]!.kind)),
+      ballotOf(answer, confidence(), this.model.thresholds ?? thresholdsFor(own[i]!.kind)),
     );
     this.#compared += own.length;
     this.#disagreed += places.filter((place, i) => ballots[i]!.verdict !== opinion.verdicts[place]).length;

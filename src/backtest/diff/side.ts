@@ -223,7 +223,7 @@ export class Side extends MembersView {
     const atOnce = agent.parts.plugins.length + this.paid.length > 0 ? PIECE_PROPOSALS : items.length;
     for (let from = 0; from < items.length; from += atOnce)
       answers.push(...(await ask(agent, items.slice(from, from + atOnce))));
-    const opinion = voteOn(answers, agent.config.confidenceThreshold, agent.configuredThresholds(this.kind));
+    const opinion = voteOn(answers, agent.confidence, agent.configuredThresholds(this.kind));
     const verdicts = pooling
       ? decide(
           'pooled',

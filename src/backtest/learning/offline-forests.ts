@@ -100,7 +100,7 @@ export class OfflineMember {
             ),
           );
     const answers = items.map((_, row) => ({ ...NO_ANSWER, forest: forests[row] }));
-    return voteOn(answers, SCALED_THRESHOLD);
+    return voteOn(answers, { confidenceThreshold: SCALED_THRESHOLD });
   }
 
   #rowsOf(items: Items): Row[] {

@@ -36,7 +36,7 @@ export async function outcomeIn(
   const byAgent = new Map<Agent, Opinion>();
   for (const agent of new Set(agents)) {
     const answers = await ask(agent, [agent === agents[0] ? own : foreign]);
-    const opinion = voteOn(answers, agent.config.confidenceThreshold, agent.configuredThresholds(own.kind));
+    const opinion = voteOn(answers, agent.confidence, agent.configuredThresholds(own.kind));
     byAgent.set(agent, opinion);
   }
   const opinions = agents.map((agent) => byAgent.get(agent)!);

@@ -82,7 +82,7 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
   const opinionsAt = (chosen: AlarmBudget | null): Opinion[] =>
     members.map((member) => {
       const thresholds = chosen === null ? member.agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
-      return voteOn(judged.answers.get(member.agent)!, member.agent.config.confidenceThreshold, thresholds);
+      return voteOn(judged.answers.get(member.agent)!, member.agent.confidence, thresholds);
     });
   const opinions = opinionsAt(budget);
   const decisions = decide(rule, committee, opinions);

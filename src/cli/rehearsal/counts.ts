@@ -36,7 +36,7 @@ export function countVotes(
 ): { readonly figures: Counts; readonly decisions: Uint8Array } {
   const { kind, isAnyKind, lines, answers } = judged;
   const opinions = members.map(({ agent }) =>
-    voteOn(answers.get(agent)!, agent.config.confidenceThreshold, agent.configuredThresholds(kind)),
+    voteOn(answers.get(agent)!, agent.confidence, agent.configuredThresholds(kind)),
   );
   const decisions = decide(rule, committee, opinions);
   const refused = refusalsIn(judged);

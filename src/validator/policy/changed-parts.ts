@@ -83,6 +83,7 @@ function partsOf({ agent, settings: { forests, masks = {}, review = {}, timeoutP
     thresholds,
     combine,
     confidenceThreshold,
+    tightens,
     plugins,
     ensembles,
   } = agent.policy;
@@ -108,6 +109,7 @@ function partsOf({ agent, settings: { forests, masks = {}, review = {}, timeoutP
     parts.push({ part: 'setting', kind, name: 'review', values });
   for (const [name, values] of Object.entries({ confidenceThreshold, timeoutPhase, plugins, ensembles }))
     if (values !== undefined) parts.push({ part: 'setting', name, values });
+  if (tightens) parts.push({ part: 'setting', name: 'confidenceThreshold tightens the thresholds', values: true });
   return parts;
 }
 

@@ -115,9 +115,13 @@ test.each([
   ['before a calibration', fitOf(knownOf(RARE), OWN)],
   ['after a calibration', { ...fileAfter([RARE], false), thresholds: OWN }],
   ['after a calibration of release 0.10.0', { ...fileAfter([RARE], true), thresholds: { ...OWN, rejectAbove: 0.6 } }],
-])('thresholds that the operator wrote %s replace the setting', async (_, file) => {
-  const { verdicts } = await opinionBy(judgeAt(NOWHERE, file).thresholds, { config: { confidenceThreshold: 0.95 } });
-  expect(verdicts.filter((verdict) => verdict === VERDICT.APPROVE)).toHaveLength(24);
+])('thresholds that the operator wrote %s count, and a written setting tightens them', async (_, file) => {
+  const approvedWith = async (config) => {
+    const { verdicts } = await opinionBy(judgeAt(NOWHERE, file).thresholds, { config });
+    return verdicts.filter((verdict) => verdict === VERDICT.APPROVE);
+  };
+  expect(await approvedWith({})).toHaveLength(24);
+  expect(await approvedWith({ confidenceThreshold: 0.95 })).toHaveLength(4);
 });
 
 test.each([{ approveBelow: 0.15 }, { rejectAbove: 0.6 }, { approveBelow: 0.01, rejectAbove: 0.5 }])(

@@ -229,7 +229,7 @@ describe('the rule of rarity', () => {
     const weigher = new Weigher({ ...BUDGET, alone, faulty: Math.floor((size - 1) / 3) }, forests);
     const vote = (rarities, { p = Number.NaN, sum = NO_MODULES, gap = 0 } = {}) => {
       const models = { ...NO_ANSWER.models, score: p, gap };
-      return voteOn([{ models, sum, forest: weigher.weigh(rarities, true) }], 0.7);
+      return voteOn([{ models, sum, forest: weigher.weigh(rarities, true) }], { confidenceThreshold: 0.7 });
     };
     return { vote, verdict: (...given) => vote(...given).verdicts[0], guards: forests.map(({ guard }) => guard) };
   };
