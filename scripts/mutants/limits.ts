@@ -107,6 +107,13 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     tests: ['member/review/senders'],
   },
   {
+    name: 'a case does not wait for a sender whose choice is unheard',
+    file: 'member/review/senders.ts',
+    from: 'false)) !== true;',
+    to: 'false)) === false;',
+    tests: ['member/review/senders'],
+  },
+  {
     name: 'a restart forgets which senders have a say',
     file: 'member/review/senders.ts',
     from: 'writeValue(store, NAME, [...this.#words]);',

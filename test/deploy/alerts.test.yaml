@@ -97,7 +97,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'pq_stake_connected{instance="a"}', values: 40x12 30x15 }
-      - { series: 'pq_stake_needed{instance="a"}', values: 27x30 }
+      - { series: 'pq_stake_required{instance="a"}', values: 27x30 }
       - { series: 'pq_stake_committee{instance="a"}', values: 40x30 }
       - { series: 'pq_validators{instance="a"}', values: 4x30 }
     alert_rule_test:
@@ -115,7 +115,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'pq_stake_connected{instance="a"}', values: 6x12 5x15 }
-      - { series: 'pq_stake_needed{instance="a"}', values: 5x30 }
+      - { series: 'pq_stake_required{instance="a"}', values: 5x30 }
       - { series: 'pq_stake_committee{instance="a"}', values: 7x30 }
       - { series: 'pq_validators{instance="a"}', values: 7x30 }
     alert_rule_test:
@@ -132,7 +132,6 @@ tests:
     interval: 1m
     input_series:
       - { series: 'pq_stake_connected{instance="a"}', values: 7x12 6x15 }
-      - { series: 'pq_stake_needed{instance="a"}', values: 5x30 }
       - { series: 'pq_stake_required{instance="a"}', values: 6x30 }
       - { series: 'pq_stake_committee{instance="a"}', values: 7x30 }
       - { series: 'pq_validators{instance="a"}', values: 7x30 }
@@ -150,7 +149,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'pq_stake_connected{instance="a"}', values: 3x30 }
-      - { series: 'pq_stake_needed{instance="a"}', values: 3x30 }
+      - { series: 'pq_stake_required{instance="a"}', values: 3x30 }
       - { series: 'pq_stake_committee{instance="a"}', values: 3x30 }
       - { series: 'pq_validators{instance="a"}', values: 3x30 }
     alert_rule_test:

@@ -7,7 +7,7 @@ import { releasedProgram } from '../support/released-program.ts';
 
 const rulesWith = (when) => `rules: {loan: [{when: '${when}', verdict: review}, {otherwise: approve}]}`;
 
-test('cases end beside a member of the last release, and upgraded members wait for an upgraded sender', async ({
+test('cases end beside a member of the last release, and wait for their sender of either release', async ({
   skip,
 }) => {
   const old = releasedProgram(LAST_RELEASE, skip);
@@ -39,22 +39,20 @@ test('cases end beside a member of the last release, and upgraded members wait f
 
   await approve(await open('dave', 'voted by dave', 5), ['alice', 'bob']);
   await expect.poll(() => actOf('voted by dave'), SOON).toBe('YES');
-  await approve(await open('dave', 'without dave', 500), ['alice', 'bob', 'carol']);
-  await expect.poll(() => actOf('without dave'), SOON).toBe('YES');
-  await approve(await open('alice', 'proposed by dave', 500), ['bob', 'carol', 'dave']);
-  await expect.poll(() => actOf('proposed by dave'), SOON).toBe('YES');
 
   const waiting = await open('alice', 'of alice', 500);
-  await approve(waiting, ['bob', 'carol']);
+  await approve(waiting, ['bob', 'carol', 'dave']);
   expect(await needsSender(waiting)).toBe(true);
   await approve(waiting, ['alice']);
   await expect.poll(() => actOf('of alice'), SOON).toBe('YES');
   expect([...members.running.values()].map(({ output }) => output).join()).not.toContain('REVIEW_SENDER_SKIPPED');
 
   const later = await open('dave', 'before the upgrade', 500);
-  await approve(later, ['bob']);
-  expect(await needsSender(later)).toBe(false);
+  await approve(later, ['alice', 'bob', 'carol']);
+  expect(await needsSender(later)).toBe(true);
+  expect(await actOf('before the upgrade')).toBe('NOT_YET');
   await members.stop('dave');
   members.start('dave', 'dave', mainFile());
-  await expect.poll(() => needsSender(later), SOON).toBe(true);
+  await approve(later, ['dave']);
+  await expect.poll(() => actOf('before the upgrade'), SOON).toBe('YES');
 }, 600_000);

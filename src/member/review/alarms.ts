@@ -24,7 +24,7 @@ const ALARMS: Readonly<Record<AlarmCause, { readonly code: string; readonly mess
   sender: {
     code: 'REVIEW_SENDER_SKIPPED',
     message:
-      'A member has proposed to approve the case of another sender, so a record may get YES against its sender. That member lies, or runs 0.11.0 without `sender: true`.',
+      'A member has proposed to approve the case of another sender, so a record may get YES against its sender. Ask that member why, and have it upgrade if it runs an earlier release.',
   },
 };
 

@@ -1,6 +1,6 @@
 /**
  * Tells the cases that need their sender's approval. Each member chooses this for its own records, and announces the choice with its kinds.
- * A member of 0.11.0 announces none, and may ignore the notice that asks for its ruling. So only `sender: true` waits for such a member.
+ * Until a member's choice has been heard, its cases need it.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Consensus } from '../../consensus/consensus.ts';
@@ -18,7 +18,7 @@ interface SendersParts {
   readonly terms: () => Readonly<Record<string, Terms>>;
 }
 
-/** No kind has a colon, so 0.11.0 ignores these words. */
+/** No kind has a colon, so these words are never taken for kinds. */
 const wordOf = (kind: string, isNeeded: boolean): string => `${kind}:${isNeeded ? 'sender' : 'any'}`;
 
 export class Senders {
@@ -52,9 +52,8 @@ export class Senders {
   isNeededFor(open: Case, { needsSender }: Terms): boolean {
     const { committee, self } = this.#parts.consensus;
     const sender = committee.validators.find(({ name }) => name === senderOf(open));
-    if (sender !== undefined && sender.index === self) return needsSender !== false;
-    const words = (sender && this.#words.get(sender.name)) ?? [];
-    if (words.includes(wordOf(open.kind, false))) return false;
-    return needsSender === true || words.includes(wordOf(open.kind, true));
+    if (sender === undefined) return false;
+    if (sender.index === self) return needsSender !== false;
+    return this.#words.get(sender.name)?.includes(wordOf(open.kind, false)) !== true;
   }
 }

@@ -172,8 +172,8 @@ test.for([
   },
 );
 
-test('with `sender: true`, the log warns if another member proposes to approve', async () => {
-  const net = await honestNetwork({ terms: () => ({ needsSender: true }) });
+test('by default, the log warns if another member than the sender proposes to approve', async () => {
+  const net = await honestNetwork({ terms: () => ({ needsSender: undefined }) });
   const id = await net.propose(1, loan());
   await net.submit(LIAR, [net.proposalOf(rulingRecord({ of: id, answer: 'approve', attempt: 0 }), net.saltFor(id))]);
   await net.run(4_000);
