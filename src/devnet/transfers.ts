@@ -83,8 +83,6 @@ export class TransferDesk {
   }
 
   #signer(account: number): ReturnType<typeof devnetAccount> {
-    const known = this.#signers.get(account) ?? devnetAccount(account);
-    this.#signers.set(account, known);
-    return known;
+    return this.#signers.getOrInsertComputed(account, () => devnetAccount(account));
   }
 }

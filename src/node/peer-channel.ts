@@ -182,11 +182,10 @@ export class PeerChannel {
   }
 
   async #serve(peer: PeerNumber, { id, feature, body }: Extract<ChannelMessage, { type: 'request' }>): Promise<void> {
-    const load = this.#loads.get(peer) ?? {
+    const load = this.#loads.getOrInsertComputed(peer, () => ({
       budget: new TokenBucket(PEER_BYTES_PER_SECOND),
       serving: 0,
-    };
-    this.#loads.set(peer, load);
+    }));
     if (!load.budget.hasToken(this.#parts.clock.now()) || load.serving >= MAX_SERVING_PER_PEER)
       return this.#send(peer, { type: 'busy', id });
     load.budget.take(Math.max(REQUEST_COST_BYTES, body.length));

@@ -19,8 +19,7 @@ export class Crowd<Member extends Place> {
 
   add(member: Member): void {
     const { host } = member;
-    const same = this.#hosts.get(host) ?? new Set();
-    this.#hosts.set(host, same.add(member));
+    this.#hosts.getOrInsertComputed(host, () => new Set()).add(member);
     this.#size += 1;
   }
 

@@ -117,11 +117,6 @@ export class EndpointBook {
   }
 
   #bucketOf(member: number): TokenBucket {
-    let bucket = this.#buckets.get(member);
-    if (bucket === undefined) {
-      bucket = new TokenBucket(ENDPOINT_RATE_HZ, ENDPOINT_BURST);
-      this.#buckets.set(member, bucket);
-    }
-    return bucket;
+    return this.#buckets.getOrInsertComputed(member, () => new TokenBucket(ENDPOINT_RATE_HZ, ENDPOINT_BURST));
   }
 }

@@ -67,9 +67,7 @@ export class Pupils {
   }
 
   #kernelsOf({ spec }: SharedModel): ReturnType<typeof kernelsFor> {
-    const kernels = this.#kernels.get(spec.name) ?? kernelsFor(this.#world.kernels, spec, BATCH);
-    this.#kernels.set(spec.name, kernels);
-    return kernels;
+    return this.#kernels.getOrInsertComputed(spec.name, () => kernelsFor(this.#world.kernels, spec, BATCH));
   }
 
   /** `author`: the process whose key signs it. */

@@ -130,6 +130,10 @@ export class ArchiveDirectory implements ArchiveDisk {
     for (const name of [...this.#open.keys()]) this.release(name);
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   /** Undefined if the file is missing and `creates` is false. */
   #fd(name: string, creates: boolean): number | undefined {
     let file = this.#open.get(name);

@@ -157,7 +157,7 @@ export function isPrivate({ mode, gid }: Pick<Stats, 'mode' | 'gid'>): boolean {
 
 /** Permissions are read from the opened file, so that nobody can swap it in between. */
 async function readPrivateFile(path: string): Promise<string> {
-  const file = await open(path, 'r').catch((cause: unknown) => {
+  await using file = await open(path, 'r').catch((cause: unknown) => {
     throw new PqError(
       'KEYSTORE_MISSING',
       `cannot open ${path}: check its path and permissions, or make a first home with \`pq init\``,
@@ -165,7 +165,6 @@ async function readPrivateFile(path: string): Promise<string> {
       cause,
     );
   });
-  try {
     const { mode, gid, size } = await file.stat();
     if (!isPrivate({ mode, gid })) {
       const found = (mode & 0o777).toString(8);
@@ -177,7 +176,4 @@ async function readPrivateFile(path: string): Promise<string> {
     if (size > FILE_BYTES_MAX)
       throw new PqError('KEYSTORE_FORMAT', `${path} is too large for a keystore`, { path, size });
     return await file.readFile('utf8');
-  } finally {
-    await file.close();
-  }
 }

@@ -202,9 +202,7 @@ export class LmdbPages {
   #cached(link: Link): Buffer {
     if (this.#cache.size >= MAX_CACHED_PAGES) this.#cache.clear();
     const name = link.number * MAX_DEPTH + link.height;
-    const page = this.#cache.get(name) ?? this.#page(link);
-    this.#cache.set(name, page);
-    return page;
+    return this.#cache.getOrInsertComputed(name, () => this.#page(link));
   }
 
   #page({ number, height, low, high }: Link, taken?: Uint8Array): Buffer {

@@ -37,7 +37,7 @@ export interface ReadOptions {
   readonly isShared?: boolean;
 }
 
-export interface StoreOnDisk {
+export interface StoreOnDisk extends AsyncDisposable {
   /** Writes to this store stay in memory. Only its own reads see them. */
   readonly store: Store;
   /** The same data, by keys. */
@@ -68,8 +68,10 @@ export async function openStoreToRead(directory: string, options: ReadOptions = 
   return openWith(directory, (index, segments) => readStore(index, segments, options), options.isShared);
 }
 
+type Closing = Pick<StoreOnDisk, 'close' | typeof Symbol.asyncDispose>;
+
 /** As {@link openStoreToRead}, for a store of format 1. Only its commits, blocks, certificates and named values can be read. */
-export function openFormat1Store(directory: string): Promise<Pick<StoreOnDisk, 'store' | 'close'>> {
+export function openFormat1Store(directory: string): Promise<Pick<StoreOnDisk, 'store'> & Closing> {
   return openWith(directory, (index, segments) => {
     const bytes = new InMemory(format1Index(index), new Map());
     for (const operation of format1Writes(index, segments.directory)) bytes.write([operation]);
@@ -81,7 +83,7 @@ async function openWith<Content>(
   directory: string,
   read: (index: SortedReads, segments: SegmentReads) => Content,
   isShared = false,
-): Promise<Content & Pick<StoreOnDisk, 'close'>> {
+): Promise<Content & Closing> {
   if (!fs.existsSync(join(directory, 'lmdb')) && !fs.existsSync(join(directory, 'log'))) {
     const message = `There is no store in ${directory}: name the home of a validator that has run`;
     throw new PqError('STORE_MISSING', message, { directory });
@@ -97,7 +99,7 @@ async function openWith<Content>(
   try {
     if (!isShared) lock = DirectoryLock.acquire(directory);
     index = holdPages(join(directory, 'lmdb'));
-    return { ...read(index.pages ?? EMPTY_INDEX, segments), close };
+    return { ...read(index.pages ?? EMPTY_INDEX, segments), close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await close();
     throw isPqError(error) ? error : unreadable(error, directory);
@@ -108,7 +110,7 @@ function readStore(
   index: SortedReads,
   segments: SegmentReads,
   { isWholeLog }: ReadOptions,
-): Omit<StoreOnDisk, 'close'> {
+): Omit<StoreOnDisk, keyof Closing> {
   requireFormat(index.get(FORMAT_KEY));
   const flushed = readFlushed(index);
   const latest: Latest = new Map();

@@ -37,7 +37,7 @@ export class ListCells {
 
 /** Some publishers write a cell as a row of CSV. So a part in quotes is whole, and loses its quotes. */
 function partsOf(cell: string, sign: string): string[] {
-  const end = `(?:${sign.replace(/[!-/:-@[-`{-~]/g, '\\$&')}|$)`;
+  const end = `(?:${RegExp.escape(sign)}|$)`;
   const parts = cell.matchAll(new RegExp(` *"([^"]*(?:""[^"]*)*)"${end}|(.*?)${end}`, 'gsy'));
   return Array.from(parts, ([, quoted, plain]) => (quoted?.replaceAll('""', '"') ?? plain!).trim());
 }

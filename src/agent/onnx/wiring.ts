@@ -58,9 +58,7 @@ export class Wiring {
     for (const node of graph.node) {
       for (const name of node.output) this.#makers.set(name, node);
       for (const name of new Set(node.input)) {
-        const readers = this.#readers.get(name) ?? [];
-        this.#readers.set(name, readers);
-        readers.push(node);
+        this.#readers.getOrInsert(name, []).push(node);
       }
     }
   }

@@ -85,9 +85,7 @@ function print(terminal: Terminal, outcomes: readonly Outcome[]): void {
   const byScenario = new Map<string, Totals>();
   for (const outcome of outcomes) {
     if (isViolation(outcome)) continue;
-    const totals = byScenario.get(outcome.scenario) ?? new Totals();
-    byScenario.set(outcome.scenario, totals);
-    totals.add(outcome);
+    byScenario.getOrInsertComputed(outcome.scenario, () => new Totals()).add(outcome);
   }
   for (const line of totalsTable(byScenario, terminal.width)) terminal.line(line);
   const violations = outcomes.filter(isViolation).length;

@@ -55,14 +55,10 @@ type Line = { readonly type: ExportKind } & Readonly<Record<string, unknown>>;
 export async function exportStore(options: ExportOptions): Promise<void> {
   const kernels = loadKernels();
   const isOld = version1Genesis(options.home) !== undefined;
-  const disk = await (isOld ? openFormat1Store : openStoreToRead)(homePaths(options.home).data);
-  try {
+  await using disk = await (isOld ? openFormat1Store : openStoreToRead)(homePaths(options.home).data);
     (isOld ? requireChain : requireMark)(disk.store, chainIdOf(kernels, options.genesis));
     const source = { kernels, store: disk.store, decodeBlock: isOld ? decodeVersion1Block : decodeStoredBlock };
     await writeLines(options.out, linesOf(source, rangeOf(disk.store, options), new Set(options.only)));
-  } finally {
-    await disk.close();
-  }
 }
 
 interface Range {

@@ -40,8 +40,7 @@ export class Relay {
   wasAsked(peer: AuthorIndex, author: AuthorIndex): void {
     const { highestRound } = this.#dag;
     const { size } = this.#committee;
-    const askers = this.#askers.get(author) ?? new Map<AuthorIndex, Asker>();
-    this.#askers.set(author, askers);
+    const askers = this.#askers.getOrInsertComputed(author, () => new Map<AuthorIndex, Asker>());
     const known = askers.get(peer);
     const isRepeated =
       known && highestRound > known.askedRound && highestRound <= known.askedRound + REPEAT_ROUNDS * size;

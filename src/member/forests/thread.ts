@@ -10,8 +10,7 @@ if (process.platform === 'linux') setPriority(Math.max(getPriority(), constants.
 const builders = new Map<string, ForestBuilder>();
 
 parentPort!.on('message', (request: BuilderRequest) => {
-  const builder = builders.get(request.kind) ?? new ForestBuilder(request.kind);
-  builders.set(request.kind, builder);
+  const builder = builders.getOrInsertComputed(request.kind, () => new ForestBuilder(request.kind));
   if ('lessons' in request) builder.add(request.lessons);
   else parentPort!.postMessage(builder.build(request.order));
 });

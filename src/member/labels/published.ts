@@ -46,7 +46,6 @@ export function authenticLabels(
   const member = validators.find(({ name }) => name === read?.content.member);
   if (read === undefined || member === undefined || read.content.order > proposal.expiryMs) return undefined;
   const digest = labelsDigest(chainId, proposal, read.content);
-  const check = CHECKS.get(kernels) ?? kernelCheck(kernels, EXPANDED_KEYS) ?? verifySync;
-  CHECKS.set(kernels, check);
+  const check = CHECKS.getOrInsertComputed(kernels, () => kernelCheck(kernels, EXPANDED_KEYS) ?? verifySync);
   return check(member.publicKey, digest, LABELS_CONTEXT, read.signature) ? read.content : undefined;
 }

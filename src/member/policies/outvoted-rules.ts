@@ -129,14 +129,13 @@ export class OutvotedRules {
     if (this.#warned.has(id)) return;
     this.#warned.set(id, true);
     const { clock, log } = this.#parts;
-    const minute = this.#minutes.get(verdict) ?? {
+    const minute = this.#minutes.getOrInsertComputed(verdict, () => ({
       lines: 0,
       further: 0,
       ids: [],
       waitMs: FIRST_SUMMARY_MS,
       cancel: clock.after(MINUTE_MS, () => this.#endMinute(verdict)),
-    };
-    this.#minutes.set(verdict, minute);
+    }));
     if (minute.lines === MAX_OUTVOTED_LINES) {
       if (minute.ids.push(id) > MAX_FURTHER_IDS) minute.ids.shift();
       if (++minute.further === 1)

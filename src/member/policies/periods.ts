@@ -31,12 +31,8 @@ export function lastPolicyIn(folder: string): Policy | undefined {
 /** Undefined if the folder is missing. */
 export function withPeriods<Result>(folder: string, read: (periods: Periods) => Result): Result | undefined {
   if (!existsSync(folder)) return undefined;
-  const disk = new ArchiveDirectory(folder);
-  try {
+  using disk = new ArchiveDirectory(folder);
     return read(new Periods(disk));
-  } finally {
-    disk.close();
-  }
 }
 
 const hasQuestions = ({ models }: Policy): boolean => models.some(({ question }) => question !== undefined);

@@ -106,12 +106,8 @@ export async function readStoreOf<Result>(
 ): Promise<Result> {
   for (let tries = 1; ; tries++) {
     try {
-      const disk = await openStoreToRead(homePaths(home).data, { isShared: true });
-      try {
+      await using disk = await openStoreToRead(homePaths(home).data, { isShared: true });
         return await read(disk);
-      } finally {
-        await disk.close();
-      }
     } catch (error) {
       if (isPqError(error, 'STORE_MISSING')) return read(undefined);
       if (tries === READ_TRIES) throw error;

@@ -98,9 +98,7 @@ export class HistoryServer {
   }
 
   #budgetOf(peer: PeerNumber): TokenBucket {
-    const budget = this.#budgets.get(peer) ?? new TokenBucket(SERVED_PER_SECOND);
-    this.#budgets.set(peer, budget);
-    return budget;
+    return this.#budgets.getOrInsertComputed(peer, () => new TokenBucket(SERVED_PER_SECOND));
   }
 
   #affords(peer: PeerNumber, cost = 1): boolean {

@@ -22,8 +22,7 @@ export class EventHub {
   /** Calls `listener` with every event of these topics, until the returned function is called. */
   subscribe(topics: readonly Topic[], listener: Listener): () => void {
     for (const topic of topics) {
-      const listeners = this.#listeners.get(topic) ?? new Set();
-      this.#listeners.set(topic, listeners.add(listener));
+      this.#listeners.getOrInsertComputed(topic, () => new Set()).add(listener);
     }
     return () => {
       for (const topic of topics) this.#remove(topic, listener);

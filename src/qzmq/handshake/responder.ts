@@ -243,11 +243,7 @@ export class Responder {
     if (member === undefined) {
       return this.#clientRate.take({ session: connection, host: this.#options.hostOf(connection) }, nowMs);
     }
-    let bucket = this.#memberBuckets.get(member);
-    if (bucket === undefined) {
-      bucket = new TokenBucket(INIT_RATE_PER_VALIDATOR_HZ, INIT_BURST_PER_VALIDATOR);
-      this.#memberBuckets.set(member, bucket);
-    }
+    const bucket = this.#memberBuckets.getOrInsertComputed(member, () => new TokenBucket(INIT_RATE_PER_VALIDATOR_HZ, INIT_BURST_PER_VALIDATOR));
     return bucket.tryTake(nowMs);
   }
 

@@ -8,9 +8,7 @@ export type Lookup = (host: string) => Promise<LookupAddress[]>;
 export function oneAtATime(find: Lookup): Lookup {
   const running = new Map<string, Promise<LookupAddress[]>>();
   return (host) => {
-    const answer = running.get(host) ?? find(host).finally(() => running.delete(host));
-    running.set(host, answer);
-    return answer;
+    return running.getOrInsertComputed(host, () => find(host).finally(() => running.delete(host)));
   };
 }
 

@@ -46,9 +46,7 @@ export function withPlaces(condition: Expr, tolerances: ReadonlyMap<string, numb
   const tests: (readonly [Expr, Place])[] = [];
 
   function originOf(expr: Expr, scope: ReadonlyMap<string, Place>): Place {
-    const origin = known.get(expr) ?? newOriginOf(expr, scope);
-    known.set(expr, origin);
-    return origin;
+    return known.getOrInsertComputed(expr, () => newOriginOf(expr, scope));
   }
 
   function newOriginOf(expr: Expr, scope: ReadonlyMap<string, Place>): Place {

@@ -54,6 +54,6 @@ export const afterBullet = (line: string): string | undefined => /^(?:\(?\d{1,7}
 export function remarkCutter(remark: string): (text: string) => string {
   if (remark === 'none') return (text) => text;
   const wide = remark.replace(/[!-~]/g, (sign) => String.fromCharCode(sign.charCodeAt(0) + 0xfee0));
-  const start = new RegExp(`\\s(?:${remark.replace(/[!-~]/g, '\\$&')}|${wide})`);
+  const start = new RegExp(`\\s(?:${RegExp.escape(remark)}|${wide})`);
   return (text) => text.trimStart().split(start, 1)[0]!.trimEnd();
 }

@@ -98,8 +98,7 @@ export class SimArchiveDisk implements ArchiveDisk {
   }
 
   #resized(name: string, size: number): File {
-    const file = this.#files.get(name) ?? { bytes: new Uint8Array(0), size: 0, synced: null };
-    this.#files.set(name, file);
+    const file = this.#files.getOrInsertComputed(name, () => ({ bytes: new Uint8Array(0), size: 0, synced: null }));
     file.synced ??= contentOf(file);
     if (size > file.bytes.length) {
       const bytes = new Uint8Array(2 * size);

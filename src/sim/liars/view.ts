@@ -71,8 +71,7 @@ export class View {
 
   #accepted(validator: number, block: AcceptedBlock): void {
     const key = refKey(block.ref);
-    const holders = this.#holders.get(key) ?? new Set<number>();
-    this.#holders.set(key, holders.add(validator));
+    this.#holders.getOrInsertComputed(key, () => new Set<number>()).add(validator);
     this.add(block);
     const { round, author } = block.ref;
     if (!this.#honest.has(author)) return;
@@ -84,8 +83,7 @@ export class View {
   /** Adds a block that an honest validator accepted, or that a liar made. */
   add(block: Block): void {
     const { round, author } = block.ref;
-    const slots = this.#rounds.get(round) ?? new Map<number, Block>();
-    this.#rounds.set(round, slots);
+    const slots = this.#rounds.getOrInsertComputed(round, () => new Map<number, Block>());
     if (!slots.has(author)) slots.set(author, block);
     if (round <= this.#highestRound) return;
     this.#highestRound = round;

@@ -222,9 +222,7 @@ export class ReviewRules {
   }
 
   #findingsOf(member: number, name: string): Given[] {
-    const all = this.#findings.get(`${member} ${name}`) ?? [];
-    this.#findings.set(`${member} ${name}`, all);
-    return all;
+    return this.#findings.getOrInsert(`${member} ${name}`, []);
   }
 }
 
