@@ -31,6 +31,17 @@ export function headline({ machine, runtime }: Pick<Report, 'machine' | 'runtime
 /** The column that the others are compared with, because nodes run on it. */
 const OURS = 'simd';
 
+const COLUMN_NAMES = new Map([
+  ['twin', 'TypeScript'],
+  ['scalar', 'WebAssembly without SIMD'],
+  [OURS, 'WebAssembly'],
+]);
+
+/** The name of a column in a table. A report in JSON has its key instead. */
+export function columnNameOf(column: string): string {
+  return COLUMN_NAMES.get(column) ?? column;
+}
+
 /** How many times longer a column takes than `simd`; undefined where either was not measured. */
 export function ratioOf(row: Row, column: string): number | undefined {
   const [value, ours] = [row.values[column], row.values[OURS]];

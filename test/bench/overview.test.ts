@@ -49,7 +49,7 @@ test.for([
 
 test('a comparison names absent libraries, and refuses a column that computes something else', () => {
   const answering = (answer) => () => ({ run: () => answer });
-  const columns = { naive: answering(0), twin: answering(6), simd: answering(6) };
+  const columns = { scalar: answering(0), twin: answering(6), simd: answering(6) };
   const spec = { name: 'sum', params: {}, operations: 1, operation: 'sum', columns };
   const budget = { leastMs: 0, mostMs: 0 };
   expect(compare({ ...spec, libraries: { absent: null } }, budget)).toMatchObject({

@@ -157,9 +157,9 @@ describe('a benchmark', () => {
     printGroup(new Terminal(recorder, {}), { title: 'Hashes', rows }, 100);
     expect(recorder.text.split('\n').slice(0, 4)).toEqual([
       'Hashes',
-      '                 twin  simd  hash-wasm  noble  twin/simd  library/simd',
-      'hash  bytes 32   10.0  2.00        not   12.0       5.0×    noble 6.0×',
-      '  µs per hash    ±10%   ±0%  installed    ±0%',
+      '                 TypeScript  WebAssembly  hash-wasm  noble  gain  gain over library',
+      'hash  bytes 32         10.0         2.00        not   12.0  5.0×         noble 6.0×',
+      '  µs per hash          ±10%          ±0%  installed    ±0%',
     ]);
   });
 
@@ -167,10 +167,11 @@ describe('a benchmark', () => {
     const recorder = new Recorder();
     printGroup(new Terminal(recorder, {}), { title: 'Hashes', rows }, 60);
     const lines = recorder.text.split('\n');
-    expect(lines.slice(1, 4)).toEqual([
+    expect(lines.slice(1, 5)).toEqual([
       'hash  bytes 32, µs per hash',
-      '  twin 10.0 ±10%  simd 2.00 ±0%  hash-wasm not installed',
-      '  noble 12.0 ±0%  twin/simd 5.0×  library/simd noble 6.0×',
+      '  TypeScript 10.0 ±10%  WebAssembly 2.00 ±0%',
+      '  hash-wasm not installed  noble 12.0 ±0%  gain 5.0×',
+      '  gain over noble 6.0×',
     ]);
     expect(lines.every((line) => line.length <= 60)).toBe(true);
   });

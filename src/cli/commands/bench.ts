@@ -22,7 +22,7 @@ export function addBenchCommand(program: Command): void {
     )
     .option('--all', 'all rows, which takes several minutes; every other option implies it')
     .option('--filter <text>', 'only rows that have this in their name or parameters')
-    .option('--quick', 'a short run: shows that every row works, its figures say little')
+    .option('--quick', 'a short run, whose figures say little; it starts whole networks only if --filter selects them')
     .option(...JSON_OPTION)
     .option('--markdown <file>', 'write the figures as a page of Markdown')
     .action(async (options: BenchOptions) => {
@@ -56,8 +56,10 @@ async function runBench(options: BenchOptions): Promise<ExitCode> {
     quick: options.quick === true,
     onRow: (label: string) => process.stderr.isTTY && terminal.status(label, performance.now()),
   };
+  // Their sixteen validators take several times as long as all kernels.
+  const networks = selection.quick && selection.filter === '' ? [] : [NETWORK_GROUP];
   const groups = [];
-  for await (const group of measureGroups([...KERNEL_GROUPS, NETWORK_GROUP], selection)) {
+  for await (const group of measureGroups([...KERNEL_GROUPS, ...networks], selection)) {
     terminal.clearStatus();
     printGroup(terminal, group, terminal.width);
     groups.push(group);

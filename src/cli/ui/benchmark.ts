@@ -2,6 +2,7 @@
 import type { Row } from '../../bench/harness.ts';
 import {
   bestLibrary,
+  columnNameOf,
   columnsOf,
   figure,
   headline,
@@ -31,7 +32,7 @@ export function printGroup(terminal: Terminal, group: MeasuredGroup, width: numb
 function tableOf(rows: readonly Row[]): string[] {
   const columns = columnsOf(rows);
   const hasLibraries = rows.some((row) => row.libraries.length > 0);
-  const header = ['', ...columns, 'twin/simd', ...(hasLibraries ? ['library/simd'] : [])];
+  const header = ['', ...columns.map(columnNameOf), 'gain', ...(hasLibraries ? ['gain over library'] : [])];
   return table(
     header,
     rows.flatMap((row) => [
@@ -51,9 +52,11 @@ function printTable(terminal: Terminal, lines: readonly string[]): void {
 /** Name, values and ratios of a row, with as many in a line as there is room for. */
 function printRow(terminal: Terminal, row: Row, width: number): void {
   terminal.line(`${labelOf(row)}, ${row.unit}`);
-  const figures = columnsOf([row]).map((column) => `${column} ${cell(row, column)} ${below(row, column)}`);
-  const best = bestLibrary(row) === undefined ? [] : [`library/simd ${library(row)}`];
-  for (const line of wrapParts([...figures, `twin/simd ${times(ratioOf(row, 'twin'))}`, ...best], width - 2))
+  const figures = columnsOf([row]).map(
+    (column) => `${columnNameOf(column)} ${cell(row, column)} ${below(row, column)}`,
+  );
+  const best = bestLibrary(row) === undefined ? [] : [`gain over ${library(row)}`];
+  for (const line of wrapParts([...figures, `gain ${times(ratioOf(row, 'twin'))}`, ...best], width - 2))
     terminal.line(`  ${line}`);
 }
 
@@ -63,14 +66,14 @@ export function printEnd(terminal: Terminal, report: Report): void {
   if (targets.length > 0) printTargets(terminal, targets);
   terminal.line(headline(report));
   terminal.line(
-    'Medians of the calmer half of the turns, ± half of the spread from the 10th to the 90th percentile. Ratios: how many times longer than simd.',
+    'Medians of the calmer half of the turns, ± half of the spread from the 10th to the 90th percentile. A gain says how many times longer TypeScript, or the fastest library, takes than WebAssembly.',
   );
 }
 
 function printTargets(terminal: Terminal, targets: readonly Target[]): void {
   const rows = targets.map(({ row, against, atLeast, ratio, verdict }) => [
     labelOf(row),
-    against,
+    columnNameOf(against),
     `${atLeast}×`,
     times(ratio),
     verdict,

@@ -37,11 +37,12 @@ describe('pq bench wasm', () => {
   it('measures the rows that were asked for, and writes them', async () => {
     const [json, page] = [join(folder, 'rows.json'), join(folder, 'rows.md')];
     const said = await bench('--all', '--filter', 'sha3-256  bytes 32', '--json', json, '--markdown', page);
-    expect(said).toMatch(/twin.*scalar.*simd[\s\S]*sha3-256 {2}bytes 32.*×/);
+    expect(said).toMatch(/TypeScript.*WebAssembly without SIMD.*WebAssembly[\s\S]*sha3-256 {2}bytes 32.*×/);
+    expect(said + readFileSync(page, 'utf8')).not.toMatch(/twin|scalar|simd/);
     const { machine, runtime, rows } = JSON.parse(readFileSync(json, 'utf8'));
     expect([machine.cores > 0, runtime.node]).toEqual([true, process.version]);
     expect(rows).toMatchObject([{ name: 'sha3-256', params: { bytes: 32 }, unit: 'µs per hash' }]);
-    for (const column of ['naive', 'twin', 'scalar', 'simd', 'node:crypto', 'crypto.hash', 'hash-wasm', 'noble'])
+    for (const column of ['twin', 'scalar', 'simd', 'node:crypto', 'crypto.hash', 'hash-wasm', 'noble'])
       expect(rows[0].values[column], column).toBeGreaterThan(0);
     expect(readFileSync(page, 'utf8')).toContain('| sha3-256  bytes 32, µs per hash |');
   });
