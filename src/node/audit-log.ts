@@ -97,9 +97,9 @@ async function append(home: string, subject: AuditSubject, line: string, fileByt
   const isFull = newest === undefined || (await stat(fileOf(folder, subject, newest))).size >= fileBytes;
   const number = (newest ?? 0) + Number(isFull);
   await using file = await open(fileOf(folder, subject, number), 'a+', 0o600);
-    if (isFull) await adopt(fileOf(folder, subject, number), folder);
-    await file.appendFile(`${(await isCut(file)) ? '\n' : ''}${line}\n`);
-    await file.datasync();
+  if (isFull) await adopt(fileOf(folder, subject, number), folder);
+  await file.appendFile(`${(await isCut(file)) ? '\n' : ''}${line}\n`);
+  await file.datasync();
 }
 
 /** Deletes the full files whose last entry is older than `beforeMs`. Never rejects: a later call tries again. */

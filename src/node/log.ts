@@ -6,6 +6,9 @@ export interface LogLine {
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
+/** A line that is logged as a warning, and counted in the metrics. */
+export type Alarm = Required<Omit<LogLine, 'level'>>;
+
 export type Log = (line: LogLine) => void;
 
 /** Writes warnings and errors to stderr. This is the default log of a node. */

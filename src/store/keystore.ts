@@ -165,15 +165,15 @@ async function readPrivateFile(path: string): Promise<string> {
       cause,
     );
   });
-    const { mode, gid, size } = await file.stat();
-    if (!isPrivate({ mode, gid })) {
-      const found = (mode & 0o777).toString(8);
-      throw new PqError('KEYSTORE_PERMISSIONS', `${path} has mode ${found}; run \`chmod 600\` on it`, {
-        path,
-        mode: found,
-      });
-    }
-    if (size > FILE_BYTES_MAX)
-      throw new PqError('KEYSTORE_FORMAT', `${path} is too large for a keystore`, { path, size });
-    return await file.readFile('utf8');
+  const { mode, gid, size } = await file.stat();
+  if (!isPrivate({ mode, gid })) {
+    const found = (mode & 0o777).toString(8);
+    throw new PqError('KEYSTORE_PERMISSIONS', `${path} has mode ${found}; run \`chmod 600\` on it`, {
+      path,
+      mode: found,
+    });
+  }
+  if (size > FILE_BYTES_MAX)
+    throw new PqError('KEYSTORE_FORMAT', `${path} is too large for a keystore`, { path, size });
+  return await file.readFile('utf8');
 }

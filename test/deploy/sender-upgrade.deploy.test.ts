@@ -7,9 +7,7 @@ import { releasedProgram } from '../support/released-program.ts';
 
 const rulesWith = (when) => `rules: {loan: [{when: '${when}', verdict: review}, {otherwise: approve}]}`;
 
-test('cases end beside a member of the last release, and wait for their sender of either release', async ({
-  skip,
-}) => {
+test('cases end beside a member of the last release, and wait for their sender of either release', async ({ skip }) => {
   const old = releasedProgram(LAST_RELEASE, skip);
   const members = await startFour({
     programOf: (name) => (name === 'dave' ? old : mainFile()),

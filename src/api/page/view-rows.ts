@@ -137,7 +137,8 @@ export class ViewRows {
     this.#followedNow += 1;
     this.#blocks.set(`${round}/${author}`, true);
     for (const [at, { id, summary }] of shown) {
-      const number = this.#proposals.getOrInsertComputed(id, () => ++this.#newest);
+      const number = this.#proposals.get(id) ?? ++this.#newest;
+      this.#proposals.set(id, number);
       this.#push('proposals', [ms, number, id, round, author, at, summary]);
     }
   }

@@ -56,9 +56,9 @@ export async function exportStore(options: ExportOptions): Promise<void> {
   const kernels = loadKernels();
   const isOld = version1Genesis(options.home) !== undefined;
   await using disk = await (isOld ? openFormat1Store : openStoreToRead)(homePaths(options.home).data);
-    (isOld ? requireChain : requireMark)(disk.store, chainIdOf(kernels, options.genesis));
-    const source = { kernels, store: disk.store, decodeBlock: isOld ? decodeVersion1Block : decodeStoredBlock };
-    await writeLines(options.out, linesOf(source, rangeOf(disk.store, options), new Set(options.only)));
+  (isOld ? requireChain : requireMark)(disk.store, chainIdOf(kernels, options.genesis));
+  const source = { kernels, store: disk.store, decodeBlock: isOld ? decodeVersion1Block : decodeStoredBlock };
+  await writeLines(options.out, linesOf(source, rangeOf(disk.store, options), new Set(options.only)));
 }
 
 interface Range {

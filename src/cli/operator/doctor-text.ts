@@ -15,17 +15,17 @@ import { givenSettings } from '../../validator/given-settings.ts';
 import { sourcesOfList } from '../../validator/policy/rule-settings.ts';
 import { filesNamedIn } from '../../validator/setting-files.ts';
 import { modelPathsOf, parseSettings, picked, type Settings } from '../../validator/settings.ts';
-import type { Finding } from '../commands/operator/doctor.ts';
+import type { CheckResult } from '../commands/operator/doctor.ts';
 import { LEARN_ENCODING } from '../learning/member.ts';
 
 type TextFile = Decoding & { readonly file: string };
 
-/** Leaves out the files that a finding of `known` names already. */
+/** Leaves out the files that a result of `known` names already. */
 export async function examineText(
   home: string,
   options: Readonly<Record<string, unknown>>,
-  known: readonly Finding[],
-): Promise<Finding[]> {
+  known: readonly CheckResult[],
+): Promise<CheckResult[]> {
   const { genesis, entry, approvals, clients } = homePaths(home);
   const files: TextFile[] = [genesis, entry, approvals, clients].map((file) => ({ file }));
   const readAnyhow = (file: string): string => {
@@ -35,18 +35,18 @@ export async function examineText(
   try {
     files.push(...(await textFilesOf(parseSettings(givenSettings(home, options, process.env, { read: readAnyhow })))));
   } catch (error) {
-    // Wrong settings have a finding of their own.
+    // Wrong settings have a result of their own.
     if (!(error instanceof Error && 'code' in error)) throw error;
   }
-  const findings = [...known];
+  const results = [...known];
   for (const each of files) {
-    const isNamed = findings.some(({ mend }) =>
+    const isNamed = results.some(({ mend }) =>
       [each.file, resolve(each.file)].some((path) => mend?.includes(`${path} is not `)),
     );
     const mend = isNamed ? undefined : await problemOf(each);
-    if (mend !== undefined) findings.push({ about: 'encoding', mend });
+    if (mend !== undefined) results.push({ about: 'encoding', mend });
   }
-  return findings.slice(known.length);
+  return results.slice(known.length);
 }
 
 async function textFilesOf(settings: Settings): Promise<TextFile[]> {

@@ -12,21 +12,21 @@ import { unmovedFiles, unmovedText, unmovedWarning } from '../../home/hand-over/
 import { lossesOf, lossWarnings } from '../../home/losses.ts';
 import { notedMembers } from '../../node/known-network.ts';
 import type { Settings } from '../../validator/settings.ts';
-import type { Finding } from '../commands/operator/doctor.ts';
+import type { CheckResult } from '../commands/operator/doctor.ts';
 
 /** True for a backup that can be checked by its list alone. */
 export function isListedBackup(folder: string): boolean {
   return isBackup(folder) && existsSync(homePaths(folder).backupList);
 }
 
-export async function examineTransfer(home: string, settings: Settings): Promise<Finding[]> {
+export async function examineTransfer(home: string, settings: Settings): Promise<CheckResult[]> {
   const about = isBackup(home) ? 'backup' : 'hand-over';
   try {
     if (isBackup(home)) return await examineBackup(home);
     // The check of the files names the deleted ones.
     const uncopied = lossesOf(home).filter(({ deleted }) => deleted === undefined);
     const losses = lossWarnings(uncopied, settings).map(
-      (mend): Finding => ({ about: 'lost data', mend, isWarning: true }),
+      (mend): CheckResult => ({ about: 'lost data', mend, isWarning: true }),
     );
     return [...examineHandOver(home, settings), ...examineSettings(home), ...losses];
   } catch (error) {
@@ -35,7 +35,7 @@ export async function examineTransfer(home: string, settings: Settings): Promise
   }
 }
 
-async function examineBackup(folder: string): Promise<Finding[]> {
+async function examineBackup(folder: string): Promise<CheckResult[]> {
   const checked = checkBackup(folder);
   requireWhole(folder, checked);
   const { parts = {}, unread = {}, leftOut = [], archiveDamage = [] } = checked.list ?? {};
@@ -64,12 +64,12 @@ async function examineBackup(folder: string): Promise<Finding[]> {
       .filter((part) => !(part in unread) && !isDoubted(part))
       .map((part) => ({ about: `backup of ${part}`, mend: null })),
     ...Object.entries(unread).map(([part, cause]) => ({ about: `backup of ${part}`, mend: `it is missing. ${cause}` })),
-    ...doubts.map((mend): Finding => ({ about: 'backup', mend, isWarning: true })),
+    ...doubts.map((mend): CheckResult => ({ about: 'backup', mend, isWarning: true })),
   ];
 }
 
 /** Names the changes of the previous home's settings: those that a start has noted, and those that the next start will note. */
-function examineSettings(home: string): Finding[] {
+function examineSettings(home: string): CheckResult[] {
   const unnoted = previousHomesOf(home).flatMap((previous) =>
     findPrevious(home, previous).flatMap((folder) => {
       const files = unmovedFiles(home, previous, folder);
@@ -79,7 +79,7 @@ function examineSettings(home: string): Finding[] {
   return [unmovedWarning(home) ?? [], unnoted].flat().map((mend) => ({ about: 'settings', mend, isWarning: true }));
 }
 
-function examineHandOver(home: string, settings: Settings): Finding[] {
+function examineHandOver(home: string, settings: Settings): CheckResult[] {
   refuseRetired(home);
   const parts = awaitedParts(home, settings);
   if (parts.length === 0) return [];

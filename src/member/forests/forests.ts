@@ -7,7 +7,7 @@ import type { Agent } from '../../agent/agent.ts';
 import { type Values, valuesOf } from '../../agent/forest/columns.ts';
 import type { ForestStatus } from '../../client/messages.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
-import type { Log } from '../../node/log.ts';
+import type { Alarm, Log } from '../../node/log.ts';
 import type { Problem } from '../../node/problem.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
@@ -22,7 +22,7 @@ import { type ReportedRow, Reports } from '../learning/reports.ts';
 import type { Builders } from './builders.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { KindForests, type Members } from './kind-forests.ts';
-import { deletedProblem, type ForestProblem } from './problems.ts';
+import { deletedProblem } from './problems.ts';
 import { DEFAULT_FOREST_SETTING, type ForestSettings } from './setting.ts';
 import { readKind, writeKind } from './stored.ts';
 
@@ -41,7 +41,7 @@ export interface ForestHost extends Omit<ExchangeParts, 'memberOf'> {
   /** The decision rules of the genesis document. */
   readonly decide?: DecisionRules | undefined;
   readonly plainKinds?: ReadonlySet<string> | undefined;
-  readonly onAlarm: (problem: ForestProblem) => void;
+  readonly onAlarm: (problem: Alarm) => void;
 }
 
 export interface ForestParts extends ForestHost {
@@ -170,7 +170,7 @@ export class Forests {
     );
   }
 
-  #problems(): ForestProblem[] {
+  #problems(): Alarm[] {
     const problems = [...this.#kinds.values()]
       .flatMap((forests) => forests.problems())
       .filter((problem) => !this.#isAboutHiddenField(problem));
@@ -181,9 +181,9 @@ export class Forests {
   }
 
   /** `ignore` may name a field that the mask has removed already. */
-  #isAboutHiddenField({ code, data }: ForestProblem): boolean {
+  #isAboutHiddenField({ code, data }: Alarm): boolean {
     if (code !== 'FOREST_UNKNOWN_FIELD') return false;
-    return this.#parts.agent.readers?.policy.schemas.get(data.kind)?.plain?.fields.has(String(data.field)) === true;
+    return this.#parts.agent.readers?.policy.schemas.get(String(data.kind))?.plain?.fields.has(String(data.field)) === true;
   }
 
   async close(): Promise<void> {

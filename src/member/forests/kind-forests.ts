@@ -1,4 +1,5 @@
 /** The forests of one kind at a validator: when they are trained and measured, and which of them it judges by. */
+
 import type { Agent } from '../../agent/agent.ts';
 import type { Built, OwnSeat, Seat } from '../../agent/forest/builder.ts';
 import { type Column, isIgnored, type Lesson, readerOf, valuesOf } from '../../agent/forest/columns.ts';
@@ -12,12 +13,12 @@ import type { ForestStatus } from '../../client/messages.ts';
 import { utf8 } from '../../common/bytes.ts';
 import { isPqError } from '../../common/errors.ts';
 import type { Clock } from '../../node/clock.ts';
-import type { Log } from '../../node/log.ts';
+import type { Alarm, Log } from '../../node/log.ts';
 import { errorText } from '../../records/budget.ts';
 import type { FieldReader } from '../../records/fields.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import type { Builders } from './builders.ts';
-import { type ForestProblem, guardProblem, labelProblems, refusalProblem, unknownMemberProblem } from './problems.ts';
+import { guardProblem, labelProblems, refusalProblem, unknownMemberProblem } from './problems.ts';
 import type { ForestSetting } from './setting.ts';
 import type { StoredKind, StoredSeat } from './stored.ts';
 
@@ -337,7 +338,7 @@ export class KindForests {
     });
   }
 
-  problems(): ForestProblem[] {
+  problems(): Alarm[] {
     const { kind, withholds, isPooled } = this.#parts;
     const forests = this.#holders.filter((holder) => this.#isUsed(holder)).length;
     const peers = [...this.#peers.values()].filter(({ member }) => !this.#setting.without.includes(member));

@@ -4,21 +4,11 @@ import { type Built, LEAST_BAD } from '../../agent/forest/builder.ts';
 import { MAX_INPUTS } from '../../agent/forest/format.ts';
 import { GUARD_RECORDS, GUARD_REJECTIONS } from '../../agent/forest/guard.ts';
 import { advisedGoodFor, leastGoodFor } from '../../agent/pooling/rarity.ts';
+import type { Alarm } from '../../node/log.ts';
 import type { ForestSetting } from './setting.ts';
 
 /** With a larger share of unreadable records, the operator is told. One unreadable report is enough, because it may be a rare fraud. */
 const MAX_UNREAD_SHARE = 0.05;
-
-export interface ForestProblem {
-  readonly code: string;
-  readonly message: string;
-  readonly data: {
-    readonly kind: string;
-    readonly member?: string;
-    readonly field?: string;
-    readonly reports?: number;
-  };
-}
 
 interface Labels {
   readonly built: Built | undefined;
@@ -28,9 +18,9 @@ interface Labels {
   readonly withholds: boolean;
 }
 
-export function labelProblems(kind: string, setting: ForestSetting, labels: Labels): ForestProblem[] {
+export function labelProblems(kind: string, setting: ForestSetting, labels: Labels): Alarm[] {
   const { built, failure, forests, withholds } = labels;
-  const problems: ForestProblem[] = [];
+  const problems: Alarm[] = [];
   const add = (code: string, message: string, data = {}): void =>
     void problems.push({ code, message, data: { kind, ...data } });
   if (failure !== undefined)
@@ -81,22 +71,22 @@ export function labelProblems(kind: string, setting: ForestSetting, labels: Labe
   return problems;
 }
 
-export function refusalProblem(kind: string, member: string, problem: string): ForestProblem {
+export function refusalProblem(kind: string, member: string, problem: string): Alarm {
   const message = `The newest forest of ${member} for ${kind} is refused. ${problem}`;
   return { code: 'FOREST_REFUSED', message, data: { kind, member } };
 }
 
-export function unknownMemberProblem(kind: string, member: string): ForestProblem {
+export function unknownMemberProblem(kind: string, member: string): Alarm {
   const message = `The setting forests.${kind}.without names ${JSON.stringify(member)}, but no other member has that name, so it leaves out no forest. Check the spelling.`;
   return { code: 'FOREST_UNKNOWN_MEMBER', message, data: { kind, member } };
 }
 
-export function deletedProblem(kind: string, reports: number): ForestProblem {
+export function deletedProblem(kind: string, reports: number): Alarm {
   const message = `The forests for ${kind} cannot learn from ${reports} labels that came since this validator started, because their records are deleted. Add these records to the table of the setting learn, or report each with --record.`;
   return { code: 'FOREST_RECORD_GONE', message, data: { kind, reports } };
 }
 
-export function guardProblem(kind: string, member: string, isPooled: boolean): ForestProblem {
+export function guardProblem(kind: string, member: string, isPooled: boolean): Alarm {
   const effect = isPooled
     ? 'This validator goes on rejecting them, because by pooled score an abstention can help to approve'
     : 'This validator now abstains on such records';

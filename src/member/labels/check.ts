@@ -18,8 +18,8 @@ export async function checkLabels(home: string, depth: Depth): Promise<string[]>
     'Stop the validator, and copy the file back from a backup, or delete its bad lines. Then report the missing labels again.';
   if (!existsSync(file)) return head?.bytes ? [`${file} is missing. ${advice}`] : [];
   using disk = new ArchiveDirectory(labels);
-    if (countDamagedLines(disk) > 0) return [`${file} has lines that cannot be read. ${advice}`];
-    return head && !isIndexedFile(disk, head)
-      ? [`${file} has changed since the validator wrote it. If you did not change it: ${advice}`]
-      : [];
+  if (countDamagedLines(disk) > 0) return [`${file} has lines that cannot be read. ${advice}`];
+  return head && !isIndexedFile(disk, head)
+    ? [`${file} has changed since the validator wrote it. If you did not change it: ${advice}`]
+    : [];
 }

@@ -32,7 +32,7 @@ export function lastPolicyIn(folder: string): Policy | undefined {
 export function withPeriods<Result>(folder: string, read: (periods: Periods) => Result): Result | undefined {
   if (!existsSync(folder)) return undefined;
   using disk = new ArchiveDirectory(folder);
-    return read(new Periods(disk));
+  return read(new Periods(disk));
 }
 
 const hasQuestions = ({ models }: Policy): boolean => models.some(({ question }) => question !== undefined);

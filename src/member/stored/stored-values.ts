@@ -107,7 +107,7 @@ export async function readStoreOf<Result>(
   for (let tries = 1; ; tries++) {
     try {
       await using disk = await openStoreToRead(homePaths(home).data, { isShared: true });
-        return await read(disk);
+      return await read(disk);
     } catch (error) {
       if (isPqError(error, 'STORE_MISSING')) return read(undefined);
       if (tries === READ_TRIES) throw error;

@@ -98,7 +98,8 @@ export class Seals {
     const name = toHex(digest);
     const unsigned = encodeSeal({ head, signatures: [] });
     // A signer that is not reachable, or that refuses, reports this itself.
-    const signing = this.#signed.getOrInsertComputed(name, () => this.#parts.sign(digest, SEAL_CONTEXT, unsigned).catch(() => undefined));
+    const signing = this.#signed.get(name) ?? this.#parts.sign(digest, SEAL_CONTEXT, unsigned).catch(() => undefined);
+    this.#signed.set(name, signing);
     const signature = await jobs.until(signing);
     if (signature === undefined) this.#signed.delete(name);
     return signature && { head, signatures: [{ author, signature }] };

@@ -21,12 +21,12 @@ export interface BlockCounts {
 
 /** Checks digest, place, payload and signature of every block, and that every digest leads to its block. */
 export async function checkBlocks(checked: CheckedStore): Promise<BlockCounts> {
-  const { kernels, disk, findings } = checked;
+  const { kernels, disk, damages } = checked;
   const counts = { signed: 0, unsigned: 0, stripped: 0, bytes: 0, lastRound: 0 };
   for (const [key, value] of entriesOf(disk, keys.BLOCK)) {
-    await findings.pause();
+    await damages.pause();
     const where = () => `The block at key ${key.toString('hex')}`;
-    const block = findings.attempt('BLOCK_DAMAGED', where, () => decodeOldBlock(kernels, value));
+    const block = damages.attempt('BLOCK_DAMAGED', where, () => decodeOldBlock(kernels, value));
     if (block === undefined) continue;
     const unsigned = isUnsigned(block.bytes);
     counts[unsigned ? 'unsigned' : 'signed'] += 1;
@@ -37,39 +37,39 @@ export async function checkBlocks(checked: CheckedStore): Promise<BlockCounts> {
     if (!unsigned) await checkSignature(checked, block);
   }
   for (const [key, place] of entriesOf(disk, keys.SLOT_OF_DIGEST)) {
-    await findings.pause();
+    await damages.pause();
     const slot = place.subarray(0, keys.SLOT_BYTES);
     const found = place.length === keys.SLOT_BYTES + 1 && disk.bytes.get(keys.blockKey(slot, key.subarray(1)));
-    findings.require(Boolean(found), 'BLOCK_MISSING', () => `The index names block ${hexOf(key)}, which is not there`);
+    damages.require(Boolean(found), 'BLOCK_MISSING', () => `The index names block ${hexOf(key)}, which is not there`);
   }
   return counts;
 }
 
 function checkPlace(checked: CheckedStore, key: Buffer, { ref, header }: SignedBlock, isUnsigned: boolean): void {
-  const { disk, findings } = checked;
+  const { disk, damages } = checked;
   const place = keys.encodeSlot({ epoch: header.epoch, round: ref.round, author: ref.author });
   const isOwn = key.equals(keys.blockKey(place, ref.digest));
   const what = () => `The block at key ${key.toString('hex')} is ${textOf(checked, header.epoch, ref)}`;
-  findings.require(isOwn, 'BLOCK_DIGEST', what);
+  damages.require(isOwn, 'BLOCK_DIGEST', what);
   const known = disk.bytes.get(keys.slotKey(ref.digest));
   const isFound = known !== undefined && equalBytes(known.subarray(0, keys.SLOT_BYTES), place);
   if (!isOwn) return;
   const block = () => textOf(checked, header.epoch, ref);
-  findings.require(isFound, 'BLOCK_INDEX', () => `${block()} is not found by its digest`);
+  damages.require(isFound, 'BLOCK_INDEX', () => `${block()} is not found by its digest`);
   const mark = known?.[keys.SLOT_BYTES];
-  if (isFound) findings.require(mark === (isUnsigned ? 1 : 0), 'BLOCK_MARK', () => `${block()} is marked ${mark}`);
+  if (isFound) damages.require(mark === (isUnsigned ? 1 : 0), 'BLOCK_MARK', () => `${block()} is marked ${mark}`);
 }
 
 async function checkSignature(checked: CheckedStore, { header, ref, signature }: SignedBlock): Promise<void> {
-  const { committees, findings } = checked;
+  const { committees, damages } = checked;
   const committee = committees[header.epoch];
   const what = textOf(checked, header.epoch, ref);
   if (committee === undefined)
-    return findings.add('BLOCK_EPOCH', `${what}: the committee of its epoch is not in the store`);
+    return damages.add('BLOCK_EPOCH', `${what}: the committee of its epoch is not in the store`);
   const author = committee.validators[ref.author];
-  if (author === undefined) return findings.add('BLOCK_AUTHOR', `${what}: there is no such validator`);
+  if (author === undefined) return damages.add('BLOCK_AUTHOR', `${what}: there is no such validator`);
   const valid = await checked.verify(author.publicKey, ref.digest, HEADER_CONTEXT, signature);
-  findings.require(valid, 'BLOCK_SIGNATURE', () => `${what}: its signature does not verify`);
+  damages.require(valid, 'BLOCK_SIGNATURE', () => `${what}: its signature does not verify`);
 }
 
 function textOf(

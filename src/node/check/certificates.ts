@@ -19,12 +19,12 @@ export interface CertificateCounts {
 
 /** The committee of each epoch, proven from genesis by the closing certificates in the store. */
 export async function committeesOf(parts: Parts, genesis: Genesis): Promise<Committee[]> {
-  const { kernels, disk, findings } = parts;
+  const { kernels, disk, damages } = parts;
   const committees = [committeeOf(kernels, genesis)];
   const epochs = new Epochs(disk.store);
   for (let epoch = 0; ; epoch++) {
     const what = () => `The closing certificate of epoch ${epoch}`;
-    const next = await findings.attemptLater('EPOCH_LINK', what, async () => {
+    const next = await damages.attemptLater('EPOCH_LINK', what, async () => {
       const link = epochs.link(epoch);
       return link && verifyEpochLink(kernels, committees[epoch]!, link, parts.verify);
     });
@@ -35,15 +35,15 @@ export async function committeesOf(parts: Parts, genesis: Genesis): Promise<Comm
 
 /** Checks that every stored certificate proves the commit that it is stored for. */
 export async function checkCertificates(checked: CheckedStore): Promise<CertificateCounts> {
-  const { disk, findings } = checked;
+  const { disk, damages } = checked;
   const counts = { count: 0, last: 0 };
   for (const [key, bytes] of entriesOf(disk, keys.CERTIFICATE)) {
-    await findings.pause();
+    await damages.pause();
     const index = keys.readU64(key, 1);
     counts.count += 1;
     counts.last = index;
     const what = () => `The certificate of commit ${index}`;
-    await findings.attemptLater('CERTIFICATE_DAMAGED', what, () => checkOne(checked, index, bytes));
+    await damages.attemptLater('CERTIFICATE_DAMAGED', what, () => checkOne(checked, index, bytes));
   }
   return counts;
 }

@@ -7,7 +7,7 @@ import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
 import { DAMAGED_STORE_ADVICE } from '../../store/advice.ts';
 import { type Table, tableEnd, tableStart } from '../../store/keys.ts';
 import type { StoreOnDisk } from '../../store/read-only.ts';
-import type { Findings } from './findings.ts';
+import type { Damages } from './damages.ts';
 
 export interface CheckedStore {
   readonly kernels: Kernels;
@@ -16,7 +16,7 @@ export interface CheckedStore {
   readonly committees: readonly Committee[];
   /** Checks signatures with the kernels, or on the thread pool where OpenSSL is faster. */
   readonly verify: VerifySignature;
-  readonly findings: Findings;
+  readonly damages: Damages;
 }
 
 /** The entries of a table. Throws `STORE_CORRUPT` if the keys do not ascend, because reading a damaged index might never end. */

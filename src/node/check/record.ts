@@ -22,8 +22,8 @@ export interface LastSigned {
 
 /** Checks the last-signed record, and that the store has the block and the commit that it names. Returns null if no record can be read. */
 export async function checkRecord(checked: CheckedStore, path: string): Promise<LastSigned | null> {
-  const { findings } = checked;
-  const file = await findings.attemptLater(
+  const { damages } = checked;
+  const file = await damages.attemptLater(
     'SIGNED_RECORD_CORRUPT',
     () => 'The last-signed record',
     () => readSignedRecord(path),
@@ -31,11 +31,11 @@ export async function checkRecord(checked: CheckedStore, path: string): Promise<
   if (file === undefined) return null;
   const record = file?.read() ?? null;
   if (file === null || record === null) {
-    findings.add('SIGNED_RECORD_MISSING', `There is no last-signed record at ${path}: this key must not sign any more`);
+    damages.add('SIGNED_RECORD_MISSING', `There is no last-signed record at ${path}: this key must not sign any more`);
     return null;
   }
   const isOwn = equalBytes(record.chainId, checked.committees[0]!.chainId);
-  findings.require(isOwn, 'SIGNED_RECORD_FOREIGN', () => 'The last-signed record is of another chain');
+  damages.require(isOwn, 'SIGNED_RECORD_FOREIGN', () => 'The last-signed record is of another chain');
   // The file may lag one block behind the log.
   const logged = checked.disk.store.lastSigned();
   const last = logged === null || isBefore(logged, record) ? record : logged;
@@ -48,7 +48,7 @@ export async function checkRecord(checked: CheckedStore, path: string): Promise<
 }
 
 /** Checks that the store has the last signed block. The block is written together with the record that names it. */
-function checkBlock({ kernels, disk, findings }: CheckedStore, record: SignedRecord): void {
+function checkBlock({ kernels, disk, damages }: CheckedStore, record: SignedRecord): void {
   const { epoch, round, digest } = record;
   if (round === 0) return;
   const { store } = disk;
@@ -61,24 +61,24 @@ function checkBlock({ kernels, disk, findings }: CheckedStore, record: SignedRec
   const bytes = store.block(digest);
   if (bytes === undefined) {
     const what = `The block of epoch ${epoch}, round ${round}, which the last-signed record names, is not in the store`;
-    return findings.add('SIGNED_BLOCK_MISSING', `${what}: ${RESTORED}`);
+    return damages.add('SIGNED_BLOCK_MISSING', `${what}: ${RESTORED}`);
   }
   const { header, ref } = decodeOldBlock(kernels, bytes);
   const isSame = header.epoch === epoch && ref.round === round;
-  findings.require(isSame, 'SIGNED_BLOCK_OTHER', () => 'The last-signed record names a block of another round');
+  damages.require(isSame, 'SIGNED_BLOCK_OTHER', () => 'The last-signed record names a block of another round');
 }
 
 /** Checks that the store has the last commit that this validator voted for. A commit is durable before the vote. */
-function checkVote({ kernels, disk, findings }: CheckedStore, { votedIndex, votedDigest }: SignedRecord): void {
+function checkVote({ kernels, disk, damages }: CheckedStore, { votedIndex, votedDigest }: SignedRecord): void {
   const { store } = disk;
   if (votedIndex > store.lastCommitIndex) {
     const what = `The last-signed record has a vote for commit ${votedIndex}; the last one in the store is ${store.lastCommitIndex}`;
-    return findings.add('SIGNED_VOTE_MISSING', `${what}: ${RESTORED}`);
+    return damages.add('SIGNED_VOTE_MISSING', `${what}: ${RESTORED}`);
   }
   const entry = votedIndex === 0 ? undefined : store.commit(votedIndex);
   if (entry === undefined) return;
   const isSame = equalBytes(commitDigest(kernels, decodeCommit(entry.commit)), votedDigest);
-  findings.require(
+  damages.require(
     isSame,
     'SIGNED_VOTE_OTHER',
     () => `The last-signed record has a vote for another commit ${votedIndex}`,

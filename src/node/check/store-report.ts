@@ -2,7 +2,7 @@ import type { BrokenFrame } from '../../store/log-reader.ts';
 import type { ArchiveCounts } from './archive.ts';
 import type { BlockCounts } from './blocks.ts';
 import type { CertificateCounts } from './certificates.ts';
-import type { Finding } from './findings.ts';
+import type { Damage } from './damages.ts';
 import type { LastSigned } from './record.ts';
 
 /** The content of a store and its damages, as `--json` prints them. Hashes are hex. */
@@ -40,8 +40,8 @@ export interface StoreReport {
   readonly replayedFrom: readonly number[];
   /** Sizes on disk. */
   readonly bytes: Readonly<Record<'log' | 'index' | 'snapshots' | 'archive', number>>;
-  /** The first findings. */
-  readonly findings: readonly Finding[];
-  /** The number of all findings. */
+  /** The first damages. */
+  readonly findings: readonly Damage[];
+  /** The number of all damages. */
   readonly findingCount: number;
 }

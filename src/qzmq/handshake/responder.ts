@@ -243,7 +243,11 @@ export class Responder {
     if (member === undefined) {
       return this.#clientRate.take({ session: connection, host: this.#options.hostOf(connection) }, nowMs);
     }
-    const bucket = this.#memberBuckets.getOrInsertComputed(member, () => new TokenBucket(INIT_RATE_PER_VALIDATOR_HZ, INIT_BURST_PER_VALIDATOR));
+    let bucket = this.#memberBuckets.get(member);
+    if (bucket === undefined) {
+      bucket = new TokenBucket(INIT_RATE_PER_VALIDATOR_HZ, INIT_BURST_PER_VALIDATOR);
+      this.#memberBuckets.set(member, bucket);
+    }
     return bucket.tryTake(nowMs);
   }
 

@@ -184,7 +184,8 @@ export class ReviewRules {
       if (ruling === 'reject' && isCarriedOut && !isLate && countWith('r', 'REJECT') === 0) fail('SIM_RULING_BASELESS');
       const needed = committee.quorum - (committee.size - members.length);
       if (ruling === 'approve' && isCarriedOut && countWith('a?', 'APPROVE') < needed) fail('SIM_RULING_BASELESS');
-      if (ruling === 'approve' && settings.review!.needsSender !== false && entry.proposer !== sender) fail('SIM_SENDER_SKIPPED');
+      if (ruling === 'approve' && settings.review!.needsSender !== false && entry.proposer !== sender)
+        fail('SIM_SENDER_SKIPPED');
       for (const member of ruling === 'reject' || isRuledGood ? [] : members) {
         const ballot = entry.ballots[member]!;
         if (ballot !== 0 && verdictOfBallot(ballot) === 'APPROVE' && this.#hasRejected(member, name, entry))

@@ -61,14 +61,13 @@ import { switchAdviceOf, troubleOf } from './status.ts';
 const MIN_FREE_BYTES = 1024 ** 3;
 
 /** The result of one check. `mend`: the problem and what to do; null if all is well. */
-export interface Finding {
-  readonly about: string;
+export interface CheckResult extends Pick<Problem, 'about'> {
   readonly mend: string | null;
   /** True if the validator works in spite of the problem. A warning does not change the exit code. */
   readonly isWarning?: true;
 }
 
-type Attempt<Value> = { readonly finding: Finding; readonly value?: Value };
+type Attempt<Value> = { readonly result: CheckResult; readonly value?: Value };
 
 export function addDoctorCommand(program: Command): void {
   addSettings(program.command('doctor'))
@@ -77,13 +76,13 @@ export function addDoctorCommand(program: Command): void {
     .option('--json', 'print JSON')
     .action(async (options: { readonly home: string; readonly json?: boolean } & Readonly<Record<string, unknown>>) => {
       const terminal = new Terminal(process.stdout, process.env);
-      const findings = await examine(options.home, () =>
+      const results = await examine(options.home, () =>
         parseSettings(givenSettings(options.home, options, process.env)),
       );
-      findings.push(...(await examineText(options.home, options, findings)));
-      process.exitCode = findings.some(({ mend, isWarning }) => mend !== null && !isWarning) ? EXIT.NEGATIVE : EXIT.OK;
-      if (options.json === true) return terminal.line(JSON.stringify(findings, null, 2));
-      for (const { about, mend, isWarning } of findings) {
+      results.push(...(await examineText(options.home, options, results)));
+      process.exitCode = results.some(({ mend, isWarning }) => mend !== null && !isWarning) ? EXIT.NEGATIVE : EXIT.OK;
+      if (options.json === true) return terminal.line(JSON.stringify(results, null, 2));
+      for (const { about, mend, isWarning } of results) {
         const problem = isWarning ? terminal.paint('yellow', 'warn ') : terminal.paint('red', 'wrong');
         const sign = mend === null ? terminal.paint('green', 'well ') : problem;
         terminal.advice(`${sign}  ${harmless(mend === null ? about : `${about}: ${mend}`)}`);
@@ -91,7 +90,7 @@ export function addDoctorCommand(program: Command): void {
     });
 }
 
-export async function examine(home: string, settingsOf: () => Settings): Promise<Finding[]> {
+export async function examine(home: string, settingsOf: () => Settings): Promise<CheckResult[]> {
   if (isListedBackup(home)) return examineTransfer(home, {});
   const paths = homePaths(home);
   if (!existsSync(paths.keystore)) {
@@ -103,54 +102,54 @@ export async function examine(home: string, settingsOf: () => Settings): Promise
   }
   const parsed = await attempt('settings', settingsOf);
   const settings = parsed.value ?? {};
-  const findings = [keystoreMode(paths.keystore)];
+  const results = [keystoreMode(paths.keystore)];
   // The preflight has the last word on settings that can be parsed.
-  if (parsed.value === undefined) findings.push(parsed.finding);
-  findings.push(...(await examineTransfer(home, settings)));
+  if (parsed.value === undefined) results.push(parsed.result);
+  results.push(...(await examineTransfer(home, settings)));
   const keys = await examineKeys(home, settings);
-  const { value: genesis, finding } = await examineGenesis(home);
-  findings.push(...keys.findings, finding);
-  if (parsed.value !== undefined) findings.push(...(await examineSettings(home, settings, genesis)));
-  findings.push(...(await examineStorage(home)));
-  findings.push(...(await examineFiles(home, findings)));
-  const { value: entry, finding: ofEntry } = await attempt('validator.json', () => entryOfHome(home));
-  findings.push(ofEntry);
-  if (entry === undefined) return findings;
-  findings.push(...(await examinePorts(home, settings, await listenAddress(settings.listen, entry.endpoint))));
-  if (existsSync(addressFile(home))) findings.push(...(await examineRunning(home)));
-  if (genesis === undefined) return findings;
+  const { value: genesis, result } = await examineGenesis(home);
+  results.push(...keys.results, result);
+  if (parsed.value !== undefined) results.push(...(await examineSettings(home, settings, genesis)));
+  results.push(...(await examineStorage(home)));
+  results.push(...(await examineFiles(home, results)));
+  const { value: entry, result: ofEntry } = await attempt('validator.json', () => entryOfHome(home));
+  results.push(ofEntry);
+  if (entry === undefined) return results;
+  results.push(...(await examinePorts(home, settings, await listenAddress(settings.listen, entry.endpoint))));
+  if (existsSync(addressFile(home))) results.push(...(await examineRunning(home)));
+  if (genesis === undefined) return results;
   const { timeoutPhase } = settings;
   // A validator that joins later may not know the voting window yet, so its start only warns.
   if (timeoutPhase !== undefined && genesis.validators.some(({ publicKey }) => publicKey === entry.publicKey)) {
     const openMs = Math.max(genesis.parameters.openMs, (await newestCommittee(home))?.parameters.openMs ?? 0);
-    findings.push(await check('timeoutPhase', () => checkTimeoutPhase(timeoutPhase, openMs)));
+    results.push(await check('timeoutPhase', () => checkTimeoutPhase(timeoutPhase, openMs)));
   }
   const ofNetwork = await examineNetwork(home, genesis, entry, keys.identity);
   // Settings that cannot be read may well name a password file.
-  return [...findings, ...ofNetwork.filter(({ about }) => about !== 'clock' || parsed.value !== undefined)];
+  return [...results, ...ofNetwork.filter(({ about }) => about !== 'clock' || parsed.value !== undefined)];
 }
 
-/** An error with a code becomes the finding, and there is no value then. */
+/** An error with a code becomes the result, and there is no value then. */
 async function attempt<Value>(about: string, read: () => Value | Promise<Value>): Promise<Attempt<Value>> {
   try {
-    return { value: await read(), finding: { about, mend: null } };
+    return { value: await read(), result: { about, mend: null } };
   } catch (error) {
     if (!(error instanceof Error && 'code' in error)) throw error;
-    return { finding: { about, mend: error.message } };
+    return { result: { about, mend: error.message } };
   }
 }
 
 /** `look` returns or throws the problem. */
-async function check(about: string, look: () => unknown): Promise<Finding> {
-  const { value, finding } = await attempt(about, look);
-  return typeof value === 'string' ? { about, mend: value } : finding;
+async function check(about: string, look: () => unknown): Promise<CheckResult> {
+  const { value, result } = await attempt(about, look);
+  return typeof value === 'string' ? { about, mend: value } : result;
 }
 
 /** Checks the signer, the TLS files and the password. `identity`: the keys, if they could be opened. */
 async function examineKeys(
   home: string,
   settings: Settings,
-): Promise<{ findings: Finding[]; identity?: Identity | undefined }> {
+): Promise<{ results: CheckResult[]; identity?: Identity | undefined }> {
   const { passwordFile, signer = 'openssl', signerTls } = settings;
   const { keystore } = homePaths(home);
   const open = (keys: StoredKeys): Identity => openIdentity(keys, signer, () => undefined, signerTls);
@@ -163,13 +162,13 @@ async function examineKeys(
     await signing.check?.().finally(() => expiries.push(...(signing.expiries?.() ?? [])));
   });
   const canSign = ofSigner.mend === null;
-  const findings = [canSign && !isSignerAddress(signer) ? examineSigner(signer) : ofSigner];
+  const results = [canSign && !isSignerAddress(signer) ? examineSigner(signer) : ofSigner];
   const apiTls = settings.api && apiTlsOf(settings);
   if (apiTls !== undefined)
-    findings.push(await check('TLS files of the API', () => expiries.push(...readTlsFiles(apiTls).expiries)));
-  findings.push(...expiries.map(examineExpiry));
-  if (passwordFile === undefined && process.env.PQ_PASSWORD === undefined) return { findings };
-  const { value: identity, finding } = await attempt('password', async () => {
+    results.push(await check('TLS files of the API', () => expiries.push(...readTlsFiles(apiTls).expiries)));
+  results.push(...expiries.map(examineExpiry));
+  if (passwordFile === undefined && process.env.PQ_PASSWORD === undefined) return { results };
+  const { value: identity, result } = await attempt('password', async () => {
     const keys = await unlock(passwordFile, async (password) => {
       const present = await readHomeKeys(home, password);
       await requireSamePassword(home, password);
@@ -177,17 +176,17 @@ async function examineKeys(
     });
     return canSign ? open(keys) : undefined;
   });
-  return { findings: [...findings, finding], identity };
+  return { results: [...results, result], identity };
 }
 
 async function examineGenesis(home: string): Promise<Attempt<Genesis>> {
   const about = 'genesis document';
   if (existsSync(homePaths(home).genesis)) return attempt(about, () => readGenesis(home));
   const mend = `there is none yet. Give it at the first start: pq start --home ${shellWord(home)} --genesis FILE`;
-  return { finding: { about, mend } };
+  return { result: { about, mend } };
 }
 
-async function examineStorage(home: string): Promise<Finding[]> {
+async function examineStorage(home: string): Promise<CheckResult[]> {
   const disk = await check('disk', async () => {
     const { bavail, bsize } = await statfs(home);
     return bavail * bsize >= MIN_FREE_BYTES
@@ -195,17 +194,17 @@ async function examineStorage(home: string): Promise<Finding[]> {
       : 'less than 1 GB is free. Free some space: a full disk stops the validator';
   });
   const archive = await check('archive', () => wantedProblem(home));
-  const findings: Finding[] = [disk, archive.mend === null ? archive : { ...archive, isWarning: true }];
+  const results: CheckResult[] = [disk, archive.mend === null ? archive : { ...archive, isWarning: true }];
   try {
     requireNoHold(home);
   } catch (error) {
-    findings.push({ about: 'recovery', mend: (error as Error).message });
+    results.push({ about: 'recovery', mend: (error as Error).message });
   }
-  return findings;
+  return results;
 }
 
-async function examinePorts(home: string, settings: Settings, listen: Endpoint): Promise<Finding[]> {
-  const findings: Finding[] = [];
+async function examinePorts(home: string, settings: Settings, listen: Endpoint): Promise<CheckResult[]> {
+  const results: CheckResult[] = [];
   const forClients = settings.clientListen === undefined ? undefined : requireEndpoint(settings.clientListen);
   const isRunning = existsSync(addressFile(home));
   const ports = Object.entries({
@@ -217,21 +216,21 @@ async function examinePorts(home: string, settings: Settings, listen: Endpoint):
   for (const [i, address] of ports.entries()) {
     const about = `port ${address.port} for ${address.users}`;
     const rival = ports.slice(0, i).find((other) => overlaps(address, other));
-    if (rival !== undefined) findings.push({ about, mend: `it is also the port for ${rival.users}. Choose another` });
-    else if (!isRunning) findings.push(await check(about, () => busy(address)));
+    if (rival !== undefined) results.push({ about, mend: `it is also the port for ${rival.users}. Choose another` });
+    else if (!isRunning) results.push(await check(about, () => busy(address)));
   }
-  return findings;
+  return results;
 }
 
-async function examineRunning(home: string): Promise<Finding[]> {
+async function examineRunning(home: string): Promise<CheckResult[]> {
   const mend = await troubleOf(home).catch(() => 'it does not answer: see pq status');
-  const running: Finding = { about: 'running validator', mend, isWarning: true };
+  const running: CheckResult = { about: 'running validator', mend, isWarning: true };
   const advice = mend === null ? await switchAdviceOf(home).catch(() => null) : null;
   return advice === null ? [running] : [running, { about: `consensus rules 2; ${advice}`, mend: null }];
 }
 
 /** Loads the settings as a start does. */
-async function examineSettings(home: string, settings: Settings, genesis: Genesis | undefined): Promise<Finding[]> {
+async function examineSettings(home: string, settings: Settings, genesis: Genesis | undefined): Promise<CheckResult[]> {
   const { learn, models = [], rules = {}, forests = {} } = settings;
   const checks = new Checks('list');
   const agent = new Agent();
@@ -267,7 +266,7 @@ async function examineSettings(home: string, settings: Settings, genesis: Genesi
     checks.problems.push({ code: 'NO_MODEL', level: 'error', about: 'models', message });
   }
   const notes = uncomparedNotes([agent, ...reviewers.values()].flatMap((each) => each.models()));
-  return [...[...checks.passed, ...notes].map((about) => ({ about, mend: null })), ...checks.problems.map(findingOf)];
+  return [...[...checks.passed, ...notes].map((about) => ({ about, mend: null })), ...checks.problems.map(resultOf)];
 }
 
 async function examineTests(home: string, agent: Agent, files: Record<string, string>, checks: Checks): Promise<void> {
@@ -277,7 +276,7 @@ async function examineTests(home: string, agent: Agent, files: Record<string, st
   checks.warn('TESTS_FAILED', 'tests', [faults]);
 }
 
-function findingOf({ level, about, message }: Problem): Finding {
+function resultOf({ level, about, message }: Problem): CheckResult {
   return { about, mend: message, ...(level === 'warn' && { isWarning: true }) };
 }
 
@@ -285,8 +284,8 @@ function overlaps(a: Endpoint, b: Endpoint): boolean {
   return a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcard(a.host) || isWildcard(b.host));
 }
 
-/** Leaves out the problems that have a finding of their own. */
-async function examineFiles(home: string, known: readonly Finding[]): Promise<Finding[]> {
+/** Leaves out the problems that have a result of their own. */
+async function examineFiles(home: string, known: readonly CheckResult[]): Promise<CheckResult[]> {
   const problems = await checkHome(home);
   if (problems.length === 0) return [{ about: 'files', mend: null }];
   return problems
@@ -306,7 +305,7 @@ function wantedProblem(home: string): string | null {
   return `the archive lacks ${wantedText(archive.wanted)}. A running validator asks every member for them.${refusalText(archive.wanted)} If no member has them, stop it and run: pq store give-up --home ${shellWord(home)}`;
 }
 
-function keystoreMode(keystore: string): Finding {
+function keystoreMode(keystore: string): CheckResult {
   return {
     about: 'keystore',
     mend: isPrivate(statSync(keystore)) ? null : `others can read it. Run: chmod 600 ${keystore}`,
@@ -314,13 +313,13 @@ function keystoreMode(keystore: string): Finding {
 }
 
 /** A list of trusted certificates works with an expired one. If the signer's link does not work, the check `signer` says so. */
-function examineExpiry(expiry: Expiry): Finding {
+function examineExpiry(expiry: Expiry): CheckResult {
   const mend = expiryWarning(expiry, Date.now());
   const isWrong = (expiry.use === 'api' || expiry.use === 'signer-link') && expiry.atMs < Date.now();
   return { about: `certificate ${expiry.use}`, mend, ...(mend !== null && !isWrong && { isWarning: true }) };
 }
 
-function examineSigner(signer: SignerName): Finding {
+function examineSigner(signer: SignerName): CheckResult {
   const mend =
     signer === 'wasm'
       ? 'wasm does not promise constant time. Use the signer openssl for real keys'
@@ -333,34 +332,34 @@ async function examineNetwork(
   genesis: Genesis,
   { name, publicKey }: Pick<NodeMember, 'name' | 'publicKey'>,
   identity: Identity | undefined,
-): Promise<Finding[]> {
+): Promise<CheckResult[]> {
   const addresses = knownAddresses(home, genesis);
   const members = notedMembers(home) ?? (await membersOfChain(home)) ?? genesis.validators;
-  const findings: Finding[] = [];
+  const results: CheckResult[] = [];
   const { record, neverSigned } = homePaths(home);
   if (!existsSync(record) && !existsSync(neverSigned)) {
     const mend = `it is lost or out of date, so this validator must not sign. First check that the volume of data/ is mounted. If this member has a newer home, use that. Otherwise give it new keys: pq keys rotate --home ${shellWord(home)} --to FOLDER --endpoint HOST:PORT of another validator`;
-    findings.push({ about: 'record of what it signed last', mend });
+    results.push({ about: 'record of what it signed last', mend });
   }
   const isMember = hasAgreedKeys(home) || members.some((member) => member.publicKey === publicKey);
   const mend =
     'the newest committee that this home knows lacks its keys. If it has not left, the members must let it in, and then it must run to learn of that: see "Change who decides" in docs/members.md';
-  findings.push({ about: 'membership', mend: isMember ? null : mend });
+  results.push({ about: 'membership', mend: isMember ? null : mend });
   const peers = members
     .filter((member) => member.publicKey !== publicKey && member.name !== name)
     .map((member) => ({ ...member, endpoint: addressOf(addresses, member.name) }));
   for (const peer of peers.filter(({ endpoint }) => endpoint === undefined)) {
     const mend = 'its address is unknown. If it runs and stays missing, add its address to the setting peers';
-    findings.push({ about: `validator ${peer.name}`, mend, isWarning: true });
+    results.push({ about: `validator ${peer.name}`, mend, isWarning: true });
   }
   const others = peers.filter(({ endpoint }) => endpoint !== undefined);
   if (identity === undefined && others.length > 0) {
     const mend =
       'not checked, because a handshake needs the keys. Give --password-file or the variable PQ_PASSWORD, and a signer that works';
-    findings.push({ about: 'clock', mend, isWarning: true });
+    results.push({ about: 'clock', mend, isWarning: true });
   }
   const chainId = chainIdOf(loadKernels(), genesis);
-  return [...findings, ...(await Promise.all(others.map((other) => examinePeer(other, chainId, identity))))];
+  return [...results, ...(await Promise.all(others.map((other) => examinePeer(other, chainId, identity))))];
 }
 
 /** For a home that has not run yet. */
@@ -383,7 +382,11 @@ async function newestCommittee(home: string): Promise<Committee | undefined> {
   }
 }
 
-async function examinePeer(peer: NodeMember, chainId: Uint8Array, identity: Identity | undefined): Promise<Finding> {
+async function examinePeer(
+  peer: NodeMember,
+  chainId: Uint8Array,
+  identity: Identity | undefined,
+): Promise<CheckResult> {
   const { name, endpoint } = peer;
   const [publicKey, ed25519Key, gateKey] = [fromHex(peer.publicKey), fromHex(peer.ed25519Key), fromHex(peer.gateKey)];
   const member = { index: 0, publicKey, ed25519Key, gateKey, nodeId: nodeIdOf(publicKey, ed25519Key, gateKey) };

@@ -1,39 +1,37 @@
 /** The damages that a check of a store finds. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isPqError } from '../../common/errors.ts';
+import type { Problem } from '../problem.ts';
 
-/** Findings that are kept. Further ones are counted only. */
-const MAX_FINDINGS = 100;
+/** Damages that are kept. Further ones are counted only. */
+const MAX_DAMAGES = 100;
 /** Entries that are checked in one turn of the event loop. */
 const ENTRIES_PER_TURN = 256;
 
-export interface Finding {
-  readonly code: string;
-  /** The damage and its place. */
-  readonly message: string;
-}
+/** The message names the damage and its place. */
+export type Damage = Pick<Problem, 'code' | 'message'>;
 
-export class Findings {
-  readonly found: Finding[] = [];
+export class Damages {
+  readonly found: Damage[] = [];
   #count = 0;
   #entries = 0;
 
-  /** The number of all findings, kept or not. */
+  /** The number of all damages, kept or not. */
   get count(): number {
     return this.#count;
   }
 
   add(code: string, message: string): void {
     this.#count += 1;
-    if (this.found.length < MAX_FINDINGS) this.found.push({ code, message });
+    if (this.found.length < MAX_DAMAGES) this.found.push({ code, message });
   }
 
-  /** Adds a finding unless `holds`. */
+  /** Adds a damage unless `holds`. */
   require(holds: boolean, code: string, message: () => string): void {
     if (!holds) this.add(code, message());
   }
 
-  /** Runs `look`. If it throws, that is a finding, and the result is undefined. */
+  /** Runs `look`. If it throws, that is a damage, and the result is undefined. */
   attempt<Value>(code: string, what: () => string, look: () => Value): Value | undefined {
     try {
       return look();
