@@ -183,7 +183,9 @@ export class Forests {
   /** `ignore` may name a field that the mask has removed already. */
   #isAboutHiddenField({ code, data }: Alarm): boolean {
     if (code !== 'FOREST_UNKNOWN_FIELD') return false;
-    return this.#parts.agent.readers?.policy.schemas.get(String(data.kind))?.plain?.fields.has(String(data.field)) === true;
+    return (
+      this.#parts.agent.readers?.policy.schemas.get(String(data.kind))?.plain?.fields.has(String(data.field)) === true
+    );
   }
 
   async close(): Promise<void> {
