@@ -3,13 +3,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { HeapProfiler } from 'node:inspector';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import type { RecordsNetwork } from '../consensus/records/network.ts';
 
 /** The options of Node.js that let a validator be sampled. */
 export const PROBE_FLAGS = ['--import', join(import.meta.dirname, 'probe.ts')];
 const POLL_MS = 100;
-const SOURCE_COMMENT = /^\/\/ (?:src\/|.*node_modules\/)(\S+)$/;
 
 export type HeapProfile = HeapProfiler.SamplingHeapProfile;
 
@@ -28,32 +26,16 @@ export async function sampled(
   return files.map((file) => JSON.parse(readFileSync(file, 'utf8')));
 }
 
-/** Bytes by `file function`. The engine's own functions, such as `map`, count for their callers. */
+/** Bytes by `function, in its caller`. Functions without a name, and those of the engine such as `map`, count for their callers. */
 export function bytesByFunction({ head }: HeapProfile): Map<string, number> {
   const bytes = new Map<string, number>();
-  const waiting = [{ node: head, caller: 'the engine' }];
-  for (const { node, caller } of waiting) {
-    const { url, lineNumber, functionName } = node.callFrame;
-    const name = url === '' ? caller : `${sourceOf(url, lineNumber)} ${functionName}`.trim();
+  const waiting = [{ node: head, names: ['the event loop'] }];
+  for (const { node, names: outer } of waiting) {
+    const { url, functionName } = node.callFrame;
+    const names = url === '' || functionName === '' ? outer : [functionName, outer[0]!];
+    const name = names.join(', in ');
     bytes.set(name, (bytes.get(name) ?? 0) + node.selfSize);
-    for (const child of node.children) waiting.push({ node: child, caller: name });
+    for (const child of node.children) waiting.push({ node: child, names });
   }
   return bytes;
-}
-
-const sourcesByUrl = new Map<string, string[]>();
-
-/** In the bundle, a comment above each part names its source. */
-function sourceOf(url: string, line: number): string {
-  if (!url.startsWith('file:')) return url;
-  const sources = sourcesByUrl.getOrInsertComputed(url, () => {
-    let source = url.replace(/.*node_modules\//, '');
-    return readFileSync(fileURLToPath(url), 'utf8')
-      .split('\n')
-      .map((text) => {
-        source = SOURCE_COMMENT.exec(text)?.[1] ?? source;
-        return source;
-      });
-  });
-  return sources[line] ?? url;
 }

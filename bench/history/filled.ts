@@ -1,4 +1,5 @@
 /** Fills an archive with made-up decisions on keyed records, through the code that a validator uses. */
+
 import { crc32 } from 'node:zlib';
 import { recordKey } from '../../src/app/record-format.ts';
 import { fromHex } from '../../src/common/bytes.ts';
@@ -8,9 +9,11 @@ import { Archive } from '../../src/node/archive/archive.ts';
 import { writeRows } from '../../src/node/archive/commit-rows.ts';
 import { fileOf } from '../../src/node/archive/segment.ts';
 import { DecisionList } from '../../src/protocol/blocks/decisions.ts';
+import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
+import { ProposalList } from '../../src/protocol/blocks/proposal-list.ts';
 import { ARCHIVE_SEGMENT_COMMITS, RECORD_KIND } from '../../src/protocol/constants.ts';
 import { encodeSeal } from '../../src/protocol/proofs/seal.ts';
-import type { Commit, CommitIndex, IdentifiedProposal } from '../../src/protocol/types.ts';
+import type { Commit, CommitIndex } from '../../src/protocol/types.ts';
 import { ArchiveDirectory } from '../../src/store/archive-disk.ts';
 
 /** Decisions in a segment of 5 000 commits, at one record a second and at fifty. */
@@ -63,16 +66,17 @@ export async function fill(
   const ballots = each(APPROVAL);
   const votes = { validators: VALIDATORS, proposers: each(1), rounds: each(1), ballots, models, logits: each(60) };
   const head = { version: 1, kind: RECORD_KIND, expiryMs: 1, body: NOTHING, signature: NOTHING };
-  const proposals = Array.from({ length: PER_COMMIT }, () => {
-    return { id: new Uint8Array(32), proposal: { ...head, sender: new Uint8Array(32) } } as IdentifiedProposal;
-  });
+  const madeUp = Array.from({ length: PER_COMMIT }, () =>
+    identifyProposal(kernels, encodeProposal({ ...head, sender: ZEROS })),
+  );
   for (let first = 0; first < count || first % perSegment > 0; first += PER_COMMIT) {
     const decisions = DecisionList.blank(PER_COMMIT);
-    for (const [i, { id, proposal }] of proposals.entries()) {
+    for (const [i, { id, proposal }] of madeUp.entries()) {
       decisions.put(i, hashOf(HASH.id, first + i, id), 'APPROVED', 'QUORUM', 9000);
       if ((first + i) % NAMED_EVERY === 0) proposal.sender.set(recordKey(kernels, KIND, `${first + i}`));
       else hashOf(HASH.key, first + i, proposal.sender);
     }
+    const proposals = ProposalList.of(kernels, madeUp);
     const index = commitOf(first, perSegment) as CommitIndex;
     const commit = { index, epoch: 0, timestampMs: 5 * index, digest: ZEROS };
     execute?.({ ...commit, decisions, proposals, members: [] });

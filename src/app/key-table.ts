@@ -24,7 +24,7 @@ export class KeyTable {
     return this.#size;
   }
 
-  /** The place of a key; −1 if it has none. */
+  /** The place of the key with which these bytes begin; −1 if it has none. */
   find(key: Uint8Array): number {
     return this.#slots[this.#slotOf(key, 0)]! - 1;
   }
@@ -40,14 +40,12 @@ export class KeyTable {
     return this.#pages[page]!.slice(0, (size - page * PAGE_ENTRIES) * ENTRY_BYTES);
   }
 
-  /** Puts a new key at the end, if `place` is {@link size}, or in the place of another key. */
-  put(place: number, key: Uint8Array, id: Uint8Array): void {
+  /** Puts the entry of a new key at the end, if `place` is {@link size}, or in the place of another key. */
+  put(place: number, entry: Uint8Array): void {
     if (place < this.#size) this.#free(this.#slotOf(this.#pageOf(place), offsetOf(place)));
     else this.#append();
-    const page = this.#pageOf(place);
-    page.set(key, offsetOf(place));
-    page.set(id, offsetOf(place) + KEY_BYTES);
-    this.#slots[this.#slotOf(key, 0)] = place + 1;
+    this.#pageOf(place).set(entry, offsetOf(place));
+    this.#slots[this.#slotOf(entry, 0)] = place + 1;
   }
 
   #append(): void {

@@ -2,6 +2,7 @@ import { concatBytes, utf8 } from '../common/bytes.ts';
 import { PqError } from '../common/errors.ts';
 import type { Kernels, TreeKernel } from '../kernels/kernels.ts';
 import type { Payload } from '../protocol/blocks/payload.ts';
+import { keysOfEach } from '../protocol/conflict-keys.ts';
 import type { IdentifiedProposal, Proposal, ProposalKeys } from '../protocol/types.ts';
 import {
   type Application,
@@ -84,6 +85,7 @@ export class KeyValue implements Application {
     if (proposal.kind !== CREATE_KIND) return NO_CLAIMS;
     return { wellFormed: true, keys: [this.#kernels.sha3_256(CREATE_PREFIX, keyOf(proposal.body))] };
   };
+  readonly keysOf = keysOfEach(this.keys);
 
   areOpaque(payload: Payload): boolean {
     const { bytes, count, kinds } = payload;
@@ -101,7 +103,7 @@ export class KeyValue implements Application {
 
   finalizeBlock({ index, approved }: BlockToFinalize): FinalizedBlock {
     this.#progress.begin(index);
-    const receipts = approved.map(({ proposal }) => this.#execute(proposal));
+    const receipts = Array.from(approved, ({ proposal }) => this.#execute(proposal));
     const stateRoot = this.#tree.root();
     this.#progress.executed(index, stateRoot);
     return { receipts, stateRoot };

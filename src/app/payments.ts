@@ -4,6 +4,7 @@ import { PqError } from '../common/errors.ts';
 import { kernelCheck, verify, verifySync } from '../crypto/verify.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { digestKey } from '../protocol/blocks/block.ts';
+import { keysOfEach } from '../protocol/conflict-keys.ts';
 import { PUBLIC_KEY_BYTES } from '../protocol/constants.ts';
 import type { IdentifiedProposal, Proposal, ProposalKeys } from '../protocol/types.ts';
 import {
@@ -103,6 +104,7 @@ export class Payments implements Application {
     const payment = readPayment(this.#kernels, proposal);
     return payment ? { wellFormed: true, keys: [conflictKey(this.#kernels, payment)] } : { wellFormed: false };
   };
+  readonly keysOf = keysOfEach(this.keys);
 
   checkTx(identified: IdentifiedProposal): CheckResult | Promise<CheckResult> {
     if (this.#verified.has(identified.id)) return ACCEPTED;
@@ -136,7 +138,7 @@ export class Payments implements Application {
 
   finalizeBlock({ index, timestampMs, approved }: BlockToFinalize): FinalizedBlock {
     this.#progress.begin(index);
-    const receipts = approved.map((each) => this.#execute(each, timestampMs));
+    const receipts = Array.from(approved, (each) => this.#execute(each, timestampMs));
     const stateRoot = this.#ledger.root();
     this.#progress.executed(index, stateRoot);
     return { receipts, stateRoot };

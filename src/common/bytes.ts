@@ -63,6 +63,15 @@ export function bytesIn(bytes: Uint8Array, start: number, end: number): Uint8Arr
   return new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
 }
 
+/** Up to so many bytes, a loop costs less than a view. */
+const SHORT_COPY_BYTES = 96;
+
+/** Copies the bytes [start, end) of `from` to the position `at` of `to`. */
+export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
+  if (end - start > SHORT_COPY_BYTES) to.set(bytesIn(from, start, end), at);
+  else for (let i = start; i < end; i++) to[at + i - start] = from[i]!;
+}
+
 /** UTF-8 bytes of a text. Lone surrogates become U+FFFD: refuse them before where it matters. */
 export function utf8(text: string): Uint8Array {
   return encoder.encode(text);

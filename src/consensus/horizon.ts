@@ -2,12 +2,14 @@
  * Horizon executes commits in order, computes commit digests, and makes quantum certificates. Every validator lists (k, D_k) in its
  * headers. The headers of a quorum form the certificate, so finality needs no extra signature.
  */
+
 import { equalBytes } from '../common/bytes.ts';
 import { PqError } from '../common/errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { digestKey } from '../protocol/blocks/block.ts';
 import { blocksRootOf, commitDigest, decisionsRootOf } from '../protocol/blocks/commit.ts';
 import type { DecisionList } from '../protocol/blocks/decisions.ts';
+import type { ProposalList } from '../protocol/blocks/proposal-list.ts';
 import { type Committee, StakeSet } from '../protocol/committee/committee.ts';
 import { MAX_CERTIFICATE_COMMITS, MAX_COMMIT_VOTES } from '../protocol/constants.ts';
 import { entryOf } from '../protocol/proofs/certificate.ts';
@@ -19,7 +21,6 @@ import type {
   CommitDigest,
   CommitIndex,
   CommitVote,
-  IdentifiedProposal,
   Ref,
 } from '../protocol/types.ts';
 import type { DecidedCommit } from './focus/focus.ts';
@@ -34,7 +35,7 @@ export interface PendingCommit {
   readonly timestampMs: number;
   readonly refs: readonly Ref[];
   readonly decisions: DecisionList;
-  readonly proposals: readonly IdentifiedProposal[];
+  readonly proposals: ProposalList;
   readonly votes: CommitVotes;
   /** The digest that this commit must get, if it came from the store or from a certified peer. */
   readonly expected: CommitDigest | null;

@@ -229,6 +229,11 @@ export interface Kernels {
   sha3_256(...parts: readonly Uint8Array[]): Uint8Array;
   /** SHA3-256 of `prefix ‖ item` for every item, in one call. Returns fresh arrays. */
   sha3_256Each(prefix: Uint8Array, items: readonly Uint8Array[]): Uint8Array[];
+  /**
+   * SHA3-256 of each record, without gaps. The records have the same length, and lie one after the other. Throws `KERNEL_ARGUMENT` unless
+   * `records` consists of whole ones.
+   */
+  sha3_256OfRecords(records: Uint8Array, recordBytes: number): Uint8Array;
   /** SHAKE128 (FIPS 202) of the concatenation of the parts. Throws `KERNEL_ARGUMENT` unless `outputBytes` is 0 … 2²⁸. */
   shake128(outputBytes: number, ...parts: readonly Uint8Array[]): Uint8Array;
   /** SHAKE256, with the same arguments as {@link shake128}. */

@@ -215,5 +215,3 @@ export type DecisionRule = 'quorum' | 'pooled';
 export type DecisionRules = Readonly<Record<string, DecisionRule>>;
 /** The kinds of proposals that are decided by pooled score. They follow from {@link DecisionRules}. */
 export type PooledKinds = ReadonlySet<number>;
-/** Computes the conflict keys of a proposal. The application provides this pure function. */
-export type KeysOf = (proposal: Proposal) => ProposalKeys;

@@ -15,6 +15,7 @@ import { applyUpgrade, endsEpoch, keysWithUpgrades } from '../../src/protocol/co
 import { encodeUpgrade } from '../../src/protocol/committee/upgrade-codec.ts';
 import { upgradeProposal } from '../../src/sim/clients.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
+import { allMalformed, listOf, listOfNew } from '../support/proposal-lists.ts';
 
 const DAY = 86_400_000;
 const NOW = 1_000 * DAY;
@@ -155,8 +156,8 @@ describe('the parts', () => {
 
   test('only the last part ends the epoch and claims its key', () => {
     const proposals = partsOf(kernels, committee, utf8(text)).map(proposalOf);
-    const keysOf = keysWithUpgrades(kernels, committee, () => ({ wellFormed: false }));
-    const keyOf = (proposal) => toHex(keysOf(proposal).keys[0]);
+    const keysOf = keysWithUpgrades(kernels, committee, allMalformed);
+    const keyOf = (proposal) => toHex(keysOf(listOfNew([proposal])).keys);
     const ordinary = proposalOf({
       ...partsOf(kernels, committee, utf8('{}'))[0],
       joins: [],
@@ -203,7 +204,12 @@ describe('the state', () => {
     return modules;
   }
   const commit = (modules, amendmentParts = []) =>
-    modules.finalizeBlock({ index: modules.info().lastIndex + 1, timestampMs: NOW, approved: [], amendmentParts });
+    modules.finalizeBlock({
+      index: modules.info().lastIndex + 1,
+      timestampMs: NOW,
+      approved: listOf([]),
+      amendmentParts,
+    });
   const piecesOf = (modules) => Array.from(modules.snapshot().pieces, (piece) => piece.slice());
 
   test.each([

@@ -5,8 +5,10 @@ import { recordKey, recordProposal } from '../../src/app/record-format.ts';
 import { toHex } from '../../src/common/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
+import { MALFORMED } from '../../src/protocol/conflict-keys.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';
 import { devnetGenesis } from '../../src/validator/devnet.ts';
+import { listOf } from '../support/proposal-lists.ts';
 
 const kernels = loadKernels();
 const CONTEXT = { publicKeyOf: () => undefined, dataOf: () => undefined };
@@ -30,11 +32,11 @@ function ofKind(kind: number): IdentifiedProposal {
 test('each proposal goes to the module of its kind, and one root certifies the state of all', () => {
   const modules = started();
   const before = modules.info().stateRoot;
-  expect(modules.keys(record.proposal).wellFormed).toBe(true);
-  expect(modules.keys(ofKind(1).proposal).wellFormed).toBe(false);
-  expect(modules.keys(ofKind(200).proposal).wellFormed).toBe(false);
+  const { counts, keys } = modules.keysOf(listOf([ofKind(1), record, ofKind(200), record]));
+  expect(counts).toEqual([MALFORMED, 1, MALFORMED, 1]);
+  expect(toHex(keys)).toBe(toHex(kernels.sha3_256(record.proposal.sender)).repeat(2));
   expect(modules.checkTx(ofKind(200), CONTEXT)).toMatchObject({ ok: false, code: 'MALFORMED' });
-  const approved = [ofKind(200), record, ofKind(2), record];
+  const approved = listOf([ofKind(200), record, ofKind(2), record]);
   const { receipts, stateRoot } = modules.finalizeBlock({ index: 1, timestampMs: 0, approved });
   expect(receipts).toEqual([RECEIPT.MALFORMED, RECEIPT.OK, RECEIPT.MALFORMED, RECEIPT.KEY_EXISTS]);
   expect(toHex(stateRoot)).not.toBe(toHex(before));
@@ -43,7 +45,7 @@ test('each proposal goes to the module of its kind, and one root certifies the s
 
 test('a snapshot brings back the state of every module', () => {
   const modules = started();
-  modules.finalizeBlock({ index: 5, timestampMs: 0, approved: [record] });
+  modules.finalizeBlock({ index: 5, timestampMs: 0, approved: listOf([record]) });
   const info = modules.info();
   const pieces = [...modules.snapshot().pieces];
   const restored = started();
@@ -62,6 +64,6 @@ test('genesis names the modules of a chain', () => {
   }
   const onlyRecords = new Modules(parts);
   onlyRecords.initChain({ records: {} });
-  expect(onlyRecords.keys(ofKind(1).proposal).wellFormed).toBe(false);
+  expect(onlyRecords.keysOf(listOf([ofKind(1)])).counts).toEqual([MALFORMED]);
   expect(() => onlyRecords.initChain({ records: {} })).toThrow(expect.objectContaining({ code: 'APP_INITIALISED' }));
 });

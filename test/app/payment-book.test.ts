@@ -13,6 +13,7 @@ import { Modules } from '../../src/app/modules.ts';
 import { toHex } from '../../src/common/bytes.ts';
 import { mlDsa } from '../../src/crypto/mldsa.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';
+import { listOf } from '../support/proposal-lists.ts';
 import { account, CHAIN_ID, changed, flipped, kernels, type TestAccount, transfer } from './accounts.ts';
 
 const SPEC: SharedModelSpec = {
@@ -55,7 +56,7 @@ function started() {
   let index = 0;
   const run = (approved: readonly IdentifiedProposal[], conflicts: readonly IdentifiedProposal[] = []): number[] => {
     const unapproved = conflicts.map((proposal): Unapproved => ({ proposal, outcome: 'conflict' }));
-    return app.finalizeBlock({ index: ++index, timestampMs: index, approved, unapproved }).receipts;
+    return app.finalizeBlock({ index: ++index, timestampMs: index, approved: listOf(approved), unapproved }).receipts;
   };
   return { app, run, examples: () => app.sharedModels[0]!.examples };
 }

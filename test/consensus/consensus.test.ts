@@ -7,6 +7,7 @@ import type { Message } from '../../src/protocol/messages.ts';
 import type { CommitDigest, CommitIndex, IdentifiedProposal, Ref, SignedBlock } from '../../src/protocol/types.ts';
 import { makeBlock, makeCommittee, makeFullRounds, ownFirst } from '../support/chain.ts';
 import { committee, driver, kernels, soon, submit, Table, TIMEOUT_MS } from '../support/consensus-bench.ts';
+import { allMalformed } from '../support/proposal-lists.ts';
 
 describe('without a reason', () => {
   test('a node says who it is to whoever connects, and sleeps', () => {
@@ -26,7 +27,7 @@ describe('without a reason', () => {
   });
 
   test('a proposal after hours of silence gets a block at once, and nothing is repeated or asked for', () => {
-    const consensus = driver({ keysOf: () => ({ wellFormed: false }) });
+    const consensus = driver({ keysOf: allMalformed });
     consensus.start();
     consensus.connect(1, 2, 3);
     submit(consensus);
@@ -250,7 +251,7 @@ describe('a proposal', () => {
   });
 
   test('that was decided before a restart is not sent again', () => {
-    const consensus = driver({ keysOf: () => ({ wellFormed: false }) });
+    const consensus = driver({ keysOf: allMalformed });
     consensus.start();
     const [proposal] = submit(consensus) as [IdentifiedProposal];
     new Table(consensus).finish();

@@ -99,7 +99,7 @@ describe('between the last commit of an epoch and its certificate', () => {
     const step = slow.consensus.step.bind(slow.consensus);
     const isLast = ({ id }: IdentifiedProposal) => digestKey(id) === digestKey(upgrade.id);
     slow.consensus.step = (nowMs, input) =>
-      step(nowMs, input).filter((output) => output.type !== 'execute' || !output.execution.proposals.some(isLast));
+      step(nowMs, input).filter((output) => output.type !== 'execute' || ![...output.execution.proposals].some(isLast));
     net.node(0).submit(upgrade);
     net.pass(3_000);
     expect([0, 1].map((i) => closingOf(net.node(i)) === undefined)).toEqual([false, false]);

@@ -393,7 +393,7 @@ describe('after a restart', () => {
     const authorsAt = (node: NetNode) => {
       const { commit, focus } = node.snapshots.at(-1)!;
       const remembered = focus.remembered.flatMap((bytes) => [...readDecidedIds(bytes)]);
-      const authorOf = ({ id }: IdentifiedProposal) => remembered.find((each) => equalBytes(each.id, id))?.author;
+      const authorOf = ({ id }: IdentifiedProposal) => remembered.find((each) => equalBytes(each.ids, id))?.author;
       return [commit.epoch, ...proposals.map(authorOf)];
     };
     // A validator that replays the end of the epoch comes to the same.

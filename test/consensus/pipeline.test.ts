@@ -14,6 +14,7 @@ import type {
   VerifiedBlock,
 } from '../../src/protocol/types.ts';
 import { makeBlock, makeCommittee, makeFullRounds, ownFirst } from '../support/chain.ts';
+import { noKeys } from '../support/proposal-lists.ts';
 
 const kernels = loadKernels({ kind: 'twin' });
 const committee = makeCommittee(kernels);
@@ -23,7 +24,7 @@ function newChain() {
   const out = new Outbox([]);
   const nothing = () => undefined;
   const listener = { admitted: nothing, dropped: nothing, decided: nothing };
-  const keysOf = () => ({ wellFormed: true, keys: [] }) as const;
+  const keysOf = noKeys;
   return { pipeline: new Pipeline({ kernels, committee, schedule, keysOf, out, listener, snapshotEvery: 0 }), out };
 }
 function alarms(out: Outbox): string[] {
@@ -64,7 +65,7 @@ describe('the chain', () => {
       kernels,
       committee: single,
       schedule: leaderSchedule(kernels, single),
-      keysOf: () => ({ wellFormed: true, keys: [] }),
+      keysOf: noKeys,
       out,
       listener: { admitted: () => undefined, dropped: () => undefined, decided: () => undefined },
       snapshotEvery: 0,

@@ -5,6 +5,7 @@ import { loadKernels } from '../../src/kernels/load.ts';
 import { leaderSchedule } from '../../src/protocol/committee/committee.ts';
 import { recoveryLeader } from '../../src/protocol/proofs/recovery.ts';
 import { makeCommit, makeCommittee, makeFullRounds } from '../support/chain.ts';
+import { noKeys } from '../support/proposal-lists.ts';
 
 const kernels = loadKernels({ kind: 'twin' });
 const committee = makeCommittee(kernels);
@@ -15,7 +16,7 @@ function orderedUpTo(recoveryIndex?: number): number {
     kernels,
     committee,
     schedule: leaderSchedule(kernels, committee),
-    keysOf: () => ({ wellFormed: true, keys: [] }),
+    keysOf: noKeys,
     out: new Outbox([]),
     listener: { admitted: nothing, dropped: nothing, decided: nothing },
     snapshotEvery: 0,

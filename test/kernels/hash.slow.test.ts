@@ -74,6 +74,20 @@ describe.each(variants)('batches of $name', (kernels) => {
     }
   });
 
+  test.each([
+    [1, 0],
+    [32, 1],
+    [32, 9001],
+    [135, 3],
+    [136, 4],
+    [600_000, 3],
+    [1_200_000, 2],
+  ])('records of %i bytes, %i of them', (bytes, count) => {
+    const records = pattern(bytes * count);
+    const digests = Array.from({ length: count }, (_, i) => oracle(records.subarray(i * bytes, (i + 1) * bytes)));
+    expect(Buffer.from(kernels.sha3_256OfRecords(records, bytes))).toEqual(Buffer.concat(digests));
+  });
+
   test('more than the staging area holds, and an item that alone is more', () => {
     const items = [pattern(9), pattern(2_000_000), pattern(600_000), pattern(600_001), pattern(600_002), pattern(1)];
     expect(kernels.sha3_256Each(pattern(5), items)).toEqual(items.map((item) => oracle(pattern(5), item)));

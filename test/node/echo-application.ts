@@ -7,6 +7,7 @@ import { protocolData } from '../../src/node/drive/described.ts';
 import type { ExecutionAnswer } from '../../src/node/drive/driver.ts';
 import type { IdentifiedProposal } from '../../src/protocol/types.ts';
 import { PROTOCOL_DATA } from '../../src/records/proposals.ts';
+import { noKeys } from '../support/proposal-lists.ts';
 
 const NO_TERMS = firstTerms({ application: { name: 'kv', state: {} } });
 
@@ -14,7 +15,7 @@ const NO_TERMS = firstTerms({ application: { name: 'kv', state: {} } });
 export class EchoApplication implements NodeApplication {
   #root: Uint8Array = new Uint8Array(32);
   readonly executed: string[] = [];
-  readonly keysOf = () => ({ wellFormed: true, keys: [] }) as const;
+  readonly keysOf = noKeys;
 
   readonly checksAtOnce = true;
   readonly areOpaque = () => false;
@@ -51,7 +52,7 @@ export class EchoApplication implements NodeApplication {
     this.executed.push(...bodies.map(toHex));
   }
   execute({ decisions, proposals }: Execution): ExecutionAnswer {
-    for (const [i, { proposal }] of proposals.entries()) {
+    for (const [i, { proposal }] of [...proposals].entries()) {
       if (decisions.decisionOf(i) !== 'APPROVED') continue;
       const { body } = proposal;
       this.#root = new Uint8Array(createHash('sha3-256').update(this.#root).update(body).digest());

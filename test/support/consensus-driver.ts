@@ -6,9 +6,11 @@ import type { Input, Output, Submission } from '../../src/consensus/io.ts';
 import type { LocalParameters } from '../../src/consensus/options.ts';
 import type { Kernels } from '../../src/kernels/kernels.ts';
 import type { Committee } from '../../src/protocol/committee/committee.ts';
+import type { KeysOf } from '../../src/protocol/conflict-keys.ts';
 import { SIGNATURE_BYTES } from '../../src/protocol/constants.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../src/protocol/messages.ts';
-import type { Block, KeysOf, PeerNumber, SignedBlock, SignedRecord } from '../../src/protocol/types.ts';
+import type { Block, PeerNumber, SignedBlock, SignedRecord } from '../../src/protocol/types.ts';
+import { noKeys } from './proposal-lists.ts';
 
 type OutputOf<Type extends Output['type']> = Extract<Output, { type: Type }>;
 type EventOf<Type extends ConsensusEvent['type']> = Extract<ConsensusEvent, { type: Type }>;
@@ -62,7 +64,7 @@ export class ConsensusDriver {
       kernels,
       committee,
       key: self === null ? null : committee.validators[self]!.publicKey,
-      keysOf: options.keysOf ?? (() => ({ wellFormed: true, keys: [] })),
+      keysOf: options.keysOf ?? noKeys,
       modelId: new Uint8Array(32),
       keepBodiesMs: options.keepBodiesMs,
       skipsStartCheck: options.checksStart !== true,

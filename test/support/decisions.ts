@@ -1,16 +1,19 @@
 /** Commits for decisions to be made of: proposals whose bodies name their keys, and random votes on them. */
+
 import type { Kernels } from '../../src/kernels/kernels.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import type { Committee } from '../../src/protocol/committee/committee.ts';
-import type { IdentifiedProposal, KeysOf, SignedBlock } from '../../src/protocol/types.ts';
+import { keysOfEach } from '../../src/protocol/conflict-keys.ts';
+import type { IdentifiedProposal, SignedBlock } from '../../src/protocol/types.ts';
 import { makeBlock, makeVote } from './chain.ts';
 import { seeded } from './random.ts';
 
 /** The body names the keys, one byte each; a body that begins with 255 means nothing. */
-export const keysOfBody: KeysOf = ({ body }) =>
+export const keysOfBody = keysOfEach(({ body }) =>
   body[0] === 255
     ? { wellFormed: false }
-    : { wellFormed: true, keys: Array.from(body, (k) => new Uint8Array(32).fill(k)) };
+    : { wellFormed: true, keys: Array.from(body, (k) => new Uint8Array(32).fill(k)) },
+);
 
 /** A proposal with these keys, different for every `serial`. */
 export function keyedProposal(

@@ -40,6 +40,7 @@ export const hashing: Kernels = {
   verifies: false,
   sha3_256: sha3,
   sha3_256Each: sha3Each,
+  sha3_256OfRecords: absent,
   readPayload: payloadReader({ sha3_256Each: sha3Each, merkleRootOfHashes: rootOfHashes }),
   merkleRoot: rootOfLeaves,
   merkleRootOfRecords: (records, bytes) => {

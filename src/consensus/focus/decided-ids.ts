@@ -1,8 +1,8 @@
+import { copyBytes } from '../../common/bytes.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { MAX_KEYS_PER_PROPOSAL } from '../../protocol/constants.ts';
 import { IdHash } from '../../protocol/id-map.ts';
 import { putU64, refuseAbove, SszReader } from '../../protocol/ssz.ts';
-import type { ProposalId } from '../../protocol/types.ts';
 
 /** id, expiryMs u64, author u8, number of claimed keys u8; then the keys. */
 const RECORD_BYTES = DIGEST_BYTES + 8 + 1 + 1;
@@ -16,12 +16,16 @@ const FIRST_PLACES = 4;
 
 /** A decided proposal that has not expired. */
 export interface DecidedId {
-  readonly id: ProposalId;
+  /** It has the proposal's id from `idAt` on. */
+  readonly ids: Uint8Array;
+  readonly idAt: number;
   readonly expiryMs: number;
   /** The author whose block opened it, or {@link NOBODY}. The id counts towards this author's share. */
   readonly author: number;
-  /** The conflict keys that it claims until it expires, 32 bytes each; none unless it was approved. */
-  readonly keys: readonly Uint8Array[];
+  /** From `keysAt` on, it has the conflict keys that the proposal claims until it expires. There are none unless it was approved. */
+  readonly keys: Uint8Array;
+  readonly keysAt: number;
+  readonly keyCount: number;
 }
 
 /** The decided proposals that expire in the same second. */
@@ -49,8 +53,8 @@ class DecidedSecond {
   }
 
   /** Adds an id that is not here yet. */
-  add({ id, expiryMs, author, keys }: DecidedId): void {
-    const bytes = RECORD_BYTES + keys.length * DIGEST_BYTES;
+  add({ ids, idAt, expiryMs, author, keys, keysAt, keyCount }: DecidedId): void {
+    const bytes = RECORD_BYTES + keyCount * DIGEST_BYTES;
     let piece = this.#pieces.at(-1);
     if (piece === undefined || this.#used + bytes > piece.length) {
       if (piece !== undefined) this.#pieces[this.#pieces.length - 1] = piece.subarray(0, this.#used);
@@ -59,16 +63,16 @@ class DecidedSecond {
       this.#used = 0;
     }
     const at = this.#used;
-    piece.set(id, at);
+    copyBytes(ids, idAt, idAt + DIGEST_BYTES, piece, at);
     if (this.#view?.buffer !== piece.buffer) this.#view = new DataView(piece.buffer);
     putU64(this.#view, at + DIGEST_BYTES, expiryMs);
     piece[at + AUTHOR_AT] = author;
-    piece[at + AUTHOR_AT + 1] = keys.length;
-    for (let i = 0; i < keys.length; i++) piece.set(keys[i]!, at + RECORD_BYTES + i * DIGEST_BYTES);
+    piece[at + AUTHOR_AT + 1] = keyCount;
+    copyBytes(keys, keysAt, keysAt + keyCount * DIGEST_BYTES, piece, at + RECORD_BYTES);
     this.#used += bytes;
     this.#size += 1;
     if (8 * this.#size > 3 * this.#places.length) this.#grow();
-    this.#enter(this.#hash.of(id, 0), (this.#pieces.length - 1) * PIECE_BYTES + at);
+    this.#enter(this.#hash.of(ids, idAt), (this.#pieces.length - 1) * PIECE_BYTES + at);
   }
 
   /** The records in the order in which they came. The bytes of these views never change. */
@@ -79,7 +83,9 @@ class DecidedSecond {
   /** Replaces the author of each record by `placeOf(author)`. This changes a copy, because snapshots may still use the old bytes. */
   reseat(placeOf: (author: number) => number): void {
     this.#pieces = this.#pieces.map((piece) => piece.slice());
-    for (const bytes of this.records()) for (const at of authorsIn(bytes)) bytes[at] = placeOf(bytes[at]!);
+    for (const bytes of this.records()) {
+      for (let at = AUTHOR_AT; at < bytes.length; at = nextAuthor(bytes, at)) bytes[at] = placeOf(bytes[at]!);
+    }
   }
 
   #holds(record: number, ids: Uint8Array, at: number): boolean {
@@ -111,9 +117,9 @@ class DecidedSecond {
   }
 }
 
-/** The position of each record's author. */
-function* authorsIn(records: Uint8Array): Generator<number> {
-  for (let at = AUTHOR_AT; at < records.length; at += RECORD_BYTES + records[at + 1]! * DIGEST_BYTES) yield at;
+/** The position of the next record's author. */
+function nextAuthor(records: Uint8Array, at: number): number {
+  return at + RECORD_BYTES + records[at + 1]! * DIGEST_BYTES;
 }
 
 /**
@@ -179,7 +185,7 @@ export class DecidedIds {
     for (const [second, ids] of this.#bySecond) {
       if (second * 1000 + 999 >= nowMs) continue;
       for (const bytes of ids.records()) {
-        for (const at of authorsIn(bytes)) {
+        for (let at = AUTHOR_AT; at < bytes.length; at = nextAuthor(bytes, at)) {
           this.#size -= 1;
           this.#countOf[bytes[at]!]! -= 1;
         }
@@ -204,16 +210,13 @@ export function* readDecidedIds(bytes: Uint8Array): Generator<DecidedId> {
   for (let at = 0; at < bytes.length;) {
     const keysAt = at + RECORD_BYTES;
     reader.enter(at, Math.max(at, bytes.length), RECORD_BYTES);
-    const id = reader.vector(DIGEST_BYTES) as ProposalId;
+    const ids = reader.vector(DIGEST_BYTES);
     const expiryMs = reader.u64();
     const author = reader.u8();
-    const count = reader.u8();
-    refuseAbove(count, MAX_KEYS_PER_PROPOSAL);
-    at = keysAt + count * DIGEST_BYTES;
+    const keyCount = reader.u8();
+    refuseAbove(keyCount, MAX_KEYS_PER_PROPOSAL);
+    at = keysAt + keyCount * DIGEST_BYTES;
     refuseAbove(at, bytes.length);
-    const keys = Array.from({ length: count }, (_, i) =>
-      bytes.subarray(keysAt + i * DIGEST_BYTES, keysAt + (i + 1) * DIGEST_BYTES),
-    );
-    yield { id, expiryMs, author, keys };
+    yield { ids, idAt: 0, expiryMs, author, keys: bytes.subarray(keysAt, at), keysAt: 0, keyCount };
   }
 }

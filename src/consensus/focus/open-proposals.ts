@@ -1,5 +1,8 @@
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import type { Payload } from '../../protocol/blocks/payload.ts';
 import { IdMap } from '../../protocol/id-map.ts';
-import type { DecisionName, IdentifiedProposal, ReasonName } from '../../protocol/types.ts';
+import type { DecisionName, ReasonName } from '../../protocol/types.ts';
+import type { DecidedId } from './decided-ids.ts';
 import type { PooledScore } from './pooled-score.ts';
 
 export interface Verdict {
@@ -7,13 +10,22 @@ export interface Verdict {
   readonly reason: ReasonName;
 }
 
-export interface OpenProposal {
+/** The entry of one slot of the tally. It is used again, because thousands of new objects in a second would keep the garbage collector busy. */
+export interface OpenProposal extends DecidedId {
   readonly slot: number;
-  proposal: IdentifiedProposal;
+  payload: Payload;
+  position: number;
+  ids: Uint8Array;
+  idAt: number;
+  expiryMs: number;
   /** The author whose block opened it. */
   author: number;
-  /** The conflict keys; null when the application cannot read the proposal. */
-  keys: readonly Uint8Array[] | null;
+  /** Its conflict keys. The count is 0 if it is malformed. */
+  keys: Uint8Array;
+  keysAt: number;
+  keyCount: number;
+  /** True when the application cannot read the proposal. */
+  isMalformed: boolean;
   /** Decided by the pooled score of all votes. */
   isPooled: boolean;
   pooled: PooledScore | null;
@@ -41,7 +53,7 @@ export interface VotingWindow {
   open: number;
 }
 
-/** Stands for the window and the proposal of an entry that is free. */
+/** Stands for the window and the payload of an entry that is free. */
 const NO_WINDOW: VotingWindow = {
   openedRound: 0,
   votableFromMs: null,
@@ -50,7 +62,8 @@ const NO_WINDOW: VotingWindow = {
   proposals: [],
   open: 0,
 };
-const NO_PROPOSAL = { id: new Uint8Array(0) } as unknown as IdentifiedProposal;
+const NOTHING = new Uint8Array(0);
+const NO_PAYLOAD = {} as Payload;
 
 /**
  * The proposals that wait for a decision, in opening order. A commit can decide only a few of them: those that it opened, those that it has
@@ -59,7 +72,7 @@ const NO_PROPOSAL = { id: new Uint8Array(0) } as unknown as IdentifiedProposal;
 export class OpenProposals {
   readonly #slots: IdMap;
   #size = 0;
-  /** The entry of each slot. It is used again, because thousands of new objects in a second would keep the garbage collector busy. */
+  /** The entry of each slot. */
   readonly #entries: OpenProposal[] = [];
   readonly #windows = new Set<VotingWindow>();
   /** Those that have changed. */
@@ -127,35 +140,25 @@ export class OpenProposals {
     return this.#newest;
   }
 
-  add({
-    proposal,
-    slot,
-    author,
-    keys,
-    isPooled,
-    window,
-  }: Pick<OpenProposal, 'proposal' | 'slot' | 'author' | 'keys' | 'isPooled' | 'window'>): void {
-    const place = this.#opened++;
-    let entry = this.#entries[slot];
-    if (entry === undefined) {
-      const fresh = { pooled: null, verdict: undefined, hasChanged: false };
-      entry = { slot, proposal, author, keys, isPooled, window, place, ...fresh };
-      this.#entries[slot] = entry;
-    } else {
-      entry.proposal = proposal;
-      entry.author = author;
-      entry.keys = keys;
-      entry.isPooled = isPooled;
-      entry.window = window;
-      entry.place = place;
-    }
+  /** Opens the proposal at a position of a payload. The caller fills in its author and its keys. */
+  add(slot: number, payload: Payload, position: number, window: VotingWindow): OpenProposal {
+    this.#entries[slot] ??= freeEntry(slot);
+    const entry = this.#entries[slot];
+    entry.payload = payload;
+    entry.position = position;
+    entry.ids = payload.ids;
+    entry.idAt = position * DIGEST_BYTES;
+    entry.expiryMs = payload.expiryOf(position);
+    entry.window = window;
+    entry.place = this.#opened++;
     window.proposals.push(entry);
     window.open += 1;
-    window.firstExpiryMs = Math.min(window.firstExpiryMs, proposal.proposal.expiryMs);
+    window.firstExpiryMs = Math.min(window.firstExpiryMs, entry.expiryMs);
     this.#windows.add(window);
     this.#size += 1;
-    this.#slots.set(proposal.id, 0, slot);
+    this.#slots.set(entry.ids, entry.idAt, slot);
     this.#change(entry);
+    return entry;
   }
 
   /** The slot of the open proposal with this id, which gets a vote; −1 if it is not open. */
@@ -185,28 +188,51 @@ export class OpenProposals {
       window.firstExpiryMs = Number.POSITIVE_INFINITY;
       for (const entry of window.proposals) {
         if (entry.window !== window) continue;
-        const { expiryMs } = entry.proposal.proposal;
+        const { expiryMs } = entry;
         if (window.isOver || nowMs > expiryMs) this.#change(entry);
         else window.firstExpiryMs = Math.min(window.firstExpiryMs, expiryMs);
       }
     }
     const due = this.#changed.sort((a, b) => a.place - b.place);
     this.#changed = [];
-    for (const entry of due) entry.hasChanged = false;
+    for (let i = 0; i < due.length; i++) due[i]!.hasChanged = false;
     return due;
   }
 
   delete(entry: OpenProposal): void {
     const { window } = entry;
-    this.#slots.delete(entry.proposal.id);
+    this.#slots.delete(entry.ids, entry.idAt);
     this.#size -= 1;
     window.open -= 1;
     if (window.open === 0) this.#windows.delete(window);
     entry.window = NO_WINDOW;
     // The block that the proposal came in must not stay in memory.
-    entry.proposal = NO_PROPOSAL;
-    entry.keys = null;
+    entry.payload = NO_PAYLOAD;
+    entry.ids = NOTHING;
+    entry.keys = NOTHING;
     entry.pooled = null;
     entry.verdict = undefined;
   }
+}
+
+function freeEntry(slot: number): OpenProposal {
+  return {
+    slot,
+    payload: NO_PAYLOAD,
+    position: 0,
+    ids: NOTHING,
+    idAt: 0,
+    expiryMs: Number.POSITIVE_INFINITY,
+    author: 0,
+    keys: NOTHING,
+    keysAt: 0,
+    keyCount: 0,
+    isMalformed: false,
+    isPooled: false,
+    pooled: null,
+    window: NO_WINDOW,
+    place: 0,
+    verdict: undefined,
+    hasChanged: false,
+  };
 }

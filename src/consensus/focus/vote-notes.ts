@@ -75,14 +75,14 @@ export class VoteNotes {
   /** The notes of these slots. */
   of(slots: Int32Array): Pick<CommitVotes, 'validators' | 'rounds' | 'models' | 'logits'> {
     const validators = this.#validators;
-    const rounds: number[] = [];
-    const models: string[] = [];
-    const logits: number[] = [];
-    for (const slot of slots) {
-      rounds.push(this.#rounds[slot]!);
-      for (let at = slot * validators; at < (slot + 1) * validators; at++) {
-        models.push(this.#models[at] ?? '');
-        logits.push(this.#logits[at]!);
+    const rounds = new Array<number>(slots.length);
+    const models = new Array<string>(slots.length * validators);
+    const logits = new Array<number>(slots.length * validators);
+    for (let i = 0; i < slots.length; i++) {
+      rounds[i] = this.#rounds[slots[i]!]!;
+      for (let author = 0; author < validators; author++) {
+        models[i * validators + author] = this.#models[slots[i]! * validators + author] ?? '';
+        logits[i * validators + author] = this.#logits[slots[i]! * validators + author]!;
       }
     }
     return { validators, rounds, models, logits };

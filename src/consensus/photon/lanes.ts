@@ -7,7 +7,6 @@
  */
 import { equalBytes } from '../../common/bytes.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
-import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
@@ -23,7 +22,7 @@ const LEARNING_KINDS = 128;
 /** The name of the lane of proposal i. */
 export function laneOf(payload: Payload, i: number): string {
   const kind = payload.kinds[i]!;
-  if (isRecordKind(kind)) return statedKind(payload.bytes, payload.bodyEnd(i)) ?? LANE.more;
+  if (isRecordKind(kind)) return payload.statedKindOf(i) ?? LANE.more;
   return kind >= PROTOCOL_KINDS ? LANE.upgrades : kind >= LEARNING_KINDS ? LANE.learning : LANE.other;
 }
 

@@ -2,6 +2,7 @@
  * The kernels in plain TypeScript. Tests compare the WebAssembly core with them, and they replace it where there is no
  * WebAssembly. The code is written to be read, but also tuned: typed arrays, and no object per block or key.
  */
+import { recordsIn } from '../checks.ts';
 import type { Kernels } from '../kernels.ts';
 import { TwinAggregator } from '../learning/aggregator.ts';
 import { TwinNeuralNetwork } from '../learning/neural-network.ts';
@@ -24,6 +25,12 @@ export function createTwinKernels(hash: Kernels['sha3_256'] = sha3_256): Kernels
     verifies: true,
     sha3_256: hash,
     sha3_256Each,
+    sha3_256OfRecords(records, recordBytes) {
+      const each = Array.from(recordsIn(records, recordBytes), (record) => hash(record));
+      const digests = new Uint8Array(32 * each.length);
+      for (const [i, digest] of each.entries()) digests.set(digest, 32 * i);
+      return digests;
+    },
     shake128: (outputBytes, ...parts) => shake(128, outputBytes, parts),
     shake256: (outputBytes, ...parts) => shake(256, outputBytes, parts),
     ...merkle,

@@ -27,6 +27,7 @@ export function createWasmKernels(module: WasmModule, name: Exclude<Kernels['nam
     verifies: true,
     sha3_256: (...parts) => hash.sha3_256(parts),
     sha3_256Each: (prefix, items) => hash.sha3_256Each(prefix, items),
+    sha3_256OfRecords: (records, recordBytes) => hash.sha3_256OfRecords(records, recordBytes),
     shake128: (outputBytes, ...parts) => hash.shake(128, outputBytes, parts),
     shake256: (outputBytes, ...parts) => hash.shake(256, outputBytes, parts),
     merkleRoot: (leaves) => merkle.root(leaves),

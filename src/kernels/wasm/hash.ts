@@ -1,6 +1,8 @@
 /** SHA3-256, SHAKE128 and SHAKE256 through the core. Input that is too big for the staging area is streamed. */
-import { checkOutputBytes } from '../checks.ts';
-import { DIGEST_BYTES, lengthOf, RATE_BYTES, STAGING_BYTES_MAX, type Staging } from './staging.ts';
+
+import { concatBytes, copyBytes } from '../../common/bytes.ts';
+import { checkOutputBytes, recordsIn } from '../checks.ts';
+import { DIGEST_BYTES, lengthOf, paddedBytes, RATE_BYTES, STAGING_BYTES_MAX, type Staging } from './staging.ts';
 
 /** Rates in bytes: 1600 − 2 · 128 and 1600 − 2 · 256 bits (FIPS 202 §6.2). */
 const SHAKE_RATES = { 128: 168, 256: 136 } as const;
@@ -50,6 +52,29 @@ export class WasmHash {
       staging.instance.exports.sha3Each(staging.at, prefix.length, lengths, portion.count, data, out);
       this.#takeDigests(out, portion.count, digests, first);
       first += portion.count;
+    }
+    return digests;
+  }
+
+  /** SHA3-256 of each record, without gaps. Throws `KERNEL_ARGUMENT` unless `records` consists of whole ones. */
+  sha3_256OfRecords(records: Uint8Array, recordBytes: number): Uint8Array {
+    const views = recordsIn(records, recordBytes);
+    const padded = paddedBytes(recordBytes);
+    if (padded > STAGING_BYTES_MAX) return concatBytes(...Array.from(views, (record) => this.#streamed([record])));
+    const { instance, at: lengths } = this.#staging;
+    const all = records.length / recordBytes;
+    const digests = new Uint8Array(DIGEST_BYTES * all);
+    for (let first = 0, count = 0; first < all; first += count) {
+      count = Math.min(all - first, Math.floor(STAGING_BYTES_MAX / padded));
+      const data = (lengths + 4 * count + 7) & ~7;
+      const out = data + count * padded;
+      instance.reserve(out + DIGEST_BYTES * count);
+      const { u8, u32 } = instance;
+      u32.fill(recordBytes, lengths >> 2, (lengths >> 2) + count);
+      for (let i = 0, at = first * recordBytes; i < count; i++, at += recordBytes)
+        copyBytes(records, at, at + recordBytes, u8, data + i * padded);
+      instance.exports.sha3Each(lengths, 0, lengths, count, data, out);
+      copyBytes(u8, out, out + DIGEST_BYTES * count, digests, DIGEST_BYTES * first);
     }
     return digests;
   }

@@ -88,7 +88,7 @@ export class WasmMerkle {
   #stageDigests(digests: readonly Uint8Array[]): number {
     const { instance, at } = this.#staging;
     instance.reserve(at + DIGEST_BYTES * digests.length);
-    for (const [i, digest] of digests.entries()) instance.u8.set(digest, at + DIGEST_BYTES * i);
+    for (let i = 0; i < digests.length; i++) instance.u8.set(digests[i]!, at + DIGEST_BYTES * i);
     return at;
   }
 }

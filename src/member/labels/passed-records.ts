@@ -1,4 +1,5 @@
 import { utf8 } from '../../common/bytes.ts';
+import { indexesWhere } from '../../common/indexes.ts';
 import { parseJson } from '../../common/json.ts';
 import { laneOf } from '../../consensus/photon/lanes.ts';
 import { type ValidatorVote, verdictOf } from '../../node/archive/votes.ts';
@@ -47,8 +48,7 @@ export class PassedRecords {
   /** Call it with the blocks of each commit. `members`: the names of their committee. `windowMs`: its voting window. */
   committed(blocks: readonly AcceptedBlock[], members: readonly string[], timeMs: number, windowMs: number): void {
     for (const { ref, payload } of blocks) {
-      const positions: number[] = [];
-      for (let i = 0; i < payload.count; i++) if (isRecordKind(payload.kinds[i]!)) positions.push(i);
+      const positions = indexesWhere(payload.count, (i) => isRecordKind(payload.kinds[i]!));
       if (positions.length > 0)
         this.#blocks.set(digestKey(ref.digest), {
           positions,
@@ -71,7 +71,8 @@ export class PassedRecords {
       const cast = [...votes];
       const rejecting = cast.filter(([, { rejects }]) => rejects.bytes.some((byte) => byte !== 0));
       if (rejecting.length === 0) continue;
-      for (const [i, position] of positions.entries()) {
+      for (let i = 0; i < positions.length; i++) {
+        const position = positions[i]!;
         if (!rejecting.some(([, vote]) => verdictOf(vote, position) === 'REJECT')) continue;
         this.add(
           cast.map(([member, vote]) => [member, verdictOf(vote, position)]),

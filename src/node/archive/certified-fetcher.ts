@@ -1,12 +1,12 @@
 import { equalBytes } from '../../common/bytes.ts';
 import { commitDigest, DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.ts';
-import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import { ProposalList } from '../../protocol/blocks/proposal-list.ts';
 import { decodeEntry, writeEntry } from '../../protocol/proofs/archive-entry.ts';
 import { decodeCertificate, type VerifySignature, verifyCertificate } from '../../protocol/proofs/certificate.ts';
 import { weightOf } from '../../protocol/record-weight.ts';
 import type { Certificate, Commit, PeerNumber } from '../../protocol/types.ts';
 import { orUndefined } from '../or-undefined.ts';
-import { proposalWith, UNKNOWN_PROPOSER } from './archived-decision.ts';
+import { proposalWith, UNKNOWN_PROPOSER, unknownProposal } from './archived-decision.ts';
 import type { ArchiveContext } from './context.ts';
 import type { Row } from './messages.ts';
 import type { PeerRows } from './peer-rows.ts';
@@ -18,7 +18,6 @@ import { cursorIn } from './segment.ts';
 
 /** Rows of one commit that are held until its root is checked. */
 const MAX_COMMIT_ROWS = 2 ** 16;
-const UNKNOWN_PROPOSAL = { kind: 0, expiryMs: 0, sender: new Uint8Array(0) };
 
 /**
  * Fetches decisions without a seal that only one peer has, such as those from the longest block log of an older release. The certificates of
@@ -88,18 +87,21 @@ export class CertifiedFetcher {
     const unknown = { proposers: sent.map(() => UNKNOWN_PROPOSER), ballots: new Uint16Array(sent.length * validators) };
     const entries = { ...commit, ...unknown, validators, leaves: Buffer.concat(leaves) };
     const votes = { models: new Array<string>(validators).fill(''), logits: new Uint16Array(validators) };
-    return sent.map((row, position) => {
-      const proposal = this.#proposalOf(row, validators);
+    const unseen = unknownProposal(kernels);
+    const { payloads, positions } = ProposalList.of(
+      kernels,
+      sent.map((row) => this.#proposalOf(row, validators) ?? unseen),
+    );
+    return sent.map((row, i) => {
+      const payload = payloads[i]!;
       const entry = new Uint8Array(row.entry.length);
-      writeEntry(entry, new DataView(entry.buffer), entries, position, proposal ?? UNKNOWN_PROPOSAL);
-      const kind = (proposal && statedKind(proposal.body)) ?? '';
-      return { entry, note: { round: 0, kind, client: '', ...votes }, body: proposal?.body };
+      writeEntry(entry, new DataView(entry.buffer), entries, i, payload, positions[i]!);
+      const kind = payload.statedKindOf(positions[i]!) ?? '';
+      return { entry, note: { round: 0, kind, client: '', ...votes }, body: payload.bodyOf(positions[i]!) };
     });
   }
 
   #proposalOf({ entry, body }: Row, validators: number) {
-    return (
-      body && orUndefined(() => proposalWith(this.#context.kernels, decodeEntry(entry, validators), body))?.proposal
-    );
+    return body && orUndefined(() => proposalWith(this.#context.kernels, decodeEntry(entry, validators), body));
   }
 }

@@ -1,10 +1,10 @@
 import { equalBytes } from '../../common/bytes.ts';
 import { type CommitVotes, UNKNOWN_LOGIT } from '../../consensus/focus/vote-notes.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
-import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import type { ProposalList } from '../../protocol/blocks/proposal-list.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import { decodeEntry, entryBytes, writeEntry } from '../../protocol/proofs/archive-entry.ts';
-import type { Commit, IdentifiedProposal } from '../../protocol/types.ts';
+import type { Commit } from '../../protocol/types.ts';
 import { type DecisionSources, lacksBody, UNKNOWN_PROPOSER } from './archived-decision.ts';
 import type { Indexes } from './indexes.ts';
 import type { SegmentWriter } from './segment-writer.ts';
@@ -15,7 +15,7 @@ export interface DecidedRows {
   readonly commit: Commit;
   readonly digest: Uint8Array;
   readonly decisions: DecisionList;
-  readonly proposals: readonly Pick<IdentifiedProposal, 'proposal'>[];
+  readonly proposals: ProposalList;
   readonly votes: CommitVotes;
 }
 
@@ -46,17 +46,19 @@ export function writeRows(
   const known = hasAllVotes ? logits : logits.map((logit) => Math.max(0, logit));
   const note = { round: 0, kind: '', client: '', models, logits: known };
   for (let i = 0; i < decisions.length; i++) {
-    const { proposal } = proposals[i]!;
+    const payload = proposals.payloads[i]!;
+    const position = proposals.positions[i]!;
+    const isRecord = isRecordKind(proposals.kindOf(i));
     // Other proposals stay in the block log alone. Gradients, for example, would fill the disk.
-    const body = isRecordKind(proposal.kind) && proposal.body.length > 0 ? proposal.body : undefined;
-    writeEntry(entry, view, entries, i, proposal);
-    const bodiless = isRecordKind(proposal.kind) && body === undefined ? decodeEntry(entry, validators) : undefined;
+    const body = isRecord ? payload.bodyOf(position) : undefined;
+    writeEntry(entry, view, entries, i, payload, position);
+    const bodiless = isRecord && body === undefined ? decodeEntry(entry, validators) : undefined;
     const lacksRecord = bodiless !== undefined && lacksBody(sources, bodiless, undefined);
     const lacksVotes = !hasAllVotes && logits.slice(i * validators, (i + 1) * validators).includes(UNKNOWN_LOGIT);
     note.round = lacksRecord || lacksVotes ? 0 : rounds[i]!;
     if (lacksRecord) lacking.add('records');
     if (note.round === 0 && proposers[i] !== UNKNOWN_PROPOSER) lacking.add('details');
-    note.kind = (body && statedKind(body)) ?? '';
+    note.kind = payload.statedKindOf(position) ?? '';
     note.client = clientOf(i);
     writer.add(entry, note, body, i * validators);
     indexes.add(entry);

@@ -2,6 +2,7 @@
  * Copies decisions from the block log into the archive. This is for commits that cannot be executed again, such as those in the home of an
  * older release. The votes are searched in the blocks, so those from before the oldest block are missing.
  */
+
 import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
 import { isFresh } from '../../consensus/prism/prism.ts';
 import { BALLOT_CONFIDENCE_BITS, type Kernels, OPINION } from '../../kernels/kernels.ts';
@@ -9,12 +10,13 @@ import { bitAt, decodeOldBlock, digestKey } from '../../protocol/blocks/block.ts
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { fits } from '../../protocol/blocks/header.ts';
+import { ProposalList } from '../../protocol/blocks/proposal-list.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Block, IdentifiedProposal, PooledKinds, Vote } from '../../protocol/types.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
 import { refsOf } from '../history/history-server.ts';
 import type { Lacking } from './archive.ts';
-import { UNKNOWN_PROPOSER } from './archived-decision.ts';
+import { UNKNOWN_PROPOSER, unknownProposal } from './archived-decision.ts';
 import { type DecidedRows, writeRows } from './commit-rows.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
 import type { Row } from './messages.ts';
@@ -27,21 +29,13 @@ const MAX_OPEN_COMMITS = 8000;
 export const EARLIER_COMMITS = 400;
 /** Bytes of blocks that are read between two pauses. */
 const STEP_BYTES = 256 * 1024;
-const NOTHING = new Uint8Array(0);
 
 interface Seen {
-  readonly proposal: Pick<IdentifiedProposal, 'proposal'>;
+  readonly proposal: IdentifiedProposal;
   readonly author: number;
   readonly round: number;
   readonly votes: Map<number, { readonly ballot: number; readonly model: string; readonly logit: number }>;
 }
-
-const UNSEEN: Seen = {
-  proposal: { proposal: { version: 0, kind: 0, expiryMs: 0, sender: NOTHING, body: NOTHING, signature: NOTHING } },
-  author: UNKNOWN_PROPOSER,
-  round: 0,
-  votes: new Map(),
-};
 
 /** Copies all commits that wait for it, a segment at a time. Calls `onChanged` after each. */
 export async function copyFromLog(context: ArchiveContext, onChanged: () => void): Promise<void> {
@@ -179,8 +173,14 @@ class LogCopy {
       if (opensAll || round < commit.leader.round) this.#deferred.delete(digest);
     for (const block of blocks) this.#count(block);
     const decisions = new DecisionList(stored.leaves);
+    const unseen: Seen = {
+      proposal: unknownProposal(this.#kernels),
+      author: UNKNOWN_PROPOSER,
+      round: 0,
+      votes: new Map(),
+    };
     const seen = Array.from(decisions, ({ id }) => {
-      const found = this.#open.get(digestKey(id)) ?? UNSEEN;
+      const found = this.#open.get(digestKey(id)) ?? unseen;
       this.#open.delete(digestKey(id));
       return found;
     });
@@ -195,7 +195,10 @@ class LogCopy {
       models: cast.map((vote) => vote?.model ?? ''),
       logits: cast.map((vote) => vote?.logit ?? 0),
     };
-    const proposals = seen.map(({ proposal }) => proposal);
+    const proposals = ProposalList.of(
+      this.#kernels,
+      seen.map(({ proposal }) => proposal),
+    );
     return { commit, digest: commitDigest(this.#kernels, commit), decisions, proposals, votes };
   }
 

@@ -1,6 +1,7 @@
 import type { Kernels } from '../../kernels/kernels.ts';
 import { decodeOldBlock, digestKey, peekBlock } from '../../protocol/blocks/block.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { ProposalList } from '../../protocol/blocks/proposal-list.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { TokenBucket } from '../../qzmq/token-bucket.ts';
@@ -68,15 +69,16 @@ export class ArchivedProposals {
 
 /** A snapshot leaves out the bodies of open records. This takes them from their blocks, as far as the store has these. */
 export function withBodies(sources: BlockSources, rows: DecidedRows): DecidedRows {
-  const lacksBody = ({ proposal }: DecidedRows['proposals'][number]): boolean =>
-    isRecordKind(proposal.kind) && proposal.body.length === 0;
-  if (!rows.proposals.some(lacksBody)) return rows;
   const { commit, decisions, votes } = rows;
+  const { payloads, positions } = rows.proposals;
+  const lacksBody = (at: number, i: number): boolean =>
+    isRecordKind(payloads[i]!.kinds[at]!) && !payloads[i]!.hasBody(at);
+  if (!positions.some(lacksBody)) return rows;
   const readSlots = new Set<string>();
   const byId = new Map<string, IdentifiedProposal>();
-  const proposals = rows.proposals.map((each, i) => {
+  const proposals = Array.from(rows.proposals, (each, i) => {
     const [round, author] = [votes.rounds[i], votes.proposers[i]!];
-    if (!lacksBody(each) || !round) return each;
+    if (!lacksBody(positions[i]!, i) || !round) return each;
     const slot = `${round} ${author}`;
     for (const bytes of readSlots.has(slot) ? [] : blocksAt(sources, commit.epoch, round, author)) {
       for (const found of decodeOldBlock(sources.kernels, bytes).payload.all()) byId.set(digestKey(found.id), found);
@@ -84,7 +86,7 @@ export function withBodies(sources: BlockSources, rows: DecidedRows): DecidedRow
     readSlots.add(slot);
     return byId.get(digestKey(decisions.leaves.subarray(decisions.idAt(i), decisions.idAt(i) + DIGEST_BYTES))) ?? each;
   });
-  return { ...rows, proposals };
+  return { ...rows, proposals: ProposalList.of(sources.kernels, proposals) };
 }
 
 /** The payloads that may have the proposal of a decision. */

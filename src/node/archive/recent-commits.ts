@@ -1,9 +1,10 @@
 /** The newest commits in memory, so that those who follow the archive need not read each row back from its files. */
+
 import { RECEIPT } from '../../app/application.ts';
 import { RULING_KIND } from '../../app/record-format.ts';
+import { copyBytes } from '../../common/bytes.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
-import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { DecidedRows } from './commit-rows.ts';
 import type { Cursor } from './segment.ts';
@@ -92,11 +93,13 @@ export class RecentCommits {
     if (!this.#isFollowed) return;
     const { index, timestampMs: timeMs } = commit;
     const [hasKeys, keyHashes] = [new Uint8Array(decisions.length), new Uint8Array(DIGEST_BYTES * decisions.length)];
-    const kinds = proposals.map(({ proposal: { kind, sender, body } }, i) => {
-      if (!isRecordKind(kind) || body.length === 0 || decisions.reasonOf(i) === 'MALFORMED') return '';
-      if (sender.length === DIGEST_BYTES) keyHashes.set(sender, DIGEST_BYTES * i);
-      hasKeys[i] = Number(sender.length === DIGEST_BYTES);
-      return statedKind(body) ?? '';
+    const kinds = proposals.positions.map((at, i) => {
+      const payload = proposals.payloads[i]!;
+      if (!isRecordKind(payload.kinds[at]!) || !payload.hasBody(at) || decisions.reasonOf(i) === 'MALFORMED') return '';
+      hasKeys[i] = Number(payload.senderBytes(at) === DIGEST_BYTES);
+      if (hasKeys[i])
+        copyBytes(payload.bytes, payload.senderStart(at), payload.bodyStart(at), keyHashes, DIGEST_BYTES * i);
+      return payload.statedKindOf(at) ?? '';
     });
     this.#commits.set(index, {
       index,

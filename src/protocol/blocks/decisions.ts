@@ -1,3 +1,4 @@
+import { copyBytes } from '../../common/bytes.ts';
 import { DECISION, type DecisionName, REASON, type ReasonName } from '../types.ts';
 import { DECISION_LEAF_BYTES, type DecisionFields, decodeDecisionLeaf, type ExecutedDecision } from './commit.ts';
 import { DIGEST_BYTES } from './header.ts';
@@ -33,10 +34,10 @@ export class DecisionList implements Iterable<ExecutedDecision> {
     return receipts === undefined ? list : list.withReceipts(receipts);
   }
 
-  /** Writes decision `i`, with receipt 0. */
-  put(i: number, id: Uint8Array, decision: DecisionName, reason: ReasonName, confidence: number): void {
+  /** Writes decision `i`, with receipt 0. `ids` has its id from `idAt` on. */
+  put(i: number, ids: Uint8Array, decision: DecisionName, reason: ReasonName, confidence: number, idAt = 0): void {
     const at = i * DECISION_LEAF_BYTES;
-    this.leaves.set(id, at);
+    copyBytes(ids, idAt, idAt + DIGEST_BYTES, this.leaves, at);
     this.leaves[at + DIGEST_BYTES] = DECISION[decision];
     this.leaves[at + DIGEST_BYTES + 1] = REASON[reason];
     this.leaves[at + DIGEST_BYTES + 2] = confidence;

@@ -1,10 +1,11 @@
 /** An entry of the decision archive: one decision with its votes. It follows from the commits alone, so all validators have the same bytes. */
+import { copyBytes } from '../../common/bytes.ts';
 import { BALLOT_CONFIDENCE_BITS, OPINION } from '../../kernels/kernels.ts';
 import { DECISION_LEAF_BYTES, type ExecutedDecision, readDecisionLeaf } from '../blocks/commit.ts';
 import { DIGEST_BYTES } from '../blocks/header.ts';
+import type { Payload } from '../blocks/payload.ts';
 import { isRecordKind } from '../constants.ts';
 import { putU64, SszReader } from '../ssz.ts';
-import type { Proposal } from '../types.ts';
 
 /** The positions of the fields. The decision leaf comes first, and one u16 for each validator comes last. */
 export const ENTRY_AT = {
@@ -53,20 +54,23 @@ export function entryBytes(validators: number): number {
   return ENTRY_AT.ballots + 2 * validators;
 }
 
-/** Writes the entry of one decision of a commit. `view` is that of `entry`. */
+/** Writes the entry of one decision of a commit. `view` is that of `entry`. The proposal is number `at` of `payload`. */
 export function writeEntry(
   entry: Uint8Array,
   view: DataView,
   { index, timestampMs, validators, leaves, proposers, ballots }: CommitEntries,
   position: number,
-  { kind, expiryMs, sender }: Pick<Proposal, 'kind' | 'expiryMs' | 'sender'>,
+  payload: Payload,
+  at: number,
 ): void {
+  const kind = payload.kinds[at]!;
   for (let i = 0; i < DECISION_LEAF_BYTES; i++) entry[i] = leaves[position * DECISION_LEAF_BYTES + i]!;
   putU64(view, ENTRY_AT.commit, index);
   view.setUint32(ENTRY_AT.position, position, true);
   putU64(view, ENTRY_AT.timeMs, timestampMs);
-  putU64(view, ENTRY_AT.expiryMs, expiryMs);
-  if (isRecordKind(kind) && sender.length === DIGEST_BYTES) entry.set(sender, ENTRY_AT.keyHash);
+  putU64(view, ENTRY_AT.expiryMs, payload.expiryOf(at));
+  if (isRecordKind(kind) && payload.senderBytes(at) === DIGEST_BYTES)
+    copyBytes(payload.bytes, payload.senderStart(at), payload.bodyStart(at), entry, ENTRY_AT.keyHash);
   else entry.fill(0, ENTRY_AT.keyHash, ENTRY_AT.proposalKind);
   view.setUint16(ENTRY_AT.proposalKind, kind, true);
   view.setUint16(ENTRY_AT.proposer, proposers[position]!, true);

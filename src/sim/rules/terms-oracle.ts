@@ -1,12 +1,14 @@
 /** A second implementation of amendments. It follows the approved parts, and knows the terms of each epoch. */
+
 import type { Amendment } from '../../app/amendment.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { toHex } from '../../common/bytes.ts';
 import { parseJson } from '../../common/json.ts';
 import { createApplication } from '../../node/drive/applications.ts';
 import { type AmendmentPart, hashesIn } from '../../protocol/committee/amendment-parts.ts';
+import type { KeysOf } from '../../protocol/conflict-keys.ts';
 import { DEFAULT_RECORD_BYTES } from '../../protocol/constants.ts';
-import type { KeysOf } from '../../protocol/types.ts';
+import type {} from '../../protocol/types.ts';
 import { LEARNED } from '../pupils.ts';
 import type { SimWorld } from '../world.ts';
 

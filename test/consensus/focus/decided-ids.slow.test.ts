@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { toHex } from '../../../src/common/bytes.ts';
+import { concatBytes, toHex } from '../../../src/common/bytes.ts';
 import { type DecidedId, DecidedIds, NOBODY, readDecidedIds } from '../../../src/consensus/focus/decided-ids.ts';
 import type { ProposalId } from '../../../src/protocol/types.ts';
 
@@ -20,10 +20,13 @@ test('remembered ids are the same as in a plain map, however many there are in a
         for (let i = 0; i < count; i++) {
           const id = idOf(plain.size);
           const decided = {
-            id,
+            ids: id,
+            idAt: 0,
             expiryMs: 1000 * second + i,
             author,
-            keys: Array.from({ length: keys }, (_, k) => keyOf(k)),
+            keys: concatBytes(...Array.from({ length: keys }, (_, k) => keyOf(k))),
+            keysAt: 0,
+            keyCount: keys,
           };
           expect(ids.has(id, 0, decided.expiryMs)).toBe(false);
           ids.add(decided);
@@ -36,13 +39,13 @@ test('remembered ids are the same as in a plain map, however many there are in a
       ids.reseat([2, -1, 0, 1]);
       expect(before).toEqual(copies);
       const kept = [...plain.values()].filter(({ expiryMs }) => expiryMs >= 1000 * endedSecond);
-      for (const { id, expiryMs } of plain.values())
+      for (const { ids: id, expiryMs } of plain.values())
         expect(ids.has(id, 0, expiryMs)).toBe(expiryMs >= 1000 * endedSecond);
       const wanted = kept.map((decided) => ({ ...decided, author: [2, NOBODY, 0, 1][decided.author]! }));
       wanted.sort((a, b) => Math.floor(a.expiryMs / 1000) - Math.floor(b.expiryMs / 1000));
       const records = ids.records().flatMap((bytes) => [...readDecidedIds(bytes)]);
-      expect(records.map(({ id, ...rest }) => ({ id: toHex(id), ...rest }))).toEqual(
-        wanted.map(({ id, ...rest }) => ({ id: toHex(id), ...rest })),
+      expect(records.map(({ ids, ...rest }) => ({ id: toHex(ids), ...rest }))).toEqual(
+        wanted.map(({ ids, ...rest }) => ({ id: toHex(ids), ...rest })),
       );
       expect(ids.size).toBe(kept.length);
       for (const author of [0, 1, 2, NOBODY]) {

@@ -62,7 +62,7 @@ class Bench {
     };
     const { decisions: list, proposals } = this.focus.apply(ordered);
     const decisions = Array.from(list, ({ receipt: _, ...decision }) => decision);
-    expect(proposals.map(({ id }) => id)).toEqual(decisions.map(({ id }) => id));
+    expect(Array.from(proposals, ({ id }) => id)).toEqual(decisions.map(({ id }) => id));
     return decisions;
   }
 }

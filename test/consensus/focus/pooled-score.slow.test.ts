@@ -123,7 +123,7 @@ test('decisions on random histories are those of the oracle, where some kinds ar
       const decisions = Array.from(list, ({ receipt: _, ...decision }) => decision);
       expect(decisions).toEqual(oracle.decide(timestampMs, ordered.blocks));
       for (const [k, { decision }] of decisions.entries()) {
-        const name = `${decision} ${pooledKinds.has(proposals[k]!.proposal.kind)}`;
+        const name = `${decision} ${pooledKinds.has(proposals.kindOf(k))}`;
         seen.set(name, (seen.get(name) ?? 0) + 1);
       }
     }

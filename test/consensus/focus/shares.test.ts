@@ -1,4 +1,5 @@
 /** The places for open proposals and for remembered ids have bounds, which are small here. */
+
 import { expect, test, vi } from 'vitest';
 import { readDecidedIds } from '../../../src/consensus/focus/decided-ids.ts';
 import { Focus } from '../../../src/consensus/focus/focus.ts';
@@ -6,6 +7,7 @@ import { ReplayGuard } from '../../../src/consensus/focus/replay-guard.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import type { AcceptedBlock, Block, CommitIndex, IdentifiedProposal, Ref } from '../../../src/protocol/types.ts';
 import { makeBlock, makeCommittee, makeProposals, makeVote } from '../../support/chain.ts';
+import { noKeys } from '../../support/proposal-lists.ts';
 
 const PLACES = 64;
 vi.mock('../../../src/protocol/constants.ts', async (original) => {
@@ -21,7 +23,7 @@ class Bench {
   #round = 1;
 
   constructor(guard?: ReplayGuard) {
-    this.focus = new Focus(kernels, committee, () => ({ wellFormed: true, keys: [] }), guard);
+    this.focus = new Focus(kernels, committee, noKeys, guard);
   }
 
   /** One commit with these blocks. Returns how many proposals were decided. */

@@ -8,6 +8,7 @@ import { gateOf, switchIn } from '../../../src/protocol/committee/switch-gate.ts
 import { applyUpgrade, emptyUpgrade, keysWithUpgrades, type Upgrade } from '../../../src/protocol/committee/upgrade.ts';
 import type { IdentifiedProposal } from '../../../src/protocol/types.ts';
 import { makeBlock, makeCommittee, makeVote } from '../../support/chain.ts';
+import { allMalformed } from '../../support/proposal-lists.ts';
 import { makeJoin, makeUpgrade } from '../../support/upgrades.ts';
 
 const kernels = loadKernels({ kind: 'twin' });
@@ -33,7 +34,7 @@ class Bench {
   constructor(of = committee, guard = new ReplayGuard(kernels, new Uint8Array(16))) {
     this.#committee = of;
     this.guard = guard;
-    const keysOf = keysWithUpgrades(kernels, of, () => ({ wellFormed: false }));
+    const keysOf = keysWithUpgrades(kernels, of, allMalformed);
     this.focus = new Focus(kernels, of, keysOf, guard);
   }
 

@@ -19,6 +19,7 @@ import {
   makeProposals,
   ownFirst,
 } from '../../support/chain.ts';
+import { noKeys } from '../../support/proposal-lists.ts';
 import { seeded } from '../../support/random.ts';
 
 const kernels = loadKernels({ kind: 'twin' });
@@ -377,7 +378,7 @@ describe('memory', () => {
       kernels,
       committee,
       schedule: leaderSchedule(kernels, committee),
-      keysOf: () => ({ wellFormed: true, keys: [] }),
+      keysOf: noKeys,
       out: new Outbox([]),
       listener: { admitted: () => undefined, dropped: () => undefined, decided: () => undefined },
       snapshotEvery: 0,

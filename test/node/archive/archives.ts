@@ -1,4 +1,5 @@
 /** The archives of a committee without its consensus. They get the same made-up commits, and talk over their real channels on a virtual clock. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type JsonRecord, recordKey, recordProposal } from '../../../src/app/record-format.ts';
 import { Records } from '../../../src/app/records.ts';
@@ -19,6 +20,7 @@ import { VirtualClock } from '../../../src/sim/edges/clock.ts';
 import { cheapSigner, publicKeyOf, withCheapSignatures } from '../../../src/sim/edges/signatures.ts';
 import { Life, ProcessClock } from '../../../src/sim/life.ts';
 import { makeCommit, makeGenesis } from '../../support/chain.ts';
+import { listOf } from '../../support/proposal-lists.ts';
 
 export const kernels = withCheapSignatures(loadKernels(), () => undefined);
 const plain = makeGenesis();
@@ -41,7 +43,7 @@ export function proposalOf(key: string, amount = 1): IdentifiedProposal {
 }
 
 /** Commit `index` approves the key `a-INDEX` and rejects `r-INDEX`. Every fifth commit decides nothing. */
-export function rowsOf(index: number): DecidedRows & { proposals: IdentifiedProposal[] } {
+export function rowsOf(index: number): DecidedRows {
   const proposals = index % 5 === 0 ? [] : [proposalOf(`a-${index}`), proposalOf(`r-${index}`)];
   const commit = { ...makeCommit(committee, index), timestampMs: index * COMMIT_MS };
   const decisions = DecisionList.of(
@@ -62,7 +64,7 @@ export function rowsOf(index: number): DecidedRows & { proposals: IdentifiedProp
     models,
     logits: ballots.map(() => 0),
   };
-  return { commit, digest: commitDigest(kernels, commit), decisions, proposals, votes };
+  return { commit, digest: commitDigest(kernels, commit), decisions, proposals: listOf(proposals), votes };
 }
 
 type Answer = Uint8Array | undefined;
@@ -211,7 +213,11 @@ export class Member {
 
   #execute(index: number): DecidedRows {
     const rows = rowsOf(index);
-    this.records.finalizeBlock({ index, timestampMs: 0, approved: rows.proposals.slice(0, 1) });
+    this.records.finalizeBlock({
+      index,
+      timestampMs: 0,
+      approved: rows.proposals.slice(0, Math.min(1, rows.proposals.length)),
+    });
     return rows;
   }
 
@@ -243,7 +249,7 @@ export class Archives {
 
 /** The ids of the decisions of these commits. */
 export function idsOf(first: number, last: number): string[] {
-  const all = Array.from({ length: last - first + 1 }, (_, i) => rowsOf(first + i).proposals);
+  const all = Array.from({ length: last - first + 1 }, (_, i) => [...rowsOf(first + i).proposals]);
   return all.flat().map(({ id }) => toHex(id));
 }
 

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { TRANSFER_KIND } from '../../../src/app/payments-format.ts';
 import { UNKNOWN_LOGIT } from '../../../src/consensus/focus/vote-notes.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
+import { listOfNew } from '../../support/proposal-lists.ts';
 import { Archives, rowsOf } from './archives.ts';
 
 test('a pooled payment shows the confidences of its votes although their details are missing', () => {
@@ -9,9 +10,9 @@ test('a pooled payment shows the confidences of its votes although their details
   member.options = { pooledKinds: new Set([TRANSFER_KIND]) };
   member.start();
   const rows = rowsOf(1);
-  const proposals = rows.proposals.map(({ proposal }) => ({ proposal: { ...proposal, kind: TRANSFER_KIND } }));
+  const proposals = listOfNew([...rows.proposals].map(({ proposal }) => ({ ...proposal, kind: TRANSFER_KIND })));
   const ballots = new Array(8).fill(OPINION.REJECT * 2 ** 14 + 173);
   const votes = { ...rows.votes, ballots, logits: new Array(8).fill(UNKNOWN_LOGIT) };
   member.archivist.executed({ ...rows, proposals, votes });
-  expect(member.reader.byId(rows.proposals[1].id).votes[0]).toMatchObject({ verdict: 'REJECT', confidence: 0.943 });
+  expect(member.reader.byId(rows.proposals.at(1).id).votes[0]).toMatchObject({ verdict: 'REJECT', confidence: 0.943 });
 });

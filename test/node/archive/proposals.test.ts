@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { ArchivedProposals, CLIENTS } from '../../../src/node/archive/proposals.ts';
+import { identifyOldProposals, strippedProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { makeBlock, makeCommittee, makeProposals } from '../../support/chain.ts';
+import { listOf } from '../../support/proposal-lists.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { Archives, rowsOf } from './archives.ts';
 
@@ -35,10 +37,10 @@ test('a member that asks for many old blocks must wait, and others need not', ()
 test('a record that was open at a snapshot is archived with its body and kind', () => {
   const member = new Archives().members[0]!.start();
   const rows = rowsOf(1);
-  member.blocks.push(makeBlock(kernels, committee, 1, 1, { payload: [rows.proposals[0]!] }).bytes);
-  const restored = rows.proposals.map(({ proposal }) => ({ proposal: { ...proposal, body: new Uint8Array(0) } }));
+  member.blocks.push(makeBlock(kernels, committee, 1, 1, { payload: [rows.proposals.at(0)] }).bytes);
+  const restored = listOf(identifyOldProposals(kernels, Array.from(rows.proposals, strippedProposal)));
   member.archivist.executed({ ...rows, proposals: restored });
-  const [found, withoutBlock] = rows.proposals.map(({ id }) => member.reader.byId(id)!);
+  const [found, withoutBlock] = Array.from(rows.proposals, ({ id }) => member.reader.byId(id)!);
   expect([found!.kind, found!.record()?.key]).toEqual(['loan', 'a-1']);
   expect(() => withoutBlock!.record()).toThrow('lacks a record of commit 1');
   expect(member.wanted).toEqual(['records 1-1', 'details 1-1']);

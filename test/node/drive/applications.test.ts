@@ -8,6 +8,7 @@ import { encodeProposal, identifyProposal } from '../../../src/protocol/blocks/p
 import { SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
 import type { DecisionName, IdentifiedProposal, ReasonName } from '../../../src/protocol/types.ts';
 import { devnetGenesis } from '../../../src/validator/devnet.ts';
+import { listOf } from '../../support/proposal-lists.ts';
 
 const kernels = loadKernels();
 const genesis = devnetGenesis(1);
@@ -25,7 +26,7 @@ test('a learned state comes into force without a majority only if a quorum has v
     index += 1;
     const decisions = DecisionList.of([{ id: proposal.id, decision, reason, confidence: 0 }]);
     const members = [{ name: 'one', stake: 1 as never }];
-    application.execute({ index: index as never, timestampMs, decisions, proposals: [proposal], members });
+    application.execute({ index: index as never, timestampMs, decisions, proposals: listOf([proposal]), members });
   };
   for (let round = 0; round < ADOPTION_ROUNDS; round++) {
     const body = { kind: GRADIENT_KIND, model: 0, state: model.head.hash, code } as const;

@@ -17,6 +17,7 @@ import type { IdentifiedProposal, SignedBlock } from '../../../src/protocol/type
 import { PROTOCOL_DATA } from '../../../src/records/proposals.ts';
 import { openStore } from '../../../src/store/store.ts';
 import { makeBlock, makeCommit, makeCommittee, makeProposals } from '../../support/chain.ts';
+import { listOf } from '../../support/proposal-lists.ts';
 import { makeUpgrade } from '../../support/upgrades.ts';
 import { EchoApplication } from '../echo-application.ts';
 import { temporaryDirectory } from '../temporary.ts';
@@ -104,12 +105,12 @@ describe('an application', () => {
     const decisions = DecisionList.of(
       proposals.map(({ id }) => ({ id, decision: 'APPROVED', reason: 'QUORUM', confidence: 1 }) as const),
     );
-    const execution = { index: 4 as never, timestampMs: 5, decisions, proposals, members: [] };
+    const execution = { index: 4 as never, timestampMs: 5, decisions, proposals: listOf(proposals), members: [] };
     expect(application.execute(execution)).toEqual({
       stateRoot: new Uint8Array(32).fill(9),
       receipts: Uint32Array.of(1, 0, 2),
     });
-    expect(seen.map((each) => each.proposals)).toEqual([[first, last]]);
+    expect(seen.map((each) => [...each.proposals])).toEqual([[first, last]]);
     expect([...seen[0]!.decisions]).toEqual([decisions.at(0), decisions.at(2)]);
     expect(application.summary(first)).toBe('own');
     expect(application.summary(upgrade)).toMatch(

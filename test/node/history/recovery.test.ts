@@ -10,6 +10,7 @@ import { stripBlock } from '../../../src/protocol/blocks/stripped-block.ts';
 import { SimSnapshots } from '../../../src/sim/edges/snapshots.ts';
 import type { Store } from '../../../src/store/store.ts';
 import { makeBlock, makeCommit, makeCommittee, makeProposals, makeRecords } from '../../support/chain.ts';
+import { noKeys } from '../../support/proposal-lists.ts';
 import { EchoApplication } from '../echo-application.ts';
 import { temporaryStore } from '../temporary.ts';
 
@@ -34,7 +35,7 @@ async function recoverFrom(store: Store, happened: string[] = []) {
     kernels,
     committee,
     key: committee.validators[0]!.publicKey,
-    keysOf: () => ({ wellFormed: true, keys: [] }),
+    keysOf: noKeys,
     modelId: new Uint8Array(32),
   });
   const recovered = await recover({

@@ -12,11 +12,13 @@ import {
   type Upgrade,
 } from '../../../src/protocol/committee/upgrade.ts';
 import { encodeUpgrade } from '../../../src/protocol/committee/upgrade-codec.ts';
+import { keysOfEach, MALFORMED } from '../../../src/protocol/conflict-keys.ts';
 import { MAX_BODY_BYTES } from '../../../src/protocol/constants.ts';
 import type { Proposal } from '../../../src/protocol/types.ts';
 import { makeCommittee } from '../../support/chain.ts';
 import { hashing } from '../../support/hashing.ts';
 import { codeOf } from '../../support/hostile.ts';
+import { listOfNew } from '../../support/proposal-lists.ts';
 import { makeJoin, makeKeys, makeUpgrade } from '../../support/upgrades.ts';
 
 const committee = makeCommittee(hashing, { stakes: [1, 2, 3, 4], parameters: { leadersPerRound: 2 } });
@@ -144,15 +146,20 @@ describe('an upgrade', () => {
 });
 
 describe('the proposal of an upgrade', () => {
-  const keys = keysWithUpgrades(hashing, committee, () => ({ wellFormed: true, keys: [new Uint8Array(32)] }));
+  const keysOf = keysWithUpgrades(
+    hashing,
+    committee,
+    keysOfEach(() => ({ wellFormed: true, keys: [new Uint8Array(32)] })),
+  );
+  const keys = (each) => keysOf(listOfNew([each]));
   const proposal = (changes: Partial<Upgrade>, more: Partial<Proposal> = {}) =>
     makeUpgrade(hashing, committee, changes, more).proposal;
   const good = { stakes: [{ author: 0, stake: 5 }] };
 
   test('claims the one key of its epoch, whatever it changes', () => {
     const key = hashing.sha3_256(utf8('epoch'), new Uint8Array(4));
-    expect(keys(proposal(good))).toEqual({ wellFormed: true, keys: [key] });
-    expect(keys(proposal({ leaves: [3] }))).toEqual({ wellFormed: true, keys: [key] });
+    expect(keys(proposal(good))).toEqual({ counts: [1], keys: key });
+    expect(keys(proposal({ leaves: [3] }))).toEqual({ counts: [1], keys: key });
   });
 
   test('is malformed when it cannot be applied, or has another form', () => {
@@ -166,8 +173,8 @@ describe('the proposal of an upgrade', () => {
       proposal(good, { kind: 0xffff }),
       proposal(good, { body: proposal(good).body.slice(1) }),
     ];
-    for (const each of bad) expect(keys(each)).toEqual({ wellFormed: false });
-    expect(keys(proposal(good, { kind: 0x7fff }))).toEqual({ wellFormed: true, keys: [new Uint8Array(32)] });
+    for (const each of bad) expect(keys(each)).toEqual({ counts: [MALFORMED], keys: new Uint8Array(0) });
+    expect(keys(proposal(good, { kind: 0x7fff }))).toEqual({ counts: [1], keys: new Uint8Array(32) });
   });
 
   test('needs the consent of whoever owns the new key, to this place in this epoch of this chain', () => {
