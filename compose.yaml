@@ -1,5 +1,6 @@
 # Four validators on one machine, to try a network of several organisations: docker compose up
 # Programs ask at localhost:8101 to 8104, each with its own token: docker compose exec alice cat /homes/alice/trial.token
+# They judge by the folder examples/loan-policy. For another one: POLICY=./my-policy docker compose up
 # For real networks each organisation has its own home, and a password that nobody else knows: see docs/operate.md.
 x-validator: &validator
   image: photon-quasar
@@ -37,23 +38,23 @@ services:
 
   alice:
     <<: *validator
-    command: start --home /homes/alice --models /loan.json --api 0.0.0.0:8101
-    volumes: [alice:/homes/alice, ./examples/loan.json:/loan.json:ro]
+    command: start --home /homes/alice --policy /policy --api 0.0.0.0:8101
+    volumes: [alice:/homes/alice, '${POLICY:-./examples/loan-policy}:/policy:ro']
     ports: ['127.0.0.1:8101:8101']
   bob:
     <<: *validator
-    command: start --home /homes/bob --models /loan.json --api 0.0.0.0:8102
-    volumes: [bob:/homes/bob, ./examples/loan.json:/loan.json:ro]
+    command: start --home /homes/bob --policy /policy --api 0.0.0.0:8102
+    volumes: [bob:/homes/bob, '${POLICY:-./examples/loan-policy}:/policy:ro']
     ports: ['127.0.0.1:8102:8102']
   carol:
     <<: *validator
-    command: start --home /homes/carol --models /loan.json --api 0.0.0.0:8103
-    volumes: [carol:/homes/carol, ./examples/loan.json:/loan.json:ro]
+    command: start --home /homes/carol --policy /policy --api 0.0.0.0:8103
+    volumes: [carol:/homes/carol, '${POLICY:-./examples/loan-policy}:/policy:ro']
     ports: ['127.0.0.1:8103:8103']
   dave:
     <<: *validator
-    command: start --home /homes/dave --models /loan.json --api 0.0.0.0:8104
-    volumes: [dave:/homes/dave, ./examples/loan.json:/loan.json:ro]
+    command: start --home /homes/dave --policy /policy --api 0.0.0.0:8104
+    volumes: [dave:/homes/dave, '${POLICY:-./examples/loan-policy}:/policy:ro']
     ports: ['127.0.0.1:8104:8104']
 
 volumes: { alice: {}, bob: {}, carol: {}, dave: {} }

@@ -38,6 +38,8 @@ plainHttp: false
 # The validator's config.yaml (docs/reference/settings.md), such as { models: [/models/fraud.onnx], retain: all }.
 # For traces (docs/monitor.md), set { traces: true } here, and OTEL_EXPORTER_OTLP_ENDPOINT in env.
 settings: {}
+# The volume with the folder of the policy (docs/operate.md), such as { configMap: { name: policy } }. It appears at /policy.
+policyVolume: {}
 # The volume at /models, such as { configMap: { name: models } }.
 modelsVolume: {}
 # Variables of the validator, as in a container, such as

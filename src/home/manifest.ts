@@ -1,10 +1,11 @@
 /** The one list of all that a home holds. Backups, new keys, the start and `pq doctor` go through it. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
+import { copyFile } from '../disk/folders.ts';
 import { HOME_LAYOUT as AT, homePaths } from '../disk/home-layout.ts';
 import { FEATURE_PARTS } from '../member/features.ts';
 import { plainFiles } from '../member/stored/carried-files.ts';
-import { carriersOf, type HomePart, type PartSettings } from '../member/stored/part.ts';
+import { type Carrier, carriersOf, type HomePart, type PartSettings } from '../member/stored/part.ts';
 import { highest, storedValues } from '../member/stored/stored-values.ts';
 import { copyArchive } from '../node/archive/stored-archive.ts';
 import { carryAudit } from '../node/audit-log.ts';
@@ -29,6 +30,16 @@ import { MASKS_PART } from './mask-notes.ts';
 /** The mark that they are agreed stays behind: it is true only together with the store. */
 const NEXT_KEYS = [AT.keystore, AT.entry, AT.consent].map((file) => `${AT.nextKeys}/${file}`);
 
+/** A reload may choose another folder until the hand-over. */
+const POLICY_NOTE: Carrier = {
+  ...plainFiles(AT.policyNote),
+  takeOver({ from, home }) {
+    const timeOf = (folder: string): number =>
+      statSync(homePaths(folder).policyNote, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+    if (timeOf(from) > timeOf(home)) copyFile(homePaths(from).policyNote, homePaths(home).policyNote);
+  },
+};
+
 export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'keys',
@@ -51,8 +62,12 @@ export const HOME_PARTS: readonly HomePart[] = [
     name: 'settings',
     what: 'settings, their files inside the home, and approvals',
     check: checkSettings,
-    travel: [{ ...plainFiles(AT.config, AT.approvals), isBackupOnly: true }, plainFiles(AT.unmovedSettings)],
-    paths: [AT.config, AT.approvals, AT.unmovedSettings],
+    travel: [
+      { ...plainFiles(AT.config, AT.approvals), isBackupOnly: true },
+      plainFiles(AT.unmovedSettings),
+      POLICY_NOTE,
+    ],
+    paths: [AT.config, AT.approvals, AT.unmovedSettings, AT.policyNote],
   },
   MASKS_PART,
   {

@@ -1,15 +1,20 @@
-/** Finds the settings of a validator: in flags, in variables `PQ_…`, and in `config.yaml` of the home. The first of these that has one counts. */
+/**
+ * Finds the settings of a validator: in flags, in variables `PQ_…`, in the folder of the policy, and in `config.yaml` of the home. For a
+ * setting of the policy, they all count. For any other setting, the first one counts.
+ */
 
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { parse, YAMLParseError } from 'yaml';
 import { UsageError } from '../common/errors.ts';
 import { spellingAdvice } from '../common/spelling.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { readTextSync } from '../disk/input-file.ts';
-import { asText, requireRulesOf, withRulesFile } from './rules-option.ts';
-import { resolveInHome } from './setting-files.ts';
+import { policyNoteOf, replaceAdvice } from '../home/policy-note.ts';
+import { asText, givenInRulesFile } from './rules-option.ts';
+import { IN_HOME, resolveInHome } from './setting-files.ts';
 import {
+  addsUp,
   type Given,
   LISTED_SETTINGS,
   POLICY_SETTINGS,
@@ -30,47 +35,101 @@ export const variableOf = (name: SettingName): string => `PQ_${dashed(name).repl
 interface Reading {
   /** Reads a file of settings. */
   readonly read?: typeof readTextSync;
-  /** The settings that matter to the command. The file of `--rules` is refused if it has one that would not count. Default: all. */
+  /** The settings that matter to the command. The file of `--rules` is refused if it has one that would not count. With none, the folder of the policy is not read. Default: all. */
   readonly needed?: readonly SettingName[];
+  /** The folder that a reload chooses. */
+  readonly folder?: string | undefined;
 }
 
-/** The settings, each from the first source that has it. Throws `CONFIG_FILE`, `CONFIG_UNKNOWN`, `CONFIG_VALUE`. */
+/** Each setting with its sources, the one that counts most last. Throws `CONFIG_FILE`, `CONFIG_UNKNOWN`, `CONFIG_VALUE`. */
 export function givenSettings(
   home: string | undefined,
   options: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
-  { read = readTextSync, needed = SETTING_NAMES }: Reading = {},
+  { read = readTextSync, needed = SETTING_NAMES, folder }: Reading = {},
 ): Given[] {
-  const path = home === undefined ? '' : homePaths(home).config;
-  const file = existsSync(path) ? fromFile(path, read) : {};
-  const given = SETTING_NAMES.flatMap((name): Given[] => {
+  const ofHome = home === undefined ? [] : givenInFolder(home, read);
+  const ofFlags = SETTING_NAMES.flatMap((name): Given[] => {
     const { shape }: Setting['read'] = SETTINGS[name].read;
-    const from = (source: string, texts: readonly unknown[]): Given[] => {
+    const from = (source: string, texts: readonly unknown[]): Given => {
       const values = texts.map((text) =>
         shape === 'nested' && typeof text === 'string' ? fromYaml(text, source, 'CONFIG_VALUE') : text,
       );
-      return [{ name, values, source }];
+      return { name, values, source };
     };
-    if (options[name] !== undefined) return from(typedFlagOf(name, options), [options[name]].flat());
     const text = environment[variableOf(name)];
-    if (text !== undefined) return from(variableOf(name), shape === 'list' ? text.split(',') : [text]);
-    if (!Object.hasOwn(file, name)) return [];
-    const values = shape === 'list' ? [file[name]].flat() : [file[name]];
-    return [{ name, values: values.map(asText), source: path }];
+    const isOverridden = options[name] !== undefined && !addsUp(name) && name !== 'policy';
+    return [
+      ...(text === undefined || isOverridden
+        ? []
+        : [from(variableOf(name), shape === 'list' ? text.split(',') : [text])]),
+      ...(options[name] === undefined ? [] : [from(typedFlagOf(name, options), [options[name]].flat())]),
+    ];
   });
-  const rules = given.find(({ name, source }) => name === 'rules' && source !== path);
-  if (rules === undefined) return given;
-  const [named, other] = rules.values;
-  const config = { path, settings: file };
-  if (typeof named !== 'string' || other !== undefined) {
-    requireRulesOf(config, rules);
-    return given;
+  const ofPolicy = policyFolderOf(home, [...ofHome, ...ofFlags], folder);
+  const ofFolder = ofPolicy && needed.length > 0 ? givenInPolicy(String(ofPolicy.values[0]), read, home) : [];
+  const sources = [...ofFolder, ...ofHome, ...ofFlags];
+  const all = sources.flatMap((given): Given | Given[] => {
+    if (given.name !== 'rules' || !ofFlags.includes(given)) return given;
+    return given.values.flatMap((value) => {
+      if (typeof value !== 'string') return { ...given, values: [value] };
+      if (existsSync(value)) return givenInRulesFile(value, fromFile(value, read), sources, needed);
+      const message = `${given.source}: there is no file ${value}. Name a file, or write the rules as YAML.`;
+      throw new UsageError('CONFIG_FILE', message, { path: value });
+    });
+  });
+  return SETTING_NAMES.flatMap((name) => {
+    const own = name === 'policy' ? [ofPolicy ?? []].flat() : all.filter((each) => each.name === name);
+    return addsUp(name) ? own : own.slice(-1);
+  });
+}
+
+function givenInFolder(folder: string, read: typeof readTextSync): Given[] {
+  const source = homePaths(folder).config;
+  return Object.entries(existsSync(source) ? fromFile(source, read) : {}).map(([name, value]) => {
+    const { shape }: Setting['read'] = SETTINGS[name as SettingName].read;
+    return { name: name as SettingName, values: (shape === 'list' ? [value].flat() : [value]).map(asText), source };
+  });
+}
+
+function givenInPolicy(folder: string, read: typeof readTextSync, home: string | undefined): Given[] {
+  const refuse = (problem: string): never => {
+    throw new UsageError('CONFIG_FILE', `The folder of the policy, ${folder}, ${problem}.`, { path: folder });
+  };
+  if (!existsSync(homePaths(folder).config)) {
+    const id = home && policyNoteOf(home)?.id;
+    refuse(
+      `has no config.yaml: correct its name, or put it back${id ? `. If the home remembers it and should not, ${replaceAdvice(id)}` : ''}`,
+    );
   }
-  if (!existsSync(named)) {
-    const message = `${rules.source}: there is no file ${named}. Name a file, or write the rules as YAML.`;
-    throw new UsageError('CONFIG_FILE', message, { path: named });
+  const given = givenInFolder(folder, read);
+  const other = policyFolderOf(folder, given)?.values[0];
+  if (other !== undefined && resolve(String(other)) !== resolve(folder))
+    refuse(`takes its policy from ${other}: name that one`);
+  return given.filter(({ name }) => POLICY_SETTINGS.includes(name));
+}
+
+/** The home's note counts while the settings name no folder, or the same one as when it was written. Its source is that note then. */
+function policyFolderOf(home: string | undefined, given: readonly Given[], chosen?: string): Given | undefined {
+  const named = given.filter(({ name }) => name === 'policy');
+  const paths = named.flatMap((each) =>
+    each.values.map((value) => parseSettings([{ ...each, values: [value] }]).policy!),
+  );
+  const other = paths.find((path) => resolve(path) !== resolve(paths[0]!));
+  if (other !== undefined) {
+    const message = `The settings name two folders of a policy, ${paths[0]} and ${other}: name one, in one place.`;
+    throw new UsageError('CONFIG_FILE', message, { path: other });
   }
-  return withRulesFile(given, { path: named, settings: fromFile(named, read) }, config, needed);
+  if (home === undefined) return named.at(-1);
+  const note = policyNoteOf(home);
+  const pathOf = (noted: string): string =>
+    resolve(noted.startsWith(IN_HOME) ? join(home, noted.slice(IN_HOME.length)) : noted);
+  const isReplaced = parseSettings(given.filter(({ name }) => name === 'replacePolicy')).replacePolicy === note?.id;
+  const isAsNoted =
+    paths.length === 0 || (note?.configured !== undefined && pathOf(note.configured) === resolve(paths[0]!));
+  const folder = chosen ?? (isAsNoted && !isReplaced ? note?.folder : undefined);
+  if (folder === undefined || (paths.length > 0 && pathOf(folder) === resolve(paths[0]!))) return named.at(-1);
+  return { name: 'policy', values: [pathOf(folder)], source: homePaths(home).policyNote, insteadOf: paths[0] };
 }
 
 /** The settings of a policy in a folder's config.yaml. Throws `HOME_MISSING` and `CONFIG_…`. */

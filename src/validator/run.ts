@@ -10,13 +10,16 @@ import { policyAdvice } from '../records/policy-check.ts';
 import { PluggedValidator } from './plugins/plugged-validator.ts';
 import { POLICY_LOOK_MS, PolicyFiles } from './policy/policy-files.ts';
 import type { ReloadResult } from './policy/reload.ts';
+import { noteId } from './policy/sources.ts';
 import type { Settings } from './settings.ts';
 import type { Validator, ValidatorConfig } from './start.ts';
 import { type TableReader, teachNode } from './teaching.ts';
 
 export interface RunOptions {
-  /** Reads the settings again. */
-  readonly readSettings: () => Settings;
+  /** Reads the settings again. `folder`: the folder of the policy that a reload chooses. */
+  readonly readSettings: (folder?: string) => Settings;
+  /** Is called after a start or reload has taken the policy of `readSettings`. It makes a chosen folder last. */
+  readonly onPolicy?: (folder?: string) => void;
   readonly readTable: TableReader;
   /** Files of settings beside the home's config.yaml, such as that of `--rules`. */
   readonly sources?: readonly string[];
@@ -27,16 +30,20 @@ export interface RunOptions {
 export interface Run {
   readonly started: Promise<Validator>;
   /** Waits for the start, and for earlier reloads. */
-  reload(actor: Actor, isForced?: boolean): Promise<Omit<ReloadResult, 'isReplaced'> & { readonly warnings: string[] }>;
+  reload(
+    actor: Actor,
+    isForced?: boolean,
+    folder?: string,
+  ): Promise<Omit<ReloadResult, 'isReplaced'> & { readonly warnings: string[] }>;
   /** Tells the effect of a reload. It changes nothing, and neither log gets a line. */
-  tryReload(isForced: boolean): Promise<ReloadResult>;
+  tryReload(isForced: boolean, folder?: string): Promise<ReloadResult>;
   /** Call it once the start is announced, because a long table takes time. Throws `RECORD_…`. */
   teach(): Promise<void>;
 }
 
 export function runValidator(
   config: ValidatorConfig,
-  { readSettings, readTable, sources = [], onNewKeys }: RunOptions,
+  { readSettings, readTable, sources = [], onNewKeys, onPolicy }: RunOptions,
 ): Run {
   const { home, log } = config;
   const file = homePaths(home).config;
@@ -65,25 +72,44 @@ export function runValidator(
     reloading = reloading.then(() => started.then(take, () => undefined));
   };
   const plugged = new PluggedValidator({ ...config, problems: () => files.problems, onAgreed: onNewKeys && onAgreed });
-  const started = plugged.start();
+  const started = plugged.start().then(async (validator) => {
+    try {
+      config.agent.claim();
+      onPolicy?.();
+    } catch (error) {
+      await validator.stop({ drain: false });
+      throw error;
+    }
+    return validator;
+  });
   let hadFile = existsSync(file);
-  const readWhole = (isDry = false): Settings => {
+  const readWhole = (isDry: boolean, folder: string | undefined): Settings => {
     if (hadFile && !existsSync(file))
       throw new PqError('CONFIG_GONE', `${file} is gone. Put it back, or make it empty to use the defaults.`, { file });
     if (!isDry) hadFile = existsSync(file);
-    return readSettings();
+    return readSettings(folder);
   };
   const audit = auditOf(home, log);
   // Reloads take turns, or one that reads a long list could end after a later one, and undo it.
   let reloading: Promise<unknown> = Promise.resolve();
-  const reload: Run['reload'] = async (actor, isForced = false) => {
+  const reload: Run['reload'] = async (actor, isForced = false, folder = undefined) => {
     const validator = await started;
     const turn = reloading.then(async () => {
       const stamps = files.stamps();
-      const result = await plugged.reload(readWhole, validator, { isForced, isDry: false });
-      if (result.isReplaced) files.reloaded(stamps);
-      else files.refused(stamps);
-      return result;
+      const result = await plugged.reload(() => readWhole(false, folder), validator, { isForced, isDry: false });
+      try {
+        if (!result.isReplaced) {
+          files.refused(stamps);
+          noteId(home, config.agent.policy.id);
+          return result;
+        }
+        onPolicy?.(folder);
+        files.reloaded(folder === undefined ? stamps : files.stampsAfterMove());
+        return result;
+      } catch (error) {
+        const message = `The home cannot note this policy (${errorText(error)}), so reload again before any restart. ${result.message}`;
+        return { ...result, code: 'MODEL_KEPT' as const, message };
+      }
     });
     reloading = turn;
     const { isReplaced, ...result } = await turn;
@@ -95,13 +121,15 @@ export function runValidator(
       subject: 'reloads',
       action: 'requested',
       ...actor,
-      details: { result: result.code, force: isForced },
+      details: { result: result.code, force: isForced, ...(folder !== undefined && { folder }) },
     });
     return { ...result, warnings: advice.map((message) => `warn POLICY_DOUBTFUL: ${message}`) };
   };
-  const tryReload: Run['tryReload'] = async (isForced) => {
+  const tryReload: Run['tryReload'] = async (isForced, folder) => {
     const validator = await started;
-    const turn = reloading.then(() => plugged.reload(() => readWhole(true), validator, { isForced, isDry: true }));
+    const turn = reloading.then(() =>
+      plugged.reload(() => readWhole(true, folder), validator, { isForced, isDry: true }),
+    );
     reloading = turn;
     return turn;
   };

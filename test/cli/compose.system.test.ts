@@ -31,7 +31,7 @@ test('the commands of compose.yaml, run without containers, make a network that 
       .replaceAll('$$', '$')
       .replace('chown -R 1000:1000', 'test -d')
       .replaceAll('/homes', folder)
-      .replaceAll('/loan.json', join(ROOT, 'examples/loan.json'))
+      .replaceAll(' /policy', ` ${join(ROOT, 'examples/loan-policy')}`)
       .replace('--address $at', '--address 127.0.0.1:$(echo $at | cut -d: -f2)')
       .replaceAll('0.0.0.0:', '127.0.0.1:')
       .replace(/\b(?:500|810)(?=[1-4]\b)/g, (port) => (port === '500' ? '2196' : '2197'));

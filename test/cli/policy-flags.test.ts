@@ -24,18 +24,15 @@ describe('the file of --rules', () => {
     [{}, { rules: {}, models: ['a.json', 'b.json'] }, { models: ['a.json'] }, 'does not take: models.'],
     [{ plugins: ['a.mjs'] }, { rules: {}, plugins: ['b.mjs'] }, {}, 'does not take: plugins.'],
     [{}, { api: 8080 }, {}, 'has no setting rules'],
-    [{ rules: { pay: [VETO] } }, { rules: { pay: [APPROVE] } }, {}, 'config.yaml, and lacks 1 of them'],
-    [{ rules: { pay: [VETO] } }, { rules: { loan: [VETO] } }, {}, 'lacks 1 of them'],
-    [{ rules: { pay: [VETO] } }, { combine: { pay: 'worst' } }, {}, 'lacks 1 of them'],
-    [{ rules: { pay: [VETO] } }, {}, { rules: '{pay: [{otherwise: approve}]}' }, '--rules would replace'],
+    [{}, { lists: { l: ['A'] } }, { lists: '{l: [B]}' }, 'differ in lists.l:'],
+    [{}, { thresholds: { loan: pair(0.3) } }, { thresholds: { loan: pair(0.1) } }, 'differ in thresholds.loan:'],
+    [{}, { confidenceThreshold: 0.6 }, { confidenceThreshold: '0.9' }, 'differ in confidenceThreshold:'],
     [{ lists: { l: ['A', 'B'] } }, { lists: { l: ['A'] } }, {}, 'config.yaml differ in lists.l:'],
     [{ schemas: { pay: 'a.json' } }, { schemas: { pay: 'b.json' } }, {}, 'differ in schemas.pay:'],
     [{ combine: { pay: 'worst' } }, { combine: { pay: 'mean' } }, {}, 'differ in combine.pay:'],
     [{ thresholds: { loan: pair(0.1) } }, { thresholds: { loan: pair(0.3) } }, {}, 'differ in thresholds.loan:'],
     [{ thresholds: { loan: pair(0.3) } }, { thresholds: { loan: pair(0.1) } }, {}, 'differ in thresholds.loan:'],
     [{ thresholds: { '*': pair(0.1) } }, { thresholds: { loan: pair(0.3) } }, {}, 'differ in thresholds.loan:'],
-    [{ confidenceThreshold: 0.9 }, { thresholds: { loan: pair(0.3) } }, {}, 'config.yaml differ in thresholds.loan:'],
-    [{}, { thresholds: { loan: pair(0.3) } }, { confidenceThreshold: '0.9' }, '--confidence-threshold differ in'],
     [{ confidenceThreshold: 0.9 }, { confidenceThreshold: 0.6 }, {}, 'differ in confidenceThreshold:'],
   ])('is refused if a setting would be lost: %j, %j and %j', (ofHome, ofFile, ofOptions, part) => {
     expect(() => started(ofHome, ofFile, ofOptions)).toThrow(
@@ -48,7 +45,10 @@ describe('the file of --rules', () => {
     [{}, { rules: {}, models: ['m.json'] }, { models: ['own.json'] }, { models: ['own.json'] }],
     [{ rules: { pay: [VETO] } }, { rules: { pay: [APPROVE, VETO] } }, {}, { rules: { pay: [APPROVE, VETO] } }],
     [{ lists: { l: ['A'], k: ['C'] } }, { lists: { l: ['A'], m: ['B'] } }, {}, { lists: { k: ['C'], m: ['B'] } }],
-    [{}, { lists: { l: ['A'] } }, { lists: '{l: [B]}' }, { lists: { l: ['B'] } }],
+    [{ rules: { pay: [VETO] } }, { rules: { pay: [APPROVE] } }, {}, { rules: { pay: [VETO, APPROVE] } }],
+    [{ rules: { pay: [VETO] } }, { rules: { loan: [VETO] } }, {}, { rules: { pay: [VETO], loan: [VETO] } }],
+    [{ rules: { pay: [VETO] } }, { combine: { pay: 'worst' } }, {}, { rules: { pay: [VETO] } }],
+    [{ rules: { pay: [VETO] } }, {}, { rules: '{pay: [{otherwise: approve}]}' }, { rules: { pay: [VETO, APPROVE] } }],
     [
       { thresholds: { loan: pair(0.1) } },
       { thresholds: { loan: pair(0.1), '*': pair(0.3) } },
@@ -56,8 +56,6 @@ describe('the file of --rules', () => {
       { thresholds: { loan: pair(0.1), '*': pair(0.3) } },
     ],
     [{ confidenceThreshold: 0.9 }, { thresholds: { loan: pair(0.1) } }, {}, { thresholds: { loan: pair(0.1) } }],
-    [{}, { thresholds: { loan: pair(0.3) } }, { thresholds: { loan: pair(0.1) } }, { thresholds: { loan: pair(0.1) } }],
-    [{}, { confidenceThreshold: 0.6 }, { confidenceThreshold: '0.9' }, { confidenceThreshold: 0.9 }],
     [{ confidenceThreshold: 0.9 }, { confidenceThreshold: 0.9 }, {}, { confidenceThreshold: 0.9 }],
   ])('joins the other settings: %j, %j and %j', (ofHome, ofFile, ofOptions, expected) => {
     expect(started(ofHome, ofFile, ofOptions)).toMatchObject(expected);

@@ -19,6 +19,7 @@ const MOST = {
   plainHttp: false,
   tls: { secret: 'tls', clientCertificates: true },
   settings: { retain: 'all', traces: true, thresholds: { loan: { approveBelow: 0.1, rejectAbove: 0.4 } } },
+  policyVolume: { configMap: { name: 'policy' } },
   modelsVolume: { persistentVolumeClaim: { claimName: 'models' } },
   storage: { className: 'fast' },
   signer: { enabled: true, secret: 'pin', key: 'pkcs11:token=bank;object=a', module: '/vendor.so', image: 'vendor' },

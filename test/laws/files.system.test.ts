@@ -11,13 +11,14 @@ import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { folderWith } from '../cli/plugins/files.ts';
 import { Running } from '../cli/running.ts';
 import { modelFileOf, settingsOf } from './files.ts';
-import { FIELDS, isOwn, policy, records } from './policies.ts';
+import { FIELDS, isOwn, policy, records, startable } from './policies.ts';
 import { verdictsOf } from './validator.ts';
 
 const POLICIES = Number(process.env.LAW_POLICIES || 8);
 const VERDICTS = { APPROVED: 'approve', EXPIRED: 'abstain', REJECTED: 'reject', REFUSED: 'reject' };
 
 const inFiles = policy
+  .map(startable)
   .map((drawn) => ({
     ...drawn,
     forests: undefined,
@@ -117,7 +118,7 @@ test('law 10: each setting in the file of --rules counts in a validator as in a 
   const thresholds = { approveBelow: 0.005, rejectAbove: 0.01 };
   expect(Object.keys(settingsOf({ ...drawn, thresholds })).sort()).toEqual(RULES_FILE_SETTINGS.toSorted());
   const files = drawn.models.map((model) => modelFileOf(model, drawn.kind));
-  // Thresholds take the place of confidenceThreshold, so each needs a run of its own.
+  // Stricter thresholds hide confidenceThreshold, so each needs a run of its own.
   for (const [more, expected] of [
     [{}, ['approve', 'reject', 'abstain', 'abstain']],
     [{ thresholds }, ['approve', 'reject', 'reject', 'reject']],

@@ -138,6 +138,13 @@ const shortest = fc
     confidenceThreshold: 0.7,
   }));
 
+/** A start refuses two pairs of thresholds for one model, and a check for a kind that nothing judges. */
+export const startable = (drawn) => ({
+  ...drawn,
+  thresholds: drawn.models.some(({ thresholds }) => thresholds) ? undefined : drawn.thresholds,
+  code: drawn.code.filter(({ role, kinds }) => role !== 'check' || kinds !== 'loan'),
+});
+
 export const policy = fc.oneof({ arbitrary: anyPolicy, weight: 7 }, { arbitrary: shortest, weight: 1 });
 
 const lowOdds = fc.constantFrom(-8.1, -7.1, -6.2, -5.4, -5.0, -4.5, -4.4, 1.3);

@@ -13,7 +13,7 @@ import { startValidator } from '../../src/validator/start.ts';
 import { folderWith } from '../cli/plugins/files.ts';
 import { fileOf, modelFileOf, settingsOf } from './files.ts';
 import { addCode, ownModel } from './own-code.ts';
-import { FIELDS, isOwn, policy, records } from './policies.ts';
+import { FIELDS, isOwn, policy, records, startable } from './policies.ts';
 
 const POLICIES = Number(process.env.LAW_POLICIES || 12);
 const WORDS = { APPROVE: 'approve', ABSTAIN: 'review', REJECT: 'reject' };
@@ -74,7 +74,10 @@ async function wordFor(node, record) {
   }
 }
 
-const DRAWN = await fc.sample(fc.tuple(policy, records), { numRuns: POLICIES, plugins: [fc.unbiased()] });
+const DRAWN = await fc.sample(fc.tuple(policy.map(startable), records), {
+  numRuns: POLICIES,
+  plugins: [fc.unbiased()],
+});
 
 test.for(DRAWN.map(([drawn, some], i) => [policyOf(drawn, i), some]))(
   'law 10: a test sees the vote that a validator gives on the same history, by drawn policy %$',

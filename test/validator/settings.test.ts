@@ -21,9 +21,11 @@ test.each(SETTING_NAMES)('%s has the same value as flag, variable, file entry an
   writeFileSync(join(home, 'config.yaml'), `${name}: ${example}`);
   const option = parseSettings([{ name, values: [parse(example)], source: 'a program' }]);
   expect(Object.keys(option)).toEqual([name]);
-  expect(parseSettings(givenSettings(undefined, flags, {}))).toEqual(option);
-  expect(parseSettings(givenSettings(undefined, {}, { [variableOf(name)]: text }))).toEqual(option);
-  expect(parseSettings(givenSettings(home, {}, {}))).toEqual(option);
+  // The folder of a policy would add its own settings.
+  const reading = { needed: [] };
+  expect(parseSettings(givenSettings(undefined, flags, {}, reading))).toEqual(option);
+  expect(parseSettings(givenSettings(undefined, {}, { [variableOf(name)]: text }, reading))).toEqual(option);
+  expect(parseSettings(givenSettings(home, {}, {}, reading))).toEqual(option);
 });
 
 test.each(['--peer', '--peers'])('a wrong value of %s is refused under that spelling', (flag) => {

@@ -53,6 +53,7 @@ photon-quasar/network: {{ include "pq.genesis" . | trunc 63 | trimAll "-." | quo
 {{- $v := .Values }}
 {{- $fixed := dict "listen" (printf "%s:5001" $v.listenHost) "api" (printf "%s:8080" $v.listenHost) "metricsListen" (printf "%s:9464" $v.listenHost) }}
 {{- $_ := merge $fixed (dict "passwordFile" "/secrets/password/password") }}
+{{- if $v.policyVolume }}{{ $_ := set $fixed "policy" "/policy" }}{{ end }}
 {{- with $v.address }}{{ $_ := set $fixed "advertise" . }}{{ end }}
 {{- if $v.tls.secret }}{{ $_ := merge $fixed (dict "apiCert" "/secrets/tls/tls.crt" "apiKey" "/secrets/tls/tls.key") }}{{ end }}
 {{- if not $v.tls.secret }}
@@ -68,6 +69,7 @@ photon-quasar/network: {{ include "pq.genesis" . | trunc 63 | trimAll "-." | quo
   {{- if hasKey $fixed . }}{{ fail (printf "The chart sets %s itself: remove settings.%s, and see values.yaml." . .) }}{{ end }}
 {{- end }}
 {{- $defaults := ternary (dict "models" (list "examples/loan.json") "retainBytes" "1G") dict $v.trial }}
+{{- if or $v.policyVolume $v.settings.policy }}{{ $_ := unset $defaults "models" }}{{ end }}
 {{- toYaml (merge $fixed $v.settings $defaults) }}
 {{- end }}
 

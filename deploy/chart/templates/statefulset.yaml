@@ -112,6 +112,9 @@ spec:
           {{- include "pq.container" $ | nindent 10 }}
           volumeMounts:
             {{- include "pq.mounts" $ | nindent 12 }}
+            {{- if $v.policyVolume }}
+            - { name: policy, mountPath: /policy, readOnly: true }
+            {{- end }}
             {{- if $v.modelsVolume }}
             - { name: models, mountPath: /models, readOnly: true }
             {{- end }}
@@ -129,6 +132,9 @@ spec:
           configMap: { name: {{ include "pq.genesis" $ | quote }}, optional: true }
         {{- range $folder, $secret := include "pq.secrets" $ | fromYaml }}
         - { name: {{ $folder }}, secret: { secretName: {{ quote $secret }}, defaultMode: 288 } } # mode 0440
+        {{- end }}
+        {{- with $v.policyVolume }}
+        - {{ merge (dict "name" "policy") . | toJson }}
         {{- end }}
         {{- with $v.modelsVolume }}
         - {{ merge (dict "name" "models") . | toJson }}

@@ -70,6 +70,7 @@ export function addModelCommand(program: Command): void {
       'let a running validator read its models, thresholds, rules, lists, schemas and windows again; SIGHUP does the same',
     )
     .option('--home <folder>', 'home of the validator; default: all nodes of pq testnet in this folder')
+    .option('--policy <folder>', 'change to the policy of this folder; the choice lasts through a restart')
     .option('--dry-run', 'show what differs and which recent votes would change, and change nothing')
     .option('--force', 'take the policy even if a card or most of a list is gone, or it fits no recent record')
     .action(withExitCode(async (options: ReloadOptions) => (await import('../operator/reload.ts')).reloadAll(options)));

@@ -37,8 +37,8 @@ export interface NamedFiles {
 
 /** Copies the named files that lie inside a home, and lets the config.yaml of `to` name the copies. Throws `CONFIG_…`. */
 export async function carryNamedFiles(home: string, to: string, withSecrets: boolean): Promise<NamedFiles> {
-  const given = givenSettings(resolve(home), {}, process.env);
-  const operators = given.find(({ name }) => name === 'allowOperator')?.values.map(String) ?? [];
+  const given = givenSettings(resolve(home), {}, process.env, { needed: [] });
+  const operators = given.flatMap(({ name, values }) => (name === 'allowOperator' ? values.map(String) : []));
   const [copied, leftOut, doubts] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const cards: string[] = [];
   const named = given.flatMap(({ name, values }) => values.flatMap((value) => filesNamedIn({ [name]: value })));

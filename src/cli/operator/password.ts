@@ -5,7 +5,7 @@ import type { StoredKeys } from '../../crypto/identity.ts';
 import { readHomeKeys } from '../../home/home.ts';
 import { givenSettings } from '../../validator/given-settings.ts';
 import { passwordsIn, unlockWith } from '../../validator/password-file.ts';
-import { parseSettings, type Settings } from '../../validator/settings.ts';
+import { parseSettings, SETTING_NAMES, type Settings } from '../../validator/settings.ts';
 
 /** Shorter passwords can be guessed fast, in spite of scrypt. */
 const MIN_LENGTH = 8;
@@ -20,7 +20,7 @@ interface Wanted {
 
 /** The keys of a home, whose password comes from `passwordFile`, the settings of the home, PQ_PASSWORD, or a person. */
 export async function keysOfHome(home: string, passwordFile?: string): Promise<StoredKeys> {
-  return unlock(passwordFile ?? settingsOfHome(home).passwordFile, (password) => readHomeKeys(home, password));
+  return unlock(passwordFile ?? settingsOfHome(home, []).passwordFile, (password) => readHomeKeys(home, password));
 }
 
 /** Calls `open` with the password of an existing keystore, which comes from where {@link passwordFrom} takes it. */
@@ -32,9 +32,9 @@ export async function unlock<Opened>(
   return file === undefined ? open(await passwordFrom(file, wanted)) : unlockWith(file, open);
 }
 
-/** The settings in the variables and in `config.yaml` of a home. */
-export function settingsOfHome(home: string): Settings {
-  return parseSettings(givenSettings(home, {}, process.env));
+/** The settings in the variables and in `config.yaml` of a home. `needed`: see {@link givenSettings}. */
+export function settingsOfHome(home: string, needed = SETTING_NAMES): Settings {
+  return parseSettings(givenSettings(home, {}, process.env, { needed }));
 }
 
 /**

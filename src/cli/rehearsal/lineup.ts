@@ -71,7 +71,7 @@ export async function withLineup(
   const network = flags.genesis === undefined ? undefined : genesis;
   const common = { genesis: network, terms: network && knownTerms(network, folder), isPart, opensReviews: !isPart };
   const sources = all.map((settings) => {
-    const { thresholds, confidenceThreshold, ...others } = settings;
+    const { thresholds, ...others } = settings;
     return { ...common, settings: isPart ? others : settings };
   });
   await withPolicies(sources, async (opened) => {
@@ -91,7 +91,7 @@ export async function withLineup(
         agent: (i === 0 ? agents : others)[distinct.indexOf(text)]!,
       };
     });
-    const voting = isPart ? picked(all[0]!, 'thresholds', 'confidenceThreshold') : {};
+    const voting = isPart ? picked(all[0]!, 'thresholds') : {};
     const files = all.flatMap((settings) => filesOfPolicy(folder, settings));
     await work({ members, policy, windows, voting, files, owners: opened.map(({ agent }) => agent) });
   });

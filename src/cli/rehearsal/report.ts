@@ -1,10 +1,11 @@
 /** A rehearsal as tables for the terminal, and as a picture. */
 
+import type { Agent } from '../../agent/agent.ts';
 import { letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
 import { type Amounts, sumText } from '../../backtest/rehearsal/amounts.ts';
 import type { Rehearsal } from '../../backtest/rehearsal/rehearsal.ts';
 import { harmless, percent, plural, shorten } from '../../common/format.ts';
-import { ANY_KIND } from '../../records/proposals.ts';
+import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
 import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
 import { escaped } from '../ui/svg.ts';
 import type { Terminal } from '../ui/terminal.ts';
@@ -49,7 +50,12 @@ function showAmounts(terminal: Terminal, heading: string, rows: readonly Row[]):
   terminal.table([heading, 'caught', 'lost', 'wrongly blocked', 'undecided'], cells);
 }
 
-export function showRehearsal(terminal: Terminal, figures: Rehearsal, hasModels = true): void {
+export function showRehearsal(
+  terminal: Terminal,
+  figures: Rehearsal,
+  hasModels: boolean,
+  agents: readonly Agent[],
+): void {
   const { kind, members, rule, budgets, quorum, pooled, time } = figures;
   terminal.line(`${titleOf(figures)}.\n`);
   if (figures.rules !== undefined) showRules(terminal, figures.rules, figures.records);
@@ -80,11 +86,22 @@ export function showRehearsal(terminal: Terminal, figures: Rehearsal, hasModels 
     time === undefined
       ? 'fit this table, so expect slightly worse figures on new records'
       : `were chosen on the ${plural(time.earlier, 'record')} before ${time.from}`;
-  terminal.line(`\nThe thresholds ${fit}. For each member's config.yaml:`);
-  for (const { name, thresholds } of members) {
-    terminal.line(`  # ${harmless(name)}`);
-    printThresholds(terminal, { [kind]: thresholds! });
+  terminal.line(`\nThe thresholds ${fit}. Write each line in one place:`);
+  for (const [i, { name, thresholds }] of members.entries()) {
+    const isForCard = takesCard(agents[i]!, kind);
+    const place = isForCard ? "in the model's card" : "in config.yaml, with no thresholds in the models' cards";
+    terminal.line(`  # ${harmless(name)}, ${place}`);
+    const { approveBelow, rejectAbove } = thresholds!;
+    if (isForCard)
+      terminal.unwrapped(`  "thresholds": {"approveBelow": ${approveBelow}, "rejectAbove": ${rejectAbove}}`);
+    else printThresholds(terminal, { [kind]: thresholds! });
   }
+}
+
+/** No card can hold the thresholds of a mean, of a program's own model, or of one among several kinds. */
+function takesCard(agent: Agent, kind: string): boolean {
+  const [model, other] = judgesOf(agent.models(), kind);
+  return other === undefined && model?.source !== undefined && (model.kind === kind || model.thresholds !== undefined);
 }
 
 const [NAME_WIDTH, BAR_WIDTH, GAP, ROW_HEIGHT, TOP] = [330, 120, 80, 22, 70];

@@ -1,6 +1,8 @@
 /** Requests with a client certificate, which the `fetch` of Node.js cannot send. */
+import { X509Certificate } from 'node:crypto';
+import type { AgentOptions } from 'node:https';
 import { Readable } from 'node:stream';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, type PeerCertificate } from 'node:tls';
 import { PqError } from '../../common/errors.ts';
 import type { Fetch } from './http-node.ts';
 
@@ -23,10 +25,27 @@ export interface ClientCertificate {
  * Makes the option `fetch` of `connect` for nodes that run with `--api-client-ca`. It follows no redirects. Throws `API_CLIENT_CERT`.
  */
 export function fetchWithCertificate(certificate: ClientCertificate): Fetch {
-  const secureContext = contextOf(certificate);
+  return fetchWith({ secureContext: contextOf(certificate) });
+}
+
+/**
+ * Calls a server that must show exactly the first certificate of `pem`, whatever its names and its authority. Throws `API_CLIENT_CERT`.
+ * @internal
+ */
+export function fetchFromOwner(pem: string, client?: ClientCertificate): Fetch {
+  const own = new X509Certificate(pem);
+  // The check of a chain needs a root. With this option, a certificate in `ca` is one, also if an authority has signed it.
+  const trust = { ca: pem, allowPartialTrustChain: true };
+  const checkServerIdentity = (_: string, { raw }: PeerCertificate): Error | undefined =>
+    own.raw.equals(raw) ? undefined : new Error('The server does not have the certificate of this home');
+  if (client !== undefined) contextOf(client);
+  return fetchWith({ secureContext: createSecureContext({ ...client, ...trust }), checkServerIdentity });
+}
+
+function fetchWith(tls: AgentOptions): Fetch {
   // An import of node:https would slow down the start of all commands that use no certificate.
   const https = process.getBuiltinModule('node:https');
-  const agent = new https.Agent({ keepAlive: true, timeout: IDLE_MS, secureContext });
+  const agent = new https.Agent({ keepAlive: true, timeout: IDLE_MS, ...tls });
   return async (url, init) => {
     if (new URL(url).protocol !== 'https:') return fetch(url, init);
     const { body, ...options } = init;

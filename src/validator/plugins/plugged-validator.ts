@@ -7,6 +7,7 @@ import { PLUGIN_DATA } from '../../disk/home-layout.ts';
 import { knownTerms } from '../../home/known-terms.ts';
 import type { Problem } from '../../node/problem.ts';
 import { attachedNode } from '../attached-node.ts';
+import type { OwnNode } from '../own-node.ts';
 import { type ReloadResult, reload } from '../policy/reload.ts';
 import type { ReloadMode } from '../policy/review-models.ts';
 import type { Settings } from '../settings.ts';
@@ -18,6 +19,8 @@ const CHANGED = 'The plugins have changed, and their old code runs until you res
 const NOT_REREAD = "The plugins' models were not read again: restart the validator if their files have changed.";
 
 export class PluggedValidator {
+  /** The node that the plugins have got. Undefined without plugins. */
+  node: OwnNode | undefined;
   readonly #config: ValidatorConfig;
   readonly #plugins: Plugins;
   /** The plugins that the settings named when they were last read. */
@@ -67,14 +70,14 @@ export class PluggedValidator {
       stopsForNewKeys: plugins.hasServices || agent.untrainedModels().length > 0,
     });
     this.#ofSettings = this.#models().difference(own);
-    agent.claim();
     return validator;
   }
 
   /** Gives the plugins the validator's present node. */
   attach(validator: Validator): void {
-    if (this.#config.settings.plugins?.length)
-      this.#plugins.run(attachedNode(validator, this.#config), validator.node.stopping);
+    if (!this.#config.settings.plugins?.length) return;
+    this.node = attachedNode(validator, this.#config);
+    this.#plugins.run(this.node, validator.node.stopping);
   }
 
   look(): void {

@@ -1,10 +1,12 @@
 /** The one way from settings to an agent that judges by them: for a start, the doctor, tests, a rehearsal, a diff and a test network. */
+import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { VOTE_SETTINGS } from '../../agent/config.ts';
 import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { type KnownTerms, knownTerms } from '../../home/known-terms.ts';
 import { checkMasks } from '../../home/mask-notes.ts';
+import { policyNoteOf, replaceAdvice } from '../../home/policy-note.ts';
 import { openModelFile } from '../../member/learning/learned-model.ts';
 import { lastPolicyIn } from '../../member/policies/periods.ts';
 import type { Problem } from '../../node/problem.ts';
@@ -23,6 +25,7 @@ import { requireWholeLists } from './policy-change.ts';
 import { openReviews } from './review-models.ts';
 import { rulebookOf, rulesText } from './rules.ts';
 import { lastPolicyOf } from './tests.ts';
+import { doubleThresholdsIn, requireFreshThresholds } from './thresholds.ts';
 
 interface Equipment extends Pick<PreflightConfig, 'settings' | 'genesis' | 'agent' | 'log'> {
   readonly home?: string;
@@ -107,6 +110,7 @@ export async function equipAgent(
   // A part that could not be loaded would look like a misfit.
   if (checks.errors > errors || isPart) return;
   await checks.run('fields of records', () => checkWith(agent.models(), agent.policy.modules));
+  checks.refuse('POLICY_IGNORED', 'thresholds', doubleThresholdsIn(agent.policy));
   for (const shadow of agent.shadowModels())
     await checks.run('shadow models', () => requireOpenInputs([shadow], { schemas, windows }));
   // A running node warns of a window that is too long for the terms that it has reached.
@@ -117,6 +121,10 @@ export async function equipAgent(
   await checks.run('changes of the policy', () => {
     const last = lastPolicyIn(homePaths(home).policies);
     agent.requireWindows(last?.windows ?? []);
-    if (last !== undefined) requireWholeLists(last, rulebook, settings);
+    if (last === undefined) return;
+    requireWholeLists(last, rulebook, settings);
+    const id = policyNoteOf(home)?.id ?? last.id.slice(0, 16);
+    if (existsSync(homePaths(home).keystore) && settings.replacePolicy !== id)
+      requireFreshThresholds(home, last, agent.policy, ` If they fit the new models too, ${replaceAdvice(id)}.`);
   });
 }

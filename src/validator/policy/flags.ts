@@ -11,21 +11,17 @@ export type PolicyFlags = { readonly [Name in SettingName]?: unknown } & {
   readonly members?: readonly (readonly string[])[];
 };
 
-/**
- * Takes the folder of `--policy`, then the file of `--rules`, then the other flags. Their models, plugins and windows are added to those of
- * the folder. `member` counts from 0. `needed`: see {@link givenSettings}. Throws `HOME_MISSING` and `CONFIG_…`.
- */
+/** Adds the flags to the folder of `--policy`. `member` counts from 0. `needed`: see {@link givenSettings}. Throws `HOME_MISSING` and `CONFIG_…`. */
 export function policySettings(
   { policy, members = [], ...given }: PolicyFlags,
   member: number,
   needed: readonly SettingName[],
 ): Settings {
-  const folder = policy === undefined ? {} : readPolicyFolder(policy);
-  const flags = { ...given, models: [given.models ?? [], members[member] ?? []].flat() };
-  const options = POLICY_SETTINGS.flatMap((name) => {
-    const values = [flags[name] ?? []].flat();
-    return values.length === 0 ? [] : [[name, name === 'rules' ? values : [folder[name] ?? [], values].flat()]];
-  });
+  if (policy !== undefined) readPolicyFolder(policy);
+  const flags: PolicyFlags = { ...given, models: [given.models ?? [], members[member] ?? []].flat() };
+  const options = POLICY_SETTINGS.flatMap((name) =>
+    [flags[name] ?? []].flat().length === 0 ? [] : [[name, flags[name]]],
+  );
   const all = givenSettings(policy, Object.fromEntries(options), {}, { needed });
   return parseSettings(all.filter(({ name }) => POLICY_SETTINGS.includes(name)));
 }

@@ -1,27 +1,19 @@
 /** Finds settings with which a model cannot stop a record, or approves one past the other parts. */
 
-import { takesWorst } from '../../agent/combine.ts';
 import type { AgentConfig } from '../../agent/config.ts';
 import type { Model } from '../../agent/model.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
-import type { Thresholds } from '../../agent/thresholds.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { ANY_KIND, entryFor } from '../../records/proposals.ts';
 
-export function guardWarnings(
-  { combine = {}, thresholds = {} }: Partial<AgentConfig>,
-  models: readonly Model[],
-): string[] {
+export function guardWarnings({ combine = {} }: Partial<AgentConfig>, models: readonly Model[]): string[] {
   const byKind = Map.groupBy(models, ({ kind }) => kind);
   const unused = Object.keys(combine).find((kind) => kind !== ANY_KIND && !byKind.has(kind));
   byKind.delete(ANY_KIND);
   return [...byKind].flatMap(([kind, own]) => {
     if (unused !== undefined && own.length > 1 && entryFor(combine, kind) === undefined)
       return `The setting combine names the kind ${unused}, which has no model, and not ${kind}: check the spelling.`;
-    if (!takesWorst(combine, kind)) return [];
-    const loosened = own.length > 1 && own.find((model) => isLooser(entryFor(thresholds, kind), model.thresholds));
-    if (!loosened) return [];
-    return `The setting thresholds replaces the stricter ones of the model ${loosened.name}. With combine: worst, put each model's thresholds into its card, and remove the setting for ${kind}.`;
+    return [];
   });
 }
 
@@ -37,8 +29,4 @@ export function kindlessFaults(models: readonly Model[], guarded: readonly strin
       ({ name }) =>
         `The model ${name} names no kind, so it would approve a record with a misspelt kind past all that guards ${named}. Write "kind": "${named}" into its card, or "kind": "*" if it is meant for all other kinds.`,
     );
-}
-
-function isLooser(set: Thresholds | undefined, stated: Thresholds | undefined): boolean {
-  return set !== undefined && stated !== undefined && set.approveBelow > stated.approveBelow;
 }

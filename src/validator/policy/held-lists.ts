@@ -5,6 +5,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { Agent } from '../../agent/agent.ts';
 import type { Policy } from '../../agent/policy.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -14,6 +15,9 @@ import { HeldList } from '../../records/rules/held-list.ts';
 import type { Rulebook } from '../../records/rules/rulebook.ts';
 import { sortedTexts } from '../../records/rules/sorted-texts.ts';
 import { contentOf, jsonFileOf } from '../../store/json-file.ts';
+import type { Settings } from '../settings.ts';
+import { requireWholeLists } from './policy-change.ts';
+import { listFor, rulebookOf } from './rules.ts';
 
 /** Each of the texts is stored as its lines. */
 type StoredList = Omit<PackedList, 'texts'> & { readonly texts: Readonly<Record<string, string>> };
@@ -33,6 +37,38 @@ export function keepHeldLists(home: string, { entryLists }: Rulebook): void {
   }
   for (const path of pathsIn(policies, /\.list$/))
     if (!versions.some(({ sha256 }) => nameOf(sha256) === basename(path))) rmSync(path);
+}
+
+/**
+ * After a refused reload, lets the changed entries of the agent's lists stop records. A list stays as it is if it cannot be loaded, has lost
+ * most entries, or is read by windows. Returns a sentence for the operator, or nothing.
+ */
+export async function holdChangedLists(home: string, agent: Agent, lists: Settings['lists'] = {}): Promise<string> {
+  const { rulebook: present, windows } = agent.parts;
+  let rulebook = present;
+  const held: string[] = [];
+  for (const [name, old] of present.entryLists) {
+    if (lists[name] === undefined || windows.some((set) => set.lists?.includes(name))) continue;
+    try {
+      const next = await listFor({ rules: present.rules, windows }, name, lists[name], []);
+      if (next.sha256 === old.sha256 || next.holds !== old.holds) continue;
+      const changed = await rulebookOf(
+        present.rules,
+        new Map(rulebook.entryLists).set(name, HeldList.of(next, old)),
+        agent.parts,
+      );
+      requireWholeLists(agent.policy, { lists: changed.lists.filter((list) => list.name === name) }, { lists });
+      rulebook = changed;
+      held.push(name);
+    } catch (error) {
+      // The refusal names the first mistake, and a later reload names this one.
+      if (!(error instanceof Error && 'code' in error)) throw error;
+    }
+  }
+  if (held.length === 0) return '';
+  agent.use({ rulebook });
+  keepHeldLists(home, rulebook);
+  return `The changed entries of these lists stop records already, and let none pass until a reload succeeds: ${held.join(', ')}.`;
 }
 
 /** The lists of the rulebook, with the versions that the home's last policy has held. A missing or damaged version is left out. */

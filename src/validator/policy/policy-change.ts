@@ -15,7 +15,11 @@ import { sourcesOfList } from './rule-settings.ts';
 const MIN_GUARDED_ENTRIES = 10;
 
 /** Throws `CONFIG_LIST_SHRUNK` if the file of a list has lost most of its entries, as after a failed download. */
-export function requireWholeLists(before: Policy, { lists }: Rulebook, settings: Settings): void {
+export function requireWholeLists(
+  before: Policy,
+  { lists }: Pick<Rulebook, 'lists'>,
+  settings: Pick<Settings, 'lists'>,
+): void {
   for (const { name, entries } of lists) {
     const setting = settings.lists![name]!;
     const { files } = sourcesOfList(setting);

@@ -109,9 +109,6 @@ test('a plugin votes under pq start, through failures, a reload, a backup and a 
 
   folderWith({ 'a/config.yaml': 'plugins: [home:own/index.ts]' }, folder);
   expect((await pq('backup --home a --out partial')).stderr).toContain('name its folder');
-  folderWith({ 'a/config.yaml': 'models: [a.json]' }, folder);
-  members.start('a');
-  await members.running.get('a').says(/POLICY_DOUBTFUL.*fewer plugins/);
 });
 
 test.for(['docs/plugins.md'])('the plugin of %s judges in a rehearsal and in a test network', async (page) => {

@@ -37,6 +37,7 @@ import { Agent } from '../../../validator/agent.ts';
 import { Checks } from '../../../validator/checks.ts';
 import { givenSettings } from '../../../validator/given-settings.ts';
 import { Plugins } from '../../../validator/plugins/plugins.ts';
+import { requireLastParts } from '../../../validator/policy/sources.ts';
 import { changeAtStart, testAtStart } from '../../../validator/policy/tests.ts';
 import { apiTlsOf, preflight } from '../../../validator/preflight.ts';
 import { parseSettings, type Settings } from '../../../validator/settings.ts';
@@ -79,6 +80,7 @@ export function addDoctorCommand(program: Command): void {
       const results = await examine(options.home, () =>
         parseSettings(givenSettings(options.home, options, process.env)),
       );
+      results.push(...(await examineLastParts(options.home, options, results)));
       results.push(...(await examineText(options.home, options, results)));
       process.exitCode = results.some(({ mend, isWarning }) => mend !== null && !isWarning) ? EXIT.NEGATIVE : EXIT.OK;
       if (options.json === true) return terminal.line(JSON.stringify(results, null, 2));
@@ -127,6 +129,19 @@ export async function examine(home: string, settingsOf: () => Settings): Promise
   const ofNetwork = await examineNetwork(home, genesis, entry, keys.identity);
   // Settings that cannot be read may well name a password file.
   return [...results, ...ofNetwork.filter(({ about }) => about !== 'clock' || parsed.value !== undefined)];
+}
+
+/** It only warns, because an operator may well run the doctor without the flags of the start. */
+async function examineLastParts(
+  home: string,
+  options: Readonly<Record<string, unknown>>,
+  known: readonly CheckResult[],
+): Promise<CheckResult[]> {
+  if (known.some(({ about, mend }) => about === 'settings' && mend !== null)) return [];
+  const { result } = await attempt('a start with these flags', () =>
+    requireLastParts(home, givenSettings(home, options, process.env)),
+  );
+  return result.mend === null ? [] : [{ ...result, isWarning: true }];
 }
 
 /** An error with a code becomes the result, and there is no value then. */

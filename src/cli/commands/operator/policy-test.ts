@@ -18,7 +18,7 @@ import { checkedSettingsOf, genesisFileFor } from '../../policy-folder.ts';
 
 interface TestOptions extends Readonly<Record<string, unknown>> {
   readonly home?: string;
-  readonly policy?: string;
+  readonly policy?: readonly string[];
   readonly genesis?: string;
   readonly json?: true;
 }
@@ -27,21 +27,24 @@ export function addPolicyTestCommand(policy: Command): void {
   addSettings(policy.command('test'))
     .description('judge the tables of the setting tests; exit code 1 unless all tests pass')
     .argument('[folder]', 'home, or any folder with a config.yaml')
-    .option('--policy <folder>', 'the same as the argument')
-    .option('--home <folder>', 'the same, but variables such as PQ_RULES count too')
+    .option('--home <folder>', 'the same as the argument, but variables such as PQ_RULES count too')
     .option('--json', 'print one JSON object')
     .option('--genesis <file>', 'genesis document, which names the pooled kinds; default: that of the home, or none')
     .action(withExitCode(test));
 }
 
 async function test(argument: string | undefined, options: TestOptions): Promise<ExitCode> {
-  const folder = argument ?? options.policy;
-  const [home, other] = new Set([argument, options.policy, options.home].filter((each) => each !== undefined));
+  const folder = argument ?? options.policy?.[0];
+  const [home, other] = new Set(
+    [argument, ...(options.policy ?? []), options.home].filter((each) => each !== undefined),
+  );
   if (other !== undefined) throw new UsageError('USAGE_HOME', `Name one folder: ${home} or ${other}.`);
   if (folder !== undefined) checkedSettingsOf(folder);
   if (home !== undefined && !existsSync(home))
     throw new UsageError('HOME_MISSING', `There is no folder ${home}: name one with a config.yaml.`, { home });
-  const settings = parseSettings(givenSettings(home, options, folder ? {} : process.env, { needed: POLICY_SETTINGS }));
+  const settings = parseSettings(
+    givenSettings(home, { ...options, policy: undefined }, folder ? {} : process.env, { needed: POLICY_SETTINGS }),
+  );
   const { tests = {} } = settings;
   if (Object.keys(tests).length === 0)
     throw new UsageError(
@@ -51,7 +54,7 @@ async function test(argument: string | undefined, options: TestOptions): Promise
   const genesisFile = genesisFileFor(home, options.genesis);
   const genesis = genesisFile === undefined ? undefined : await readGenesis(genesisFile);
   try {
-    return await withPolicy({ settings, genesis }, async ({ agent, warnings }) => {
+    return await withPolicy({ settings, genesis }, async ({ agent, warnings, id }) => {
       printRemarks(warnings.map(({ code, message }) => `warn ${code}: ${message}`));
       const results = await runTests(agent.twin(), tests);
       const faults = results.filter(({ state }) => state !== 'passed');
@@ -63,7 +66,14 @@ async function test(argument: string | undefined, options: TestOptions): Promise
       const passed = results.length - faults.length;
       terminal.line(`${passed} of ${results.length} tests have passed.`);
       const failures = faults.map(({ kind, line, word, state, text }) => ({ kind, line, expected: word, state, text }));
-      writeJson(options.json, { tests: results.length, passed, failures, untestedRules: rules, untestedKinds: kinds });
+      writeJson(options.json, {
+        policy: id,
+        tests: results.length,
+        passed,
+        failures,
+        untestedRules: rules,
+        untestedKinds: kinds,
+      });
       return faults.length === 0 ? EXIT.OK : EXIT.NEGATIVE;
     });
   } catch (error) {

@@ -3,16 +3,19 @@ import type { Command } from 'commander';
 import { sendDoubtsTo, uncomparedNotes } from '../../../agent/model-doubt.ts';
 import { equalBytes } from '../../../common/bytes.ts';
 import { UsageError } from '../../../common/errors.ts';
+import { shellWord } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
 import { readGenesis as genesisOfHome, refuseVersion1 } from '../../../home/home.ts';
 import { keysForStart, nextKeyOf } from '../../../home/next-keys.ts';
 import { loadKernels } from '../../../kernels/load.ts';
+import type { Log } from '../../../node/log.ts';
 import { chainIdOf, type Genesis } from '../../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../../qzmq/endpoint.ts';
 import { policyAdvice } from '../../../records/policy-check.ts';
 import { Agent } from '../../../validator/agent.ts';
-import { givenSettings } from '../../../validator/given-settings.ts';
-import { parseSettings, type Settings } from '../../../validator/settings.ts';
+import { givenSettings, readPolicyFolder } from '../../../validator/given-settings.ts';
+import { notePolicy, requireLastParts } from '../../../validator/policy/sources.ts';
+import { type Given, parseSettings, type Settings } from '../../../validator/settings.ts';
 import type { Validator } from '../../../validator/start.ts';
 import { optimizeLater } from '../../compiler.ts';
 import { EXIT, type ExitCode, withExitCode } from '../../exit.ts';
@@ -23,10 +26,11 @@ import { listenAddress } from '../../operator/listen-address.ts';
 import { operatorLog, outliveLog } from '../../operator/operator-log.ts';
 import { unlock } from '../../operator/password.ts';
 import { startReloadable } from '../../operator/reload.ts';
-import { announce, announceStart } from '../../operator/running.ts';
+import { announce, announceModels, announceStart } from '../../operator/running.ts';
 import { addSettings } from '../../operator/settings.ts';
 import { keepStatusFile } from '../../operator/status-file.ts';
 import { captureStderr } from '../../operator/stderr-capture.ts';
+import { unreadCopies } from '../../policy-folder.ts';
 import { Terminal } from '../../ui/terminal.ts';
 
 interface StartOptions extends Readonly<Record<string, unknown>> {
@@ -46,11 +50,13 @@ async function start(options: StartOptions): Promise<ExitCode> {
   optimizeLater();
   const { home } = options;
   refuseVersion1(home);
-  const readSettings = (): Settings => parseSettings(givenSettings(home, options, process.env));
-  const settings = readSettings();
+  const readGiven = (folder?: string): Given[] => givenSettings(home, options, process.env, { folder });
+  const given = readGiven();
+  const settings = parseSettings(given);
   if (!existsSync(homePaths(home).keystore)) {
     throw new UsageError('HOME_MISSING', `${home} has no keystore: make a home with pq init.`, { home });
   }
+  requireLastParts(home, given);
   const genesis = await genesisFor(options);
   announceStart(home);
   outliveLog();
@@ -61,22 +67,36 @@ async function start(options: StartOptions): Promise<ExitCode> {
   sendDoubtsTo((message) => log({ level: 'warn', code: 'MODEL_DOUBT', message }));
   // Without a listener, a reload during the start would end the process.
   process.on('SIGHUP', () => undefined);
+  for (const event of folderNotes(given, settings)) log(event);
   const keys = await unlock(settings.passwordFile, (password) => keysForStart(home, password));
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));
   const agent = new Agent();
   if ((settings.models ?? []).length + Object.keys(settings.forests ?? {}).length === 0) {
-    const message = 'This validator has no model, so it casts no votes: give --models, or the setting models.';
+    const message =
+      'This validator has no model, so it casts no votes: give --policy or --models, or the setting models.';
     const others = [...Object.values(settings.rules ?? {}).flat(), ...(settings.plugins ?? [])];
     if (others.length === 0) log({ level: 'warn', code: 'NO_MODEL', message });
     // An agent with nothing at all would take the records of clients, and leave them to the other validators.
     agent.addModule('no-model', { verdict: 'abstain', weight: 0 }, []);
   }
   const defaults = { joining: true, advertise: endpoint };
-  const given = givenSettings(home, options, process.env);
-  const sources = given.filter(({ name }) => name === 'rules').map(({ source }) => source);
+  const sources = given.flatMap(({ name, source }) =>
+    name === 'rules' && source !== homePaths(settings.policy ?? home).config ? source : [],
+  );
+  let { models } = settings;
+  const onPolicy = (folder?: string): void => {
+    const taken = readGiven(folder);
+    notePolicy(home, taken, agent.policy.id);
+    ({ models } = parseSettings(taken));
+    announceModels(home, models);
+  };
   const publish = ({ node, api }: Validator): void => {
-    announce(home, node, { ...settings, ...(api && { api: { ...settings.api, port: api.port } }) });
+    announce(home, node, {
+      ...settings,
+      models: models ?? [],
+      ...(api && { api: { ...settings.api, port: api.port } }),
+    });
     keepStatusFile(home, node, log);
     const programs = api === undefined ? '' : `, its page and API are at ${api.url}`;
     log({ level: 'info', code: 'STARTED', message: `${name} listens at ${listen}${programs}. Ctrl-C stops it.` });
@@ -84,7 +104,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
   const config = { home, genesis, ...keys, waitsForSigner: true, agent, log };
   const run = startReloadable(
     { ...config, settings: { ...defaults, ...settings, listen } },
-    { readSettings, sources, onNewKeys: publish },
+    { readSettings: (folder) => parseSettings(readGiven(folder)), sources, onNewKeys: publish, onPolicy },
   );
   const validator = await run.started;
   const stop = (): void => void validator.stop();
@@ -111,6 +131,24 @@ async function start(options: StartOptions): Promise<ExitCode> {
     await validator.stop({ drain: false });
     process.off('SIGINT', stop).off('SIGTERM', stop);
   }
+}
+
+function folderNotes(given: readonly Given[], settings: Settings): Parameters<Log>[0][] {
+  const { policy } = settings;
+  if (policy === undefined) return [];
+  const named = given.find(({ name }) => name === 'policy')?.insteadOf;
+  const chosen =
+    named === undefined
+      ? ''
+      : ` A reload has chosen it in place of ${named}. To go back, run pq model reload with --policy ${shellWord(named)}.`;
+  return [
+    { level: 'info', code: 'POLICY', message: `The policy is in the folder ${policy}.${chosen}` },
+    ...unreadCopies(policy, readPolicyFolder(policy)).map(({ note }) => ({
+      level: 'warn' as const,
+      code: 'POLICY_DOUBTFUL',
+      message: note,
+    })),
+  ];
 }
 
 /** The genesis document of the home, or the given one at the first start. Throws `HOME_OTHER_CHAIN`, `GENESIS_MISSING`. */

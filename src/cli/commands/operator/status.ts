@@ -11,6 +11,7 @@ import type {
 import { CODES } from '../../../common/codes.ts';
 import { age, bytes, harmless, percent, shellWord } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
+import { policyNoteOf } from '../../../home/policy-note.ts';
 import { refusalText, wantedText } from '../../../node/archive/wanted.ts';
 import { lineOf, problemsIn } from '../../../node/problem.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../../protocol/constants.ts';
@@ -41,10 +42,16 @@ export function addStatusCommand(program: Command): void {
       do {
         const status = await ask(options.home);
         process.exitCode = status.problem === null ? EXIT.OK : EXIT.NEGATIVE;
-        if (options.json === true) terminal.line(JSON.stringify(status));
-        else for (const line of describe(status)) terminal.advice(line);
+        const policy = policyOf(options.home);
+        if (options.json === true) terminal.line(JSON.stringify({ ...status, policy }));
+        else for (const line of describe(status, policy)) terminal.advice(line);
       } while (options.watch === true && (await delay(WATCH_MS, true)));
     });
+}
+
+function policyOf(home: string): { readonly id: string; readonly folder: string | undefined } | undefined {
+  const note = policyNoteOf(home);
+  return note && { id: note.id, folder: note.folder };
 }
 
 /** Throws `NODE_NOT_RUNNING`, and the codes of {@link reach}. */
@@ -124,7 +131,7 @@ function restartLineOf({ problems }: NodeStatus): string | undefined {
   return restart && lineOf(restart);
 }
 
-function describe(status: NodeStatus): string[] {
+function describe(status: NodeStatus, policy: ReturnType<typeof policyOf>): string[] {
   const { validator, members, peers, problem, commitIndex, certifiedIndex, snapshot } = status;
   const restart = restartLineOf(status);
   if (restart !== undefined) return [restart];
@@ -136,6 +143,7 @@ function describe(status: NodeStatus): string[] {
   return [
     `${own}: ${problem === null ? 'ready' : CODES[problem].meaning}`,
     `commit ${commitIndex}, certified up to ${certifiedIndex}, consensus rules ${status.consensus ?? 2}`,
+    ...(policy?.folder ? [`policy ${policy.id}, from the folder ${policy.folder}`] : []),
     ...(status.history ? [historyText(status.history)] : []),
     ...(status.terms ? [termsText(status.terms)] : []),
     ...(snapshot

@@ -1,0 +1,2 @@
+# The policy of compose.yaml.
+models: [home:loan.json]

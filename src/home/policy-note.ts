@@ -1,0 +1,35 @@
+/** A home remembers where its policy came from, so that a start which forgets a flag loses no part of it. */
+import { existsSync, readFileSync } from 'node:fs';
+import { PqError } from '../common/errors.ts';
+import { homePaths } from '../disk/home-layout.ts';
+import { replaceFile } from '../disk/replace-file.ts';
+import { contentOf, jsonFileOf } from '../store/json-file.ts';
+
+export interface PolicyNote {
+  /** The first 16 digits of the policy's id, after the last start or reload. */
+  readonly id: string;
+  /** The folder in use: an absolute path, or one that begins with `home:`. */
+  readonly folder?: string | undefined;
+  /** The folder that the settings have named. It differs if a reload has chosen another one. */
+  readonly configured?: string | undefined;
+  /** The parts that no config.yaml has. */
+  readonly parts: readonly { readonly part: string; readonly source: string }[];
+}
+
+/** Undefined before the first start with this release. Throws `HOME_DAMAGED`. */
+export function policyNoteOf(home: string): PolicyNote | undefined {
+  const file = homePaths(home).policyNote;
+  if (!existsSync(file)) return undefined;
+  const note = contentOf<PolicyNote>(readFileSync(file));
+  if (note !== undefined) return note;
+  const message = `${file} is damaged. It names the folder of the policy: delete it, and start with --policy and all other flags of the policy.`;
+  throw new PqError('HOME_DAMAGED', message, { file });
+}
+
+export function keepPolicyNote(home: string, note: PolicyNote): void {
+  replaceFile(homePaths(home).policyNote, jsonFileOf(note));
+}
+
+/** The way past each refusal that compares a start with the home's last policy. */
+export const replaceAdvice = (id: string): string =>
+  `start once with --replace-policy ${id}, or with the setting replacePolicy: "${id}"`;

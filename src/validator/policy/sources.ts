@@ -1,0 +1,76 @@
+/** The sources of one validator's policy, from its start through its reloads. The home keeps a note of them. */
+import { basename, isAbsolute, relative, resolve } from 'node:path';
+import { PqError } from '../../common/errors.ts';
+import { homePaths } from '../../disk/home-layout.ts';
+import { keepPolicyNote, type PolicyNote, policyNoteOf, replaceAdvice } from '../../home/policy-note.ts';
+import { isFlag } from '../rules-option.ts';
+import { IN_HOME } from '../setting-files.ts';
+import { addsUp, type Given, parseSettings, type SettingName } from '../settings.ts';
+
+/** The source of a program's options. */
+export const OF_PROGRAM = 'startNode';
+/** Without these, no record is approved that was stopped before. */
+const HARMLESS: readonly SettingName[] = ['shadowModels', 'allowOperator'];
+/** A message names so many parts. */
+const MAX_SHOWN = 5;
+
+/** Throws `POLICY_PART_GONE` if the last start has got a part from flags that these settings lack. */
+export function requireLastParts(home: string, given: readonly Given[]): void {
+  const note = policyNoteOf(home);
+  if (note === undefined || parseSettings(given).replacePolicy === note.id) return;
+  const present = given.flatMap(partsIn);
+  // A file of rules and a program may be edited, as config.yaml may.
+  const gone = note.parts.filter(
+    ({ part, source }) =>
+      present.every((each) => each.part !== part) &&
+      (isFlag(source) || given.every((each) => placeOf(each.source) !== source)),
+  );
+  if (gone.length === 0) return;
+  const shown = gone.slice(0, MAX_SHOWN).map(({ part, source }) => `${part} (from ${source})`);
+  const more = gone.length > MAX_SHOWN ? `, and ${gone.length - MAX_SHOWN} more` : '';
+  const message = `The last start had parts of the policy that this one lacks: ${shown.join(', ')}${more}. Give them again, or write them into config.yaml. To remove them on purpose, ${replaceAdvice(note.id)}.`;
+  throw new PqError('POLICY_PART_GONE', message, { home });
+}
+
+/** Call it when the validator has taken the policy of these settings. */
+export function notePolicy(home: string, given: readonly Given[], id: string): void {
+  const { policy: folder } = parseSettings(given);
+  const named = given.find(({ name }) => name === 'policy');
+  const configured = named?.source === homePaths(home).policyNote ? named.insteadOf : folder;
+  const files = [home, folder ?? home].map((each) => homePaths(each).config);
+  const noted = (path: string): string => {
+    const inside = relative(home, path);
+    return inside.startsWith('..') || isAbsolute(inside) ? resolve(path) : IN_HOME + inside;
+  };
+  keepPolicyNote(home, {
+    id: id.slice(0, 16),
+    folder: folder && noted(folder),
+    configured: configured === undefined ? folder && policyNoteOf(home)?.configured : noted(configured),
+    parts: given.filter(({ source }) => !files.includes(source)).flatMap(partsIn),
+  });
+}
+
+/** A refused reload changes the id if it takes new entries of lists. */
+export function noteId(home: string, id: string): void {
+  const note = policyNoteOf(home);
+  if (note !== undefined && !id.startsWith(note.id)) keepPolicyNote(home, { ...note, id: id.slice(0, 16) });
+}
+
+const placeOf = (source: string): string => (isFlag(source) || source === OF_PROGRAM ? source : resolve(source));
+
+/** A file goes by its name, so it may move into a folder. */
+function partsIn(given: Given): PolicyNote['parts'] {
+  const { name, source } = given;
+  if (!addsUp(name) || HARMLESS.includes(name)) return [];
+  const settings = parseSettings([given]);
+  const value = settings[name];
+  const ofRules = Object.entries(settings.rules ?? {}).flatMap(([kind, rules]) =>
+    rules.map(
+      (rule) =>
+        `the rule for ${kind} "${'otherwise' in rule ? `otherwise: ${rule.otherwise}` : `${rule.when}: ${rule.verdict}`}"`,
+    ),
+  );
+  const keys = Array.isArray(value) ? value.map((path) => basename(path)) : Object.keys(value!);
+  const others = typeof value === 'object' ? keys.map((key) => `${name}: ${key}`) : [name];
+  return (name === 'rules' ? ofRules : others).map((part) => ({ part, source: placeOf(source) }));
+}

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { policySteps } from '../../src/cli/operator/policy-steps.ts';
+import { Agent, SimpleModel } from '../../src/index.ts';
+import { folderWith } from './plugins/files.ts';
+
+const APPROVE = { verdict: 'approve', weight: 1 };
+
+function stepsFor(card, change = () => undefined, settings = { models: ['a.json'] }) {
+  const agent = new Agent();
+  agent.addModel(SimpleModel.of({ kind: 'order', input: ['risk'], weights: [1], bias: 0, ...card }));
+  change(agent);
+  return policySteps({ agent, settings, home: folderWith({ 'config.yaml': 'models: [a.json]' }) });
+}
+
+test('a home with one plain model needs no step', () => {
+  expect(stepsFor({})).toEqual([]);
+});
+
+test.for([
+  ['now add to', {}, undefined, { models: ['a.json', 'b.json'] }],
+  [
+    'now tightens',
+    { thresholds: { approveBelow: 0.3, rejectAbove: 0.6 } },
+    (agent) => agent.configure({ confidenceThreshold: 0.9 }),
+  ],
+  ['has drifted', { metrics: { brier: 0.01 } }],
+  ['lacks the fields', { kind: '*' }, (agent) => agent.addModule('all', APPROVE, ['order'])],
+  ['without kinds', {}, (agent) => [agent.addModule('all', APPROVE), agent.addCheck('any', () => true, ['order'])]],
+])('the doctor names only the step "%s" for its set-up', ([words, ...setUp]) => {
+  expect(stepsFor(...setUp)).toEqual([expect.stringContaining(words)]);
+});
