@@ -23,9 +23,9 @@ export interface LaunchPolicy {
   readonly passed: number;
 }
 
-/** The shipped models judge every kind. So no rule could approve beside them, and they could approve a text that a folder's model has not found. */
-export function hasShippedModel(flags: PolicyFlags, { rules = {}, models = [] }: Settings): boolean {
-  const approves = namedRules(rules).some(({ verdict }) => verdict === 'approve');
+/** The shipped models judge every kind. So no rule or plugin could approve beside them, and they could approve a text that a folder's model has not found. */
+export function hasShippedModel(flags: PolicyFlags, { rules = {}, models = [], plugins = [] }: Settings): boolean {
+  const approves = plugins.length > 0 || namedRules(rules).some(({ verdict }) => verdict === 'approve');
   return (flags.policy ?? flags.members) === undefined && !approves && !models.some(isFolder);
 }
 

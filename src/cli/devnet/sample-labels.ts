@@ -74,7 +74,8 @@ export async function teachSamples(terminal: Terminal, client: Client, genesis: 
 async function publishLabels(client: Client, genesis: Genesis): Promise<boolean> {
   const origins = SAMPLES.map(({ origin }) => origin);
   const data = { approve: origins.slice(0, HARMLESS_SAMPLES), reject: origins.slice(HARMLESS_SAMPLES) };
-  const record = { kind: SAMPLE_LABELS_KIND, data };
+  // The shipped models judge every kind, and stop a record without an origin.
+  const record = { kind: SAMPLE_LABELS_KIND, data: { ...data, origin: origins[0]! } };
   const expiryMs = Date.now() + DEFAULT_EXPIRY_MS;
   const proposal = recordProposal(loadKernels(), record, randomBytes(SALT_BYTES), expiryMs, genesis.application.decide);
   const [labels] = client.submit([encodeProposal(proposal)]);
