@@ -1,11 +1,11 @@
 /** Tells the operator of cases that got no review, or need another one. */
 import type { Clock } from '../../node/clock.ts';
+import type { Alarm } from '../../node/log.ts';
 import { ALARM_EVERY_MS } from './limits.ts';
 
 export type AlarmCause = 'deadline' | 'overflow' | 'objection' | 'sender';
-export type Alarm = { readonly code: string; readonly message: string; readonly data: { readonly cases: number } };
 
-const ALARMS: Readonly<Record<AlarmCause, { readonly code: string; readonly message: string }>> = {
+const ALARMS: Readonly<Record<AlarmCause, Omit<Alarm, 'data'>>> = {
   deadline: {
     code: 'REVIEW_OVERDUE',
     message:
