@@ -51,7 +51,7 @@ volumeMounts: []
 
 # Uninstalling keeps the volume. Never restore it from a snapshot, and never clone it.
 storage:
-  # It holds the log, up to the setting retainBytes (32 GiB by default), and the archive, with 30 days of records by default.
+  # It holds the log, up to the setting retainBytes (32 GiB by default), and the archive, with 45 days of records by default.
   # docs/history.md and docs/blocks.md calculate both. A StatefulSet cannot change this size later.
   size: 50Gi
   className: ''

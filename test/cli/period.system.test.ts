@@ -92,7 +92,7 @@ test('after deleted records, masked ones, reviews and new keys, four validators 
     await expect.poll(exported, SOON).toMatchObject({ code: 0 });
     const { stdout } = await pq(`verify ${home}.jsonl ${check} --out ${home}.csv`);
     expect(stdout).toMatch(
-      /^VERIFIED {2}\d+ decisions, and none is missing\n.*no record +2 of them.*amendments 2, rulings/s,
+      /^VERIFIED {2}\d+ decisions, and 2 more whose records are deleted\n.*no record +2 decisions.*amendments 2, rulings/s,
     );
     expect(table(`${home}.csv`)).toEqual(table('alice.csv'));
   }
@@ -102,7 +102,7 @@ test('after deleted records, masked ones, reviews and new keys, four validators 
   const ofClients = listed.filter(({ kind }) => kind === 'loan' || kind === 'masked.card');
   expect(rows.map(({ id }) => id)).toEqual(ofClients.map(({ id }) => id));
   const rowsOf = (key) => rows.filter((row) => row.key === key);
-  expect(rows[0]).toMatchObject({ kind: '', data: '', act: 'YES' });
+  expect(rows[0]).toMatchObject({ kind: '', data: '', accepted: 'true', act: '' });
   expect(rowsOf("'=1+1")).toMatchObject([{ act: 'YES', proposer: 'alice', votes: expect.stringContaining('APPROVE') }]);
   expect(rowsOf('no')).toMatchObject([{ decision: 'EXPIRED', act: 'NO', ruling: 'REJECT' }]);
   // Each member may send an approved record once more, and only one of these copies gets the key.
@@ -115,7 +115,9 @@ test('after deleted records, masked ones, reviews and new keys, four validators 
   expect(readFileSync(join(folder, 'alice.jsonl'), 'utf8')).not.toContain('Lovelace');
   expect(statSync(join(folder, 'alice.jsonl')).mode & 0o777).toBe(0o600);
 
-  await pq(`proof --home alice ${period} --out plain.jsonl`);
+  const unproved = await pq(`proof --home alice --since ${since} --until 2200-01-01 --out early.jsonl`);
+  expect(unproved).toMatchObject({ code: 1, stderr: expect.stringMatching(/will not verify.*later decision/s) });
+  expect((await pq(`proof --home alice ${period} --out plain.jsonl`)).stderr).toContain('are deleted');
   expect((await pq(`verify plain.jsonl ${check} --out plain.csv`)).stdout).toMatch(/^REFUSED {2}PROOF_UNCOVERED/);
   expect(existsSync(join(folder, 'plain.csv'))).toBe(false);
 

@@ -19,7 +19,9 @@ function copyOf(name) {
 test('--out writes a private table of a period, and --kind and --key choose its rows', async () => {
   const { folder, read, verify } = copyOf('period-1');
   expect(await verify('period.jsonl --out all.csv')).toMatchObject({ code: 0 });
-  expect(read('all.csv')).toBe(read('decisions.csv'));
+  // Release 0.12.0 gave an act to the two decisions without a record.
+  const released = rowsOf(read('decisions.csv')).map((row) => (row.kind === '' ? { ...row, act: '' } : row));
+  expect(rowsOf(read('all.csv'))).toEqual(released);
   expect(statSync(join(folder, 'all.csv')).mode & 0o777).toBe(0o600);
   await verify('period.jsonl --out one.csv --kind loan --key no');
   // Nothing shows the kind and key of the two deleted records.
@@ -36,15 +38,33 @@ test('--since and --until choose the rows of the table too', async () => {
   expect(stdout).toContain(`table       ${within.length} rows`);
 });
 
-test('among several files, a period still shows its times and its missing records', async () => {
-  const { verify } = copyOf('period-1');
-  const both = 'period.jsonl period.jsonl';
-  expect((await verify(both)).stdout).toMatch(
-    /^(VERIFIED {2}period.jsonl: .*period +from.*no record +2 .*){2}2 files/s,
-  );
-  const period = { file: 'period.jsonl', endsEarly: false, withoutRecord: { count: 2 } };
-  expect(JSON.parse((await verify(`${both} --json`)).stdout).periods).toMatchObject([period, period]);
+test('the files of a folder are one period, whatever their names, and they must join', async () => {
+  const { read, write, verify, folder } = copyOf('period-1-parts');
+  expect(await verify('whole.jsonl --out whole.csv')).toMatchObject({ code: 0 });
+  mkdirSync(join(folder, 'days'));
+  for (const part of [0, 1, 3]) write(`days/${9 - part}.jsonl`, read(`${part}.jsonl`));
+  const { since } = JSON.parse(read('3.jsonl').split('\n')[0]);
+  const stdout = expect.stringMatching(`^REFUSED  days/6.jsonl: PERIOD_GAP: .* until ${since}: get that period too`);
+  expect(await verify('days')).toMatchObject({ code: 1, stdout });
+  write('days/7.jsonl', `\ufeff${read('2.jsonl').trimEnd()}`);
+  expect(await verify('days 1.jsonl --out days.csv')).toMatchObject({ code: 0 });
+  expect(read('days.csv')).toBe(read('whole.csv'));
+  expect((await verify('days --since 2020-01-01')).stdout).toMatch(/^REFUSED {2}PERIOD_SHORT/);
 });
+
+test.for(['period.jsonl', 'period.jsonl period.jsonl'])(
+  'pq verify %s calls a period without its rejecting ruling incomplete, and its table gains no YES',
+  async (files) => {
+    const { read, write, verify } = copyOf('period-1');
+    const ruling = /"record":\{"data":\{"answer":"reject".*"expireTime":"[^"]*",/g;
+    write('period.jsonl', read('period.jsonl').replace(ruling, ''));
+    const stdout = expect.stringMatching(/^INCOMPLETE {2}Records are missing/);
+    expect(await verify(`${files} --out less.csv`)).toMatchObject({ code: 1, stdout });
+    const approvedIn = (file) => rowsOf(read(file)).flatMap(({ id, act, kind }) => (act === 'YES' ? [[id, kind]] : []));
+    expect(approvedIn('less.csv')).toEqual(approvedIn('decisions.csv').filter(([, kind]) => kind !== ''));
+    expect(JSON.parse((await verify(`${files} --json`)).stdout)).toMatchObject({ verified: false });
+  },
+);
 
 test('a refused period leaves no file, and an earlier table stays', async () => {
   const { folder, read, write, verify } = copyOf('period-1');
@@ -64,7 +84,7 @@ test.each([
   ['period.jsonl --out genesis.json', 'FILE_OUT'],
   ['period.jsonl --kind loan', 'USAGE_VERIFY'],
   ['period.jsonl --signed-votes', 'USAGE_VERIFY'],
-  ['period.jsonl period.jsonl --until 1d', 'USAGE_VERIFY'],
+  ['period.jsonl -', 'USAGE_VERIFY'],
 ])('pq verify %s is wrong usage', async (words, code) => {
   expect(await copyOf('period-1').verify(words)).toMatchObject({ code: 2, stderr: expect.stringContaining(code) });
 });

@@ -37,7 +37,11 @@ test('a period of format 1 verifies, also against its checkpoint', async () => {
     withoutRecord: { count: 2 },
     others: { amendments: 2 },
   });
-  expect(period.rows).toHaveLength(period.decisions);
+  expect(period.rows).toHaveLength(period.decisions + 2);
+  expect(period.rows.filter(({ record }) => record === undefined).map(({ act }) => act)).toEqual([
+    undefined,
+    undefined,
+  ]);
   expect(period.rows.find(({ record }) => record?.key === 'no')).toMatchObject({ act: 'NO', ruling: 'REJECT' });
   expect(period.rows.find(({ record }) => record?.key === 'late').votes).toBeUndefined();
 });
@@ -73,7 +77,7 @@ test.each(Object.entries(PLACES))('a %s decision cannot be moved in time, or out
 });
 
 test.each(Object.entries(PLACES))(
-  'a withheld %s record is counted, and cannot pass as an amendment',
+  'a withheld %s record makes the period incomplete, and cannot pass as an amendment',
   async (_, place) => {
     const withheld = ({ record: _record, salt: _salt, expireTime: _time, entry, leaf, ...facts }, head) => ({
       ...facts,
@@ -81,7 +85,10 @@ test.each(Object.entries(PLACES))(
       entry,
       leaf,
     });
-    expect((await check(rewritten(place, withheld))).withoutRecord.count).toBe(3);
+    await expect(check(rewritten(place, withheld))).rejects.toMatchObject({
+      code: 'PERIOD_INCOMPLETE',
+      data: { period: { withoutRecord: { count: 3 } } },
+    });
     const { head } = JSON.parse(LINES[placeOf('"head"')]);
     expect(await codeOf(rewritten(place, (line) => withheld(line, head)))).toBe('PERIOD_CHANGED');
   },

@@ -15,6 +15,8 @@ from ._records import DEFAULT_RECORD_BYTES, Json, canonical
 
 SHOWN_CHARACTERS = 200
 HEAD_BYTES = 64 * 1024
+# Enough of a period's first line for its chain and its beginning.
+BEGINNING_BYTES = 256
 UNREADABLE = "A file cannot be read. Answers must be JSON: for binary proofs, use pq verify."
 # The first line of a period, or any JSON lines: an answer has only one object.
 PERIOD = re.compile(rb'(?:\xef\xbb\xbf)?\s*\{(?:"format":"pq-period"|[^\n]*\}\r?\n\{)')
@@ -28,33 +30,53 @@ def shown(record: Json) -> str:
     return f"{start}... ({size} bytes: the answer's file has the whole record)"
 
 
+def is_period(head: bytes) -> bool:
+    return bool(options.since or options.until or PERIOD.match(head))
+
+
+def check_period(file: Any) -> Period:
+    if options.id or options.record:
+        raise PqError("USAGE_VERIFY", "A period takes neither --id nor --record: leave them out.")
+    return verifier.verify_period(file, since=options.since, until=options.until)
+
+
 def check(name: str) -> Answer | Period:
     with reading("FILE_JSON", UNREADABLE):
         file: Any
         with nullcontext(sys.stdin.buffer) if name == "-" else Path(name).open("rb", HEAD_BYTES) as file:
-            if options.since or options.until or PERIOD.match(file.peek()):
-                if options.id or options.record:
-                    raise PqError("USAGE_VERIFY", "A period takes neither --id nor --record: leave them out.")
-                return verifier.verify_period(file, since=options.since, until=options.until)
+            if is_period(file.peek()):
+                return check_period(file)
             raw = json.loads(file.read())
         record = dict(json.loads(options.record.read_bytes())) if options.record else None
     return verifier.verify(raw, id=options.id, record=record)
 
 
+def word_of(error: PqError) -> str:
+    return "INCOMPLETE" if error.code == "PERIOD_INCOMPLETE" else "REFUSED"
+
+
 def check_all(names: list[str]) -> bool:
-    """Names each file that fails, and prints the total. Each period says what it proves."""
-    failed = 0
+    """Names each file that fails, and prints the total. All files of periods are one period."""
+    faults = []
+    beginnings = []
     for name in names:
         try:
-            result = check(name)
-            if isinstance(result, Period):
-                print_period(result, f"{name!r}: ")
-            fault = None if isinstance(result, Period) or result.verified else f"INCOMPLETE {name!r}"
+            with reading("FILE_JSON", UNREADABLE), Path(name).open("rb") as file:
+                head = file.read(HEAD_BYTES)
+            if is_period(head):
+                beginnings.append((head[:BEGINNING_BYTES].decode("utf-8-sig", "replace").strip(), name))
+            elif isinstance(answer := check(name), Answer) and not answer.verified:
+                faults.append(f"INCOMPLETE {name!r}")
         except PqError as error:
-            fault = f"REFUSED {name!r}: {error}"
-        if fault:
-            failed += 1
-            print(fault)
+            faults.append(f"REFUSED {name!r}: {error}")
+    try:
+        if beginnings:
+            print_period(check_period([name for _, name in sorted(beginnings)]))
+    except PqError as error:
+        faults.append(f"{word_of(error)} {error}")
+    for fault in faults:
+        print(fault)
+    failed = len(faults)
     total = f"{len(names)} file{'' if len(names) == 1 else 's'}"
     print(f"FAILED {failed} of {total}" if failed else f"VERIFIED {total}")
     return not failed
@@ -69,14 +91,14 @@ def files_in(path: str) -> list[str]:
     raise PqError("FILE_EMPTY", f"{path} has no files: name a folder with proofs.")
 
 
-def print_period(period: Period, prefix: str = "") -> None:
-    print(f"VERIFIED {prefix}{period.count} decision{'' if period.count == 1 else 's'}, and none is missing")
+def print_period(period: Period) -> None:
+    rest = f"{period.without_record} more whose records are deleted" if period.without_record else "none is missing"
+    print(f"VERIFIED {period.count} decision{'' if period.count == 1 else 's'}, and {rest}")
     print(f"from {period.since} until {period.until}")
     if period.ends_early:
         print(f"The file ends early, with commit {period.last_commit}. It proves nothing about later decisions.")
     if times := period.without_record_times:
-        cause = "withheld, unless the network's retention has passed"
-        print(f"No record: {period.without_record} of them, from {times[0]} to {times[1]}: {cause}")
+        print(f"No record: from {times[0]} to {times[1]}")
 
 
 def print_answer(answer: Answer) -> None:
@@ -105,8 +127,8 @@ parser.add_argument("--until", help="refuse a period that ends earlier than this
 parser.add_argument("--checkpoint", help="not supported: use pq verify")
 options = parser.parse_args()
 is_many = len(options.files) > 1 or Path(options.files[0]).is_dir()
-if is_many and (options.id or options.record or options.since or options.until):
-    parser.error("--id, --record, --since and --until are about one file: name only that file")
+if is_many and (options.id or options.record or "-" in options.files):
+    parser.error("--id, --record and standard input are about one file: name only that file")
 
 try:
     if options.checkpoint:
@@ -120,7 +142,7 @@ try:
         sys.exit(0 if check_all(names) else 1)
     result = check(names[0])
 except PqError as error:
-    print("REFUSED", error)
+    print(word_of(error), error)
     sys.exit(1)
 if isinstance(result, Period):
     print_period(result)

@@ -1,6 +1,7 @@
 """Answers of the API, and what their proofs show. See docs/protocol.md, section 13."""
 
 import json
+import math
 import struct
 from base64 import b64decode
 from collections import deque
@@ -13,7 +14,7 @@ from typing import IO, Any
 
 from ._errors import PqError, reading
 from ._masks import is_plain_of, needs_mask
-from ._period import Period, PeriodReader, time_ms
+from ._period import Period, PeriodReader, naming, time_ms
 from ._proofs import (
     DECISIONS,
     POOLED_RECORD,
@@ -124,6 +125,9 @@ class Verifier:
         with reading("GENESIS_FIELD", "Give the network's genesis.json."):
             document = genesis if isinstance(genesis, dict) else json.loads(Path(genesis).read_bytes())
             self._chain = Chain(document)
+            state = document["application"].get("state")
+            records = (state.get("records") if isinstance(state, dict) else None) or {}
+            self._keep_ms: float = records.get("keepBodiesMs", math.inf)
             self._rules = document["application"].get("decide", {})
         self.chain_id = self._chain.id.hex()
 
@@ -189,29 +193,38 @@ class Verifier:
         return Answer(shown["id"], act, verified, raw=answer, signed_votes=votes, **shown_in(shown))
 
     def verify_period(
-        self, file: str | Path | IO[bytes], *, since: str | datetime | None = None, until: str | datetime | None = None
+        self,
+        file: str | Path | IO[bytes] | list[str] | list[Path],
+        *,
+        since: str | datetime | None = None,
+        until: str | datetime | None = None,
     ) -> Period:
         """Checks the file of `pq proof --since`, or raises PqError. It must cover any `since` and `until`.
 
-        `decisions()` of the result reads and checks the file again, and yields a dict for each decision on a record.
+        A list of files is one period. The files must join, and the oldest comes first.
+        `decisions()` of the result reads and checks the files again, and yields a dict for each decision on a record.
         """
+        files: list[Any] = list(file) if isinstance(file, list) else [file]
+        require(files, "FILE_EMPTY", "The list has no files")
 
         def rows(reader: PeriodReader, is_again: bool) -> Iterator[Json]:
-            with (
-                reading("PERIOD_FORMAT", "The file cannot be read."),
-                Path(file).open("rb") if isinstance(file, str | Path) else nullcontext(file) as lines,
-            ):
-                if is_again:
-                    lines.seek(0)
-                yield from reader.read(lines)
+            for each in files:
+                with (
+                    naming(each) if len(files) > 1 else nullcontext(),
+                    reading("PERIOD_FORMAT", "The file cannot be read."),
+                    Path(each).open("rb") if isinstance(each, str | Path) else nullcontext(each) as lines,
+                ):
+                    if is_again:
+                        lines.seek(0)
+                    yield from reader.read(lines)
 
         def decisions() -> Iterator[Json]:
-            again = PeriodReader(self._chain, self.record_id)
+            again = PeriodReader(self._chain, self.record_id, self._keep_ms)
             yield from map(first.with_ruling, rows(again, True))
             if again.result(decisions) != period:
                 raise PqError("PERIOD_CHANGED", "The file has changed since its check: check it again.")
 
-        first = PeriodReader(self._chain, self.record_id)
+        first = PeriodReader(self._chain, self.record_id, self._keep_ms)
         deque(rows(first, False), maxlen=0)
         period = first.result(decisions)
         with reading("USAGE_TIME", "Give a time such as 2026-01-31 (UTC) or 2026-01-31T12:00+01:00."):
@@ -219,7 +232,8 @@ class Verifier:
             ends_early = until is not None and time_ms(until) > time_ms(period.until)
         if begins_late or ends_early:
             proved = f"from {period.since} until {period.until}"
-            raise PqError("PERIOD_SHORT", f"The file proves only the time {proved}: ask for the whole period.")
+            later = ", after a later decision" if period.ends_early else ""
+            raise PqError("PERIOD_SHORT", f"The proofs cover only the time {proved}. Get the whole period{later}.")
         return period
 
     def _act(self, answer: Json, decision: Decision, sender: bytes | None) -> tuple[str | None, Decision | None]:

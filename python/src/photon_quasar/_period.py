@@ -1,14 +1,17 @@
 """The file of a period, as docs/protocol.md defines it in section 16.
 
 Each line has one spelling. So the reader writes it again from the proved values, and compares.
+Several files may follow each other. They are one period if the commits whose decisions they show leave no gap.
 """
 
 import json
+import math
 import re
 import struct
 from base64 import b64decode, b64encode
 from collections import Counter, namedtuple
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import IO, Any
@@ -39,6 +42,8 @@ MAX_LINE_BYTES = 8 * 2**20
 MAX_COMMIT_DECISIONS = 2**20
 MAX_SEGMENT_DECISIONS = 2**28
 MAX_RULINGS = 1_000_000
+MAX_CLOCK_ERROR_MS = 3_600_000
+SALT_BYTES = 16
 MAX_PATH_BYTES = 32 * 32
 PAGE_ENTRIES = 256
 ENTRY = struct.Struct("<40xQIQ40xHH")
@@ -53,6 +58,8 @@ MILLISECOND = timedelta(milliseconds=1)
 # The newest seal or commit. `unsigned` has the bytes of a commit that still needs its certificate.
 Link = namedtuple("Link", "last epoch time_ms digest unsigned")
 Place = namedtuple("Place", "commit position time_ms")
+# The part of the period that the finished files prove. All decisions up to the commit `last_shown` are counted.
+Proved = namedtuple("Proved", "since until ends_early last_commit last_shown")
 
 
 @dataclass(frozen=True)
@@ -60,7 +67,7 @@ class Period:
     """A verified file: it has every decision from `since` until just before `until`.
 
     If `ends_early`, the file has asked for more, and `until` is the time of `last_commit`.
-    `without_record` counts the decisions whose records were deleted or are withheld.
+    `count` counts the decisions on clients' records, and `without_record` those whose records are deleted.
     `without_record_times` has their first and last time. `others` counts rulings, payments and the like.
     """
 
@@ -103,19 +110,40 @@ def check(holds: object, code: str, fault: str) -> None:
         raise PqError(code, f"{fault}. Do not use this file: get it again, or from another member.")
 
 
-class PeriodReader:
-    """Reads one file. The rows of `read` are not proved until it has ended."""
+@contextmanager
+def naming(file: object) -> Iterator[None]:
+    """Puts the name of a file before its errors."""
+    try:
+        yield
+    except PqError as error:
+        raise PqError(error.code, f"{str(file)!r}: {error.message}") from error
 
-    def __init__(self, chain: Chain, record_id: Callable[[Json, Json], bytes]) -> None:
+
+class PeriodReader:
+    """Reads the files of a period. The rows of `read` are not proved until `result` has returned."""
+
+    def __init__(self, chain: Chain, record_id: Callable[[Json, Json], bytes], keep_ms: float) -> None:
         self._chain = chain
         self._record_id = record_id
+        self._keep_ms = keep_ms
         self._state = "new"
-        self._since = self._until = self._epoch = self._count = self._without_record = 0
+        self._count = self._without_record = 0
         self._without_record_times: tuple[str, str] | None = None
         self._others: Counter[str] = Counter()
+        self._proved: Any = None
+        self._withholds = False
+        self.rulings: dict[str, tuple[str, int]] = {}
+        self._next_file()
+
+    def _next_file(self) -> None:
+        self._since = self._until = self._epoch = 0
         self._link: Any = None
         self._cursor = Place(0, 0, 0)
-        self.rulings: dict[str, tuple[str, int]] = {}
+        # The commits of which this file shows all decisions.
+        self._first_shown = 1
+        self._last_shown: float = math.inf
+        self._has_record = False
+        self._lacking_ms: int | None = None
         self._clear()
 
     def _clear(self) -> None:
@@ -131,7 +159,7 @@ class PeriodReader:
             try:
                 with reading("PERIOD_FORMAT", "Use the file of pq proof --since, without any change."):
                     check(len(raw) <= MAX_LINE_BYTES, "PERIOD_FORMAT", "It is too long")
-                    text = raw.decode("utf-8-sig" if number == 1 else "utf-8", "replace")
+                    text = raw.decode("utf-8" if self._state == "reading" else "utf-8-sig", "replace")
                     text = text.removesuffix("\n").removesuffix("\r")
                     row = self._take(text) if text else None
             except PqError as error:
@@ -141,11 +169,17 @@ class PeriodReader:
         check(self._state == "ended", "PERIOD_CUT", "The file is cut off")
 
     def result(self, decisions: Callable[[], Iterator[Json]]) -> Period:
+        if self._withholds:
+            raise PqError(
+                "PERIOD_INCOMPLETE",
+                f"Records are missing that the network has not deleted ({self._without_record} decisions have none). "
+                "Get the period again, or from another member.",
+            )
         return Period(
-            since=time_text(self._since),
-            until=time_text(min(self._until, self._link.time_ms)),
-            ends_early=self._link.time_ms < self._until,
-            last_commit=self._link.last,
+            since=time_text(self._proved.since),
+            until=time_text(self._proved.until),
+            ends_early=self._proved.ends_early,
+            last_commit=self._proved.last_commit,
             count=self._count,
             without_record=self._without_record,
             without_record_times=self._without_record_times,
@@ -155,16 +189,17 @@ class PeriodReader:
 
     def with_ruling(self, row: Json) -> Json:
         answer, commit = self.rulings.get(row["id"], (None, 0))
-        if row["reason"] != "SPLIT" or commit <= int(row["cursor"][:12]):
+        if row["reason"] != "SPLIT" or row["kind"] is None or commit <= int(row["cursor"][:12]):
             return row
         # A record with a key gets its yes under another id, which has its own row.
-        is_yes = row["kind"] is not None and row["key"] is None
+        is_yes = row["key"] is None
         return row | {"ruling": answer, "act": "NO" if answer == "REJECT" else "YES" if is_yes else None}
 
     def _take(self, text: str) -> Json | None:
-        check(self._state != "ended", "PERIOD_CHANGED", "It follows the last line")
+        is_first = self._state == "new" or text.startswith(f'{{"format":"{FORMAT}"')
+        check(is_first or self._state != "ended", "PERIOD_CHANGED", "It follows the last line")
         proof = PROOF_LINE.fullmatch(text)
-        if self._state == "new":
+        if is_first:
             self._begin(text)
         elif proof and proof[1] == "seal":
             self._take_seal(decoded(proof[2]), proof[3])
@@ -178,6 +213,8 @@ class PeriodReader:
         return None
 
     def _begin(self, text: str) -> None:
+        check(self._state != "reading", "PERIOD_CUT", "The file is cut off")
+        self._next_file()
         fields = json.loads(text)
         check(fields.get("format") == FORMAT, "PERIOD_FORMAT", "This is not the first line of a period")
         if fields["version"] != VERSION:
@@ -190,6 +227,8 @@ class PeriodReader:
         proved = compact({"format": FORMAT, "version": VERSION, "chainId": self._chain.id.hex(), **times})
         check(text == proved, "PERIOD_FORMAT", "A program has written the file in another form")
         check(0 <= self._since < self._until, "PERIOD_FORMAT", "The times are no period")
+        is_in_order = not self._proved or self._since >= self._proved.since
+        check(is_in_order, "PERIOD_FORMAT", "The file begins before the first one")
         self._state = "reading"
 
     def _take_epochs(self, chain: bytes) -> None:
@@ -228,6 +267,7 @@ class PeriodReader:
             self._end_page()
         proof = f'"entry":"{encoded(entry)}"}}'
         if not self._since <= place.time_ms < self._until:
+            self._leave_out(place.commit, place.time_ms)
             self._compare(text, "{" + proof)
             return None
         row = self._row(text, fields, entry[: LEAF.size], place, kind, proof)
@@ -247,12 +287,33 @@ class PeriodReader:
         self._wait(("leaf", (commit, place.time_ms)), leaf, MAX_COMMIT_DECISIONS)
         check(position == self._waiting_count - 1, "PERIOD_GAP", "A decision is missing or repeated")
         kind = None
-        if "head" in fields and "record" not in fields:
+        if "head" in fields and "record" not in fields and "proposal" not in fields:
             head = decoded(fields["head"])
             check(sha3(b"\0", head) == decided_id, "PERIOD_CHANGED", "The head is that of another proposal")
             kind = int.from_bytes(head[1:3], "little")
             proof = f'"head":"{encoded(head)}",{proof}'
         return self._row(text, fields, leaf, place, kind, proof)
+
+    def _leave_out(self, commit: int, commit_ms: int) -> None:
+        """Notes a commit whose decisions lie outside the file's period."""
+        if commit_ms < self._since:
+            self._first_shown = max(self._first_shown, commit + 1)
+        else:
+            self._last_shown = min(self._last_shown, commit - 1)
+
+    def _require_no_record(self, proposal: bytes, decided_id: bytes) -> None:
+        """A faulty member can propose bytes that only claim to be a record. They show that no record is withheld."""
+        _, _, expiry_ms, _, body, signature = container(proposal, "B H Q * * *")
+        head = proposal[: len(proposal) - len(body) - len(signature)]
+        fault = "The bytes are those of a record, or of another proposal"
+        check(sha3(b"\0", head, signature, sha3(body)) == decided_id, "PERIOD_CHANGED", fault)
+        record_id = None
+        with suppress(PqError), reading("PERIOD_FORMAT", "The bytes are no record."):
+            values = {"salt": encoded(body[:SALT_BYTES]), "expireTime": time_text(expiry_ms)}
+            record = json.loads(body[SALT_BYTES:])
+            if isinstance(record["data"], dict) and record.keys() <= {"kind", "key", "data"}:
+                record_id = self._record_id(record, values)
+        check(record_id != decided_id, "PERIOD_CHANGED", fault)
 
     def _compare(self, text: str, proved: str) -> None:
         fault = "The line differs from its proof, or a program has written it in another form"
@@ -269,7 +330,13 @@ class PeriodReader:
             "reason": REASONS[reason],
             "accepted": DECISIONS[decision] == "APPROVED" and not receipt,
         }
-        record = None if row["reason"] == "MALFORMED" else fields.get("record")
+        is_malformed = row["reason"] == "MALFORMED"
+        if "proposal" in fields and not is_malformed:
+            proposal = decoded(fields["proposal"])
+            self._require_no_record(proposal, decided_id)
+            proof = f'"proposal":"{encoded(proposal)}",{proof}'
+            is_malformed = True
+        record = None if is_malformed else fields.get("record")
         if record is not None:
             values = {"salt": encoded(decoded(fields["salt"])), "expireTime": time_text(time_ms(fields["expireTime"]))}
             is_decided = self._record_id(record, values) == decided_id
@@ -277,14 +344,21 @@ class PeriodReader:
             spelt = ESCAPED.sub(lambda found: f"\\u{ord(found[0]):04x}", canonical(record).decode())
             proof = f'"record":{spelt},{compact(values)[1:-1]},{proof}'
         self._compare(text, f"{compact(row)[:-1]},{proof}")
-        if other := "malformed" if row["reason"] == "MALFORMED" else other_of(kind, record):
+        self._has_record |= record is not None
+        if self._proved and place.commit <= self._proved.last_shown:
+            return None
+        if other := "malformed" if is_malformed else other_of(kind, record):
             self._others[other] += 1
             if other == "rulings" and row["accepted"] and record:
                 self._add_ruling(record, place.commit)
             return None
         time = row.pop("decideTime")
-        self._count += 1
-        if record is None:
+        if record is not None:
+            self._count += 1
+        else:
+            # Nodes delete the oldest records first.
+            self._withholds |= self._has_record
+            self._lacking_ms = place.time_ms
             self._without_record += 1
             self._without_record_times = ((self._without_record_times or [time])[0], time)
         return {
@@ -292,7 +366,8 @@ class PeriodReader:
             **{name: (record or {}).get(name) for name in ("kind", "key", "data")},
             **row,
             "confidence": confidence / 10_000,
-            "act": "YES" if row["accepted"] else None if row["reason"] == "SPLIT" else "NO",
+            # An approval without its record may be a ruling that rejects.
+            "act": None if record is None or row["reason"] == "SPLIT" else "YES" if row["accepted"] else "NO",
             **dict.fromkeys(("ruling", "proposer", "votes")),
         }
 
@@ -324,6 +399,8 @@ class PeriodReader:
         if self._waiting or self._link or head.time_ms >= self._since:
             is_whole = self._waiting_count == head.entries and root_of(self._pages) == head.root
             check(is_whole, "PERIOD_CHANGED", f"The decisions are not those of commits {head.first} to {head.last}")
+        else:
+            self._leave_out(head.last, head.time_ms)
         self._advance(head.first, Link(head.last, head.epoch, head.time_ms, head.digest, None))
 
     def _take_commit(self, data: bytes) -> None:
@@ -333,6 +410,8 @@ class PeriodReader:
         check(is_whole, "PERIOD_CHANGED", f"The decisions are not those of commit {commit.number}")
         follows = not self._link or commit.previous == self._link.digest
         check(follows, "PERIOD_GAP", f"Commit {commit.number} does not follow the one before")
+        if self._waiting == ("leaf", None):
+            self._leave_out(commit.number, commit.time_ms)
         self._advance(
             commit.number, Link(commit.number, commit.epoch, commit.time_ms, sha3(b"pq/commit/1", data), data)
         )
@@ -345,6 +424,7 @@ class PeriodReader:
         else:
             earliest_ms = link.time_ms if self._earliest_ms is None else self._earliest_ms
             check(first == 1 or earliest_ms < self._since, "PERIOD_GAP", f"The period may begin before commit {first}")
+            self._first_shown = max(self._first_shown, first)
         self._link = link
         self._clear()
 
@@ -361,7 +441,20 @@ class PeriodReader:
         is_whole = is_proved and text == compact({"end": {"commit": link.last, "epoch": self._epoch}})
         check(is_whole, "PERIOD_GAP", "The end of the period is missing")
         check(link.time_ms >= self._since, "PERIOD_GAP", "All commits are older than the period")
+        now_ms = max(time_ms(datetime.now(UTC)), link.time_ms) + MAX_CLOCK_ERROR_MS
+        self._withholds |= self._lacking_ms is not None and now_ms < self._lacking_ms + self._keep_ms
+        self._join(link)
         self._state = "ended"
+
+    def _join(self, link: Link) -> None:
+        last_shown = min(self._last_shown, link.last)
+        proved = Proved(self._since, min(self._until, link.time_ms), link.time_ms < self._until, link.last, last_shown)
+        before = self._proved or proved
+        if self._first_shown > before.last_shown + 1 and self._proved:
+            times = f"from {time_text(before.until)} until {time_text(self._since)}"
+            raise PqError("PERIOD_GAP", f"No file has the decisions {times}: get that period too.")
+        latest = proved if proved.until >= before.until else before
+        self._proved = latest._replace(since=before.since, last_shown=max(before.last_shown, last_shown))
 
 
 def other_of(kind: int | None, record: Json | None) -> str | None:

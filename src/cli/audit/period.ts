@@ -2,7 +2,9 @@
 import { escapeControls } from '../../api/escape.ts';
 import type { AnswerVerifier } from '../../client/http/answer-verifier.ts';
 import { isWithin, linesOf, PERIOD_FORMAT, timeText } from '../../client/period/lines.ts';
+import type { PeriodOptions } from '../../client/period/reader.ts';
 import type { PeriodDecision, VerifiedPeriod } from '../../client/period/totals.ts';
+import { isPqError } from '../../common/errors.ts';
 import { plural } from '../../common/format.ts';
 import { parseJson } from '../../common/json.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -25,20 +27,34 @@ export interface PeriodFlags {
 }
 
 /** `rows`: the number of rows that `--out` has written. */
-export type PeriodReport = VerifiedPeriod & { readonly verified: true; readonly rows?: number };
+export type PeriodReport = VerifiedPeriod & { readonly rows?: number } & (
+    | { readonly verified: true }
+    | { readonly verified: false; readonly code: 'PERIOD_INCOMPLETE'; readonly reason: string }
+  );
+
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export function beginsPeriod(head: Uint8Array): boolean {
   return BEGINNING.test(new TextDecoder().decode(head));
 }
 
-/** Writes the table only if the whole check has passed. Throws as `verifyPeriod`. */
+/** As `verifyPeriod`, but a period that only lacks records gives a report. */
+async function reportOf(verifier: AnswerVerifier, chunks: Chunks, options: PeriodOptions): Promise<PeriodReport> {
+  try {
+    return { verified: true, ...(await verifier.verifyPeriod(linesOf(chunks), options)) };
+  } catch (error) {
+    if (!isPqError(error) || error.code !== 'PERIOD_INCOMPLETE') throw error;
+    return { verified: false, code: error.code, reason: error.message, ...(error.data.period as VerifiedPeriod) };
+  }
+}
+
+/** Writes the table only if all proofs are valid. Throws as `verifyPeriod`. */
 export async function checkPeriod(
   verifier: AnswerVerifier,
-  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  chunks: Chunks,
   { since: sinceMs, until: untilMs, out, kind, key }: PeriodFlags,
 ): Promise<PeriodReport> {
-  if (out === undefined)
-    return { verified: true, ...(await verifier.verifyPeriod(linesOf(chunks), { sinceMs, untilMs })) };
+  if (out === undefined) return reportOf(verifier, chunks, { sinceMs, untilMs });
   const spool = new Spool(out);
   const times = { sinceMs: sinceMs ?? 0, untilMs: untilMs ?? Number.POSITIVE_INFINITY };
   let rows = 0;
@@ -51,9 +67,9 @@ export async function checkPeriod(
     spool.add(`${reason === 'SPLIT' ? JSON.stringify(decision) : rowOf(decision)}\n`);
   };
   try {
-    const period = await verifier.verifyPeriod(linesOf(chunks), { sinceMs, untilMs, onDecision });
+    const period = await reportOf(verifier, chunks, { sinceMs, untilMs, onDecision });
     replaceFile(out, tableOf(spool.read(), period), { isPrivate: true });
-    return { verified: true, ...period, rows };
+    return { ...period, rows };
   } finally {
     spool.close();
   }
@@ -79,13 +95,15 @@ function textCell(text = ''): string {
   return csvCell(escapeControls(text), false);
 }
 
-export function printPeriod(terminal: Terminal, period: PeriodReport, prefix = ''): void {
+export function printPeriod(terminal: Terminal, period: PeriodReport): void {
   const { since, until, withoutRecord, rows } = period;
   const warn = (label: string, text: string): void =>
     terminal.line(`  ${terminal.paint('yellow', label.padEnd(10))}  ${text}`);
-  terminal.line(
-    `${terminal.paint('green', 'VERIFIED')}  ${prefix}${plural(period.decisions, 'decision')}, and none is missing`,
-  );
+  const decisions = plural(period.decisions, 'decision');
+  const rest =
+    withoutRecord === undefined ? 'none is missing' : `${withoutRecord.count} more whose records are deleted`;
+  if (period.verified) terminal.line(`${terminal.paint('green', 'VERIFIED')}  ${decisions}, and ${rest}`);
+  else terminal.line(`${terminal.paint('yellow', 'INCOMPLETE')}  ${period.reason}`);
   terminal.line(`  period      from ${since} until ${until}`);
   if (period.endsEarly)
     warn(
@@ -96,10 +114,7 @@ export function printPeriod(terminal: Terminal, period: PeriodReport, prefix = '
     terminal.line(`  kind        ${kind}: ${countsText(results)}`);
   if (withoutRecord !== undefined) {
     const { count, first, last } = withoutRecord;
-    warn(
-      'no record',
-      `${count} of them, from ${first} to ${last}: withheld, unless the network's retention has passed`,
-    );
+    warn('no record', `${plural(count, 'decision')}, from ${first} to ${last}`);
   }
   const others = countsText(period.others);
   if (others !== '') terminal.line(`  besides     ${others}`);

@@ -4,10 +4,14 @@
  * So no other parser can read anything else from it.
  */
 import { RECEIPT } from '../../app/application.ts';
+import { recordKindOf } from '../../app/decision-rules.ts';
+import { checkedKindOf } from '../../app/record-format.ts';
 import { toHex } from '../../common/bytes.ts';
 import { PqError } from '../../common/errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
 import type { ExecutedDecision } from '../../protocol/blocks/commit.ts';
 import { cursorText } from '../../protocol/cursor.ts';
+import type { DecisionRules, Proposal } from '../../protocol/types.ts';
 import { toBase64 } from '../http/json-outcome.ts';
 
 export const PERIOD_FORMAT = 'pq-period';
@@ -33,6 +37,8 @@ export interface DecisionLine {
   readonly submitted?: { readonly text: string; readonly salt: Uint8Array; readonly expiryMs: number } | undefined;
   /** Beside a leaf, it shows that the proposal is no record. */
   readonly head?: Uint8Array | undefined;
+  /** A faulty member can propose bytes that only claim to be a record. They show that no record is withheld. */
+  readonly proposal?: Uint8Array | undefined;
 }
 
 export function isWithin({ sinceMs, untilMs }: Times, timeMs: number): boolean {
@@ -57,14 +63,21 @@ export function lastLine(commit: number, epoch: number): string {
 export function decisionLine(name: 'entry' | 'leaf', bytes: Uint8Array, content?: DecisionLine): string {
   const proof = `"${name}":"${toBase64(bytes)}"}`;
   if (content === undefined) return `{${proof}`;
-  const { decided, timeMs, submitted, head } = content;
+  const { decided, timeMs, submitted, head, proposal } = content;
   let line = `{"id":"${toHex(decided.id)}","cursor":"${cursorText(content)}","decideTime":"${timeText(timeMs)}",`;
   line += `"decision":"${decided.decision}","reason":"${decided.reason}","accepted":${isAccepted(decided)},`;
   if (submitted !== undefined) {
     const text = submitted.text.replace(ESCAPED, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
     line += `"record":${text},"salt":"${toBase64(submitted.salt)}","expireTime":"${timeText(submitted.expiryMs)}",`;
   } else if (head !== undefined) line += `"head":"${toBase64(head)}",`;
+  else if (proposal !== undefined) line += `"proposal":"${toBase64(proposal)}",`;
   return line + proof;
+}
+
+/** True if a record's text, salt and expiry give the id of this proposal, in a chain with these rules. */
+export function isRecord(kernels: Kernels, rules: DecisionRules, proposal: Proposal): boolean {
+  const kind = checkedKindOf(kernels, proposal);
+  return kind !== undefined && proposal.kind === recordKindOf(rules, kind);
 }
 
 export function isAccepted({ decision, receipt }: ExecutedDecision): boolean {

@@ -2,6 +2,8 @@
  * Checks the file of a period, line by line. Decisions come before the seal or the commit whose root they must give. Seals and commits must
  * follow each other without a gap, and a certificate must end each run of commits. Commit time never falls. So a time before the period
  * proves that nothing is missing at its beginning, and a time after it proves the same for its end.
+ *
+ * Several files may follow each other. Each shows all decisions of a range of commits, so they are one period if these ranges leave no gap.
  */
 import { type JsonRecord, recordProposal, recordText } from '../../app/record-format.ts';
 import { equalBytes, toHex } from '../../common/bytes.ts';
@@ -22,6 +24,7 @@ import {
   type DecisionLine,
   decisionLine,
   firstLine,
+  isRecord,
   isWithin,
   lastLine,
   MAX_LINE_LENGTH,
@@ -39,6 +42,7 @@ const MAX_SEGMENT_DECISIONS = 2 ** 28;
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 const PROOF_LINE =
   /^\{"(epochs|seal|commit|certificate)":"([A-Za-z0-9+/]+={0,2})"(?:,"inCheckpoint":"([A-Za-z0-9+/]+={0,2})")?\}$/;
+const FIRST_LINE = `{"format":"${PERIOD_FORMAT}"`;
 const AGAIN = 'Do not use this file: get it again, or from another member.';
 
 /** Options of `verifyPeriod`. */
@@ -54,6 +58,8 @@ interface ReaderParts {
   readonly kernels: Kernels;
   readonly verifier: Verifier;
   readonly rules: DecisionRules;
+  /** True if nodes may have deleted the record of a decision at `decidedMs`. `provedMs` is a commit time that has passed. */
+  readonly mayBeDeleted: (decidedMs: number, provedMs: number) => boolean;
 }
 
 /** The newest seal or commit. */
@@ -71,17 +77,39 @@ type Waiting = { readonly line: number } & (
   | { readonly for: 'seal'; readonly pages: PageRoots; readonly epoch: number; readonly timeMs: number; count: number }
 );
 
-/** Reads one file. */
+/** The commits of which a file shows all decisions. */
+interface Shown {
+  first: number;
+  last: number;
+}
+
+/** The part of the period that the finished files prove. */
+interface Proved extends Times {
+  readonly endsEarly: boolean;
+  readonly lastCommit: number;
+  /** All decisions up to this commit are counted. */
+  readonly lastShown: number;
+}
+
+/** Reads one file, or several in the order of their beginnings. */
 export class PeriodReader {
   readonly #parts: ReaderParts;
   readonly #options: PeriodOptions;
   readonly #totals = new PeriodTotals();
+  #proved: Proved | undefined;
+  #withholds = false;
+  /** The number of the file, from 0. All later fields belong to this file. */
+  #file = -1;
   #times!: Times;
   #line = 1;
   #epoch = 0;
   #link: Link | undefined;
   #waiting: Waiting | undefined;
   #cursor = { commit: 0, position: 0 };
+  #shown!: Shown;
+  #hasRecord = false;
+  /** The time of the newest decision without its record. */
+  #lackingMs: number | undefined;
   #state: 'new' | 'reading' | 'ended' = 'new';
 
   constructor(parts: ReaderParts, options: PeriodOptions) {
@@ -93,21 +121,30 @@ export class PeriodReader {
     try {
       for await (const raw of lines) {
         if (raw.length > MAX_LINE_LENGTH) throw unreadable(`It has more than ${MAX_LINE_LENGTH} characters`);
-        const text = raw.slice(this.#line === 1 && raw[0] === '\ufeff' ? 1 : 0, raw.endsWith('\r') ? -1 : undefined);
+        const text = raw.slice(
+          this.#state !== 'reading' && raw[0] === '\ufeff' ? 1 : 0,
+          raw.endsWith('\r') ? -1 : undefined,
+        );
         const checking = text === '' ? undefined : this.#take(text);
         if (checking !== undefined) await checking;
         this.#line += 1;
       }
     } catch (error) {
       if (!isPqError(error)) throw error;
-      throw new PqError(error.code, `Line ${this.#line}: ${error.message}`, { ...error.data, line: this.#line }, error);
+      const place = { file: Math.max(0, this.#file), line: this.#line };
+      throw new PqError(error.code, `Line ${this.#line}: ${error.message}`, { ...error.data, ...place }, error);
     }
     if (this.#state === 'ended') return this.#result();
-    throw new PqError('PERIOD_CUT', `The file is cut off after commit ${this.#link?.last ?? 0}. ${AGAIN}`);
+    throw this.#cut();
+  }
+
+  #cut(): PqError {
+    const message = `The file is cut off after commit ${this.#link?.last ?? 0}. ${AGAIN}`;
+    return new PqError('PERIOD_CUT', message, { file: Math.max(0, this.#file) });
   }
 
   #take(text: string): Promise<void> | void {
-    if (this.#state === 'new') return this.#begin(text);
+    if (this.#state === 'new' || text.startsWith(FIRST_LINE)) return this.#begin(text);
     if (this.#state === 'ended') throw changed('It follows the last line.');
     const [, name, content, inCheckpoint] = PROOF_LINE.exec(text) ?? [];
     if (name === 'seal') return this.#takeSeal(requireBytes(content), inCheckpoint);
@@ -121,6 +158,14 @@ export class PeriodReader {
   }
 
   #begin(text: string): void {
+    if (this.#state === 'reading') throw this.#cut();
+    if (this.#file++ >= 0) this.#line = 1;
+    this.#epoch = 0;
+    this.#link = undefined;
+    this.#cursor = { commit: 0, position: 0 };
+    this.#shown = { first: 1, last: Number.POSITIVE_INFINITY };
+    this.#hasRecord = false;
+    this.#lackingMs = undefined;
     const { format, version, chainId, since, until } = fieldsIn(text);
     if (format !== PERIOD_FORMAT) throw unreadable('This is not the first line of a period');
     if (version !== PERIOD_VERSION)
@@ -130,6 +175,7 @@ export class PeriodReader {
     this.#times = { sinceMs: requireTime(since), untilMs: requireTime(until) };
     if (text !== firstLine(chainId, this.#times)) throw unreadable('A program has written the file in another form');
     if (this.#times.sinceMs >= this.#times.untilMs) throw unreadable('The period has no length');
+    if (this.#times.sinceMs < (this.#proved?.sinceMs ?? 0)) throw unreadable('The file begins before the first one');
     this.#state = 'reading';
   }
 
@@ -164,8 +210,11 @@ export class PeriodReader {
     this.#cursor = entry;
     if (++this.#waiting.count > MAX_SEGMENT_DECISIONS) throw unreadable('The segment has too many decisions');
     this.#waiting.pages.add(bytes);
-    if (!isWithin(this.#times, timeMs)) return requireSame(text, decisionLine('entry', bytes));
-    const content = { decided: entry.decided, commit, position, timeMs, submitted: this.#submitted(entry, fields) };
+    if (!isWithin(this.#times, timeMs)) {
+      this.#leaveOut(commit, timeMs);
+      return requireSame(text, decisionLine('entry', bytes));
+    }
+    const content = { decided: entry.decided, commit, position, timeMs, ...this.#submitted(entry, fields) };
     requireSame(text, decisionLine('entry', bytes, content));
     this.#add(content, { proposalKind, record: fields.record as JsonRecord, ...votersOf(entry, validators) });
   }
@@ -186,26 +235,47 @@ export class PeriodReader {
     const proposalKind = head && provedKindOf(this.#parts.kernels, head, decided.id);
     if (head !== undefined && proposalKind === undefined) throw changed('The head is that of another proposal.');
     const submitted = this.#submitted({ decided }, fields);
-    const content = { decided, commit: stated.commit, position, timeMs, submitted, head };
+    const content = { decided, commit: stated.commit, position, timeMs, ...submitted, head };
     requireSame(text, decisionLine('leaf', bytes, content));
     this.#add(content, { proposalKind, record: fields.record as JsonRecord });
   }
 
-  /** The record of a line. Throws unless it gives the id. */
-  #submitted({ decided }: Pick<DecisionLine, 'decided'>, fields: Fields): DecisionLine['submitted'] {
-    if (fields.record === undefined || decided.reason === 'MALFORMED') return undefined;
+  /** The record of a line, or the bytes in its place. Throws unless they give the id. */
+  #submitted({ decided }: Pick<DecisionLine, 'decided'>, fields: Fields): Pick<DecisionLine, 'submitted' | 'proposal'> {
     const { kernels, rules } = this.#parts;
+    if (decided.reason === 'MALFORMED') return {};
+    if (fields.proposal !== undefined) {
+      const { id, bytes, proposal } = identifyProposal(kernels, requireBytes(fields.proposal));
+      if (equalBytes(id, decided.id) && !isRecord(kernels, rules, proposal)) return { proposal: bytes };
+      throw changed('The bytes are those of a record, or of another proposal.');
+    }
+    if (fields.record === undefined) return {};
     const record = fields.record as JsonRecord;
     const salt = requireBytes(fields.salt);
     const expiryMs = requireTime(fields.expireTime);
     const { id } = identifyProposal(kernels, encodeProposal(recordProposal(kernels, record, salt, expiryMs, rules)));
     if (!equalBytes(id, decided.id)) throw changed('The record is not the one that was decided.');
-    return { text: recordText(record), salt, expiryMs };
+    return { submitted: { text: recordText(record), salt, expiryMs } };
   }
 
   #add(...found: Parameters<PeriodTotals['add']>): void {
+    const [{ commit, submitted }] = found;
+    this.#hasRecord ||= submitted !== undefined;
+    if (commit <= (this.#proved?.lastShown ?? 0)) return;
     const decision = this.#totals.add(...found);
-    if (decision !== undefined) this.#options.onDecision?.(decision);
+    if (decision === undefined) return;
+    if (decision.record === undefined) {
+      // Nodes delete the oldest records first.
+      this.#withholds ||= this.#hasRecord;
+      this.#lackingMs = decision.decidedMs;
+    }
+    this.#options.onDecision?.(decision);
+  }
+
+  /** Notes a commit whose decisions lie outside the file's period. */
+  #leaveOut(commit: number, timeMs: number): void {
+    if (timeMs < this.#times.sinceMs) this.#shown.first = Math.max(this.#shown.first, commit + 1);
+    else this.#shown.last = Math.min(this.#shown.last, commit - 1);
   }
 
   async #takeSeal(bytes: Uint8Array, paths: string | undefined): Promise<void> {
@@ -220,7 +290,7 @@ export class PeriodReader {
       const isWhole = (waiting?.count ?? 0) === entries && (waiting?.epoch ?? epoch) === epoch;
       if (!isWhole || !equalBytes(waiting?.pages.finish().root ?? kernels.merkleRoot([]), root))
         throw this.#otherDecisions(`the seal of commits ${first} to ${last}`);
-    }
+    } else this.#leaveOut(last, timeMs);
     this.#advance(first, waiting?.timeMs ?? timeMs, { last, epoch, timeMs, digest, isSigned: true });
   }
 
@@ -239,6 +309,7 @@ export class PeriodReader {
       throw this.#otherDecisions(`commit ${index}`);
     if (this.#link !== undefined && !equalBytes(commit.previous, this.#link.digest))
       throw gap(`Commit ${index} does not follow commit ${this.#link.last}`);
+    if (waiting?.place === '') this.#leaveOut(index, timeMs);
     this.#advance(index, timeMs, {
       last: index,
       epoch,
@@ -254,6 +325,7 @@ export class PeriodReader {
       throw gap(`The period may begin before commit ${first}`);
     if (this.#link !== undefined && first !== this.#link.last + 1)
       throw gap(`Commit ${first} does not follow commit ${this.#link.last}`);
+    if (this.#link === undefined) this.#shown.first = Math.max(this.#shown.first, first);
     this.#link = link;
     this.#waiting = undefined;
   }
@@ -270,7 +342,22 @@ export class PeriodReader {
     if (this.#waiting !== undefined || !link?.isSigned || text !== lastLine(link.last, this.#epoch))
       throw gap('The end of the period is missing');
     if (link.timeMs < this.#times.sinceMs) throw gap('All commits are older than the period');
+    this.#withholds ||= this.#lackingMs !== undefined && !this.#parts.mayBeDeleted(this.#lackingMs, link.timeMs);
+    this.#join(link);
     this.#state = 'ended';
+  }
+
+  #join({ last: lastCommit, timeMs }: Link): void {
+    const before = this.#proved;
+    const { sinceMs, untilMs } = this.#times;
+    if (before !== undefined && this.#shown.first > before.lastShown + 1) {
+      const message = `No file has the decisions from ${timeText(before.untilMs)} until ${timeText(sinceMs)}: get that period too.`;
+      throw new PqError('PERIOD_GAP', message);
+    }
+    const end = { untilMs: Math.min(untilMs, timeMs), endsEarly: timeMs < untilMs, lastCommit };
+    const lastShown = Math.max(before?.lastShown ?? 0, Math.min(this.#shown.last, lastCommit));
+    const latest = before === undefined || end.untilMs >= before.untilMs ? end : before;
+    this.#proved = { ...latest, sinceMs: before?.sinceMs ?? sinceMs, lastShown };
   }
 
   #otherDecisions(proof: string): PqError {
@@ -278,15 +365,23 @@ export class PeriodReader {
   }
 
   #result(): VerifiedPeriod {
-    const { last: lastCommit, timeMs } = this.#link!;
-    const { sinceMs, untilMs } = this.#times;
-    const endMs = Math.min(untilMs, timeMs);
-    const period = { since: timeText(sinceMs), until: timeText(endMs), endsEarly: timeMs < untilMs, lastCommit };
-    if (!((this.#options.sinceMs ?? sinceMs) >= sinceMs && (this.#options.untilMs ?? endMs) <= endMs)) {
-      const message = `The file proves only the time from ${period.since} until ${period.until}: ask for the whole period, after its end.`;
-      throw new PqError('PERIOD_SHORT', message, period);
+    const { sinceMs, untilMs, endsEarly, lastCommit } = this.#proved!;
+    const times = { since: timeText(sinceMs), until: timeText(untilMs), endsEarly, lastCommit };
+    if (!((this.#options.sinceMs ?? sinceMs) >= sinceMs && (this.#options.untilMs ?? untilMs) <= untilMs)) {
+      const advice = endsEarly
+        ? 'Only a later decision proves a later end: get the period again after one'
+        : 'Get the whole period';
+      throw new PqError(
+        'PERIOD_SHORT',
+        `The proofs cover only the time from ${times.since} until ${times.until}. ${advice}.`,
+        times,
+      );
     }
-    return { chainId: this.#parts.verifier.chainId, ...period, ...this.#totals.result };
+    const period = { chainId: this.#parts.verifier.chainId, ...times, ...this.#totals.result };
+    if (!this.#withholds) return period;
+    const message =
+      'Records are missing that the network has not deleted. Get the period again, or from another member.';
+    throw new PqError('PERIOD_INCOMPLETE', message, { period });
   }
 }
 

@@ -37,9 +37,9 @@ export interface PeriodDecision {
   readonly accepted: boolean;
   /** Only an approval has it. */
   readonly execution?: string | undefined;
-  /** Absent if the record was deleted, or is withheld. */
+  /** Absent if the record was deleted. */
   readonly record?: JsonRecord | undefined;
-  /** Absent for an undecided record, unless {@link VerifiedPeriod.withRuling} has found its result. */
+  /** Absent without a record. An undecided record has it once {@link VerifiedPeriod.withRuling} has found its result. */
   readonly act?: 'YES' | 'NO' | undefined;
   readonly ruling?: ReviewAnswer | undefined;
   /** These two are proved only in a sealed segment. */
@@ -56,11 +56,11 @@ export interface VerifiedPeriod {
   /** True if the file ends before the time that its first line asks for. Later decisions may exist. */
   readonly endsEarly: boolean;
   readonly lastCommit: number;
-  /** The number of decisions on records, with those of `withoutRecord`. */
+  /** The number of decisions on clients' records. Those of `withoutRecord` are not among them. */
   readonly decisions: number;
   /** Their numbers by kind and result. An approval that was not carried out counts under its `execution`. */
   readonly kinds: Readonly<Record<string, Readonly<Record<string, number>>>>;
-  /** The decisions whose records were deleted, or are withheld, with their first and last time. */
+  /** The decisions whose records are deleted, with their first and last time. Each may be a record or a ruling. */
   readonly withoutRecord?: { readonly count: number; readonly first: string; readonly last: string } | undefined;
   /** The numbers of all other decisions: `rulings`, `labels`, `payments`, `learning`, `amendments`, `malformed` and `other`. */
   readonly others: Readonly<Record<string, number>>;
@@ -85,14 +85,13 @@ export class PeriodTotals {
     const { decided, timeMs } = line;
     const { decision, reason } = decided;
     const accepted = isAccepted(decided);
-    const other = reason === 'MALFORMED' ? 'malformed' : otherOf(proposalKind, record);
+    const other = reason === 'MALFORMED' || line.proposal !== undefined ? 'malformed' : otherOf(proposalKind, record);
     if (other !== undefined) {
       this.#others[other] = (this.#others[other] ?? 0) + 1;
       if (other === 'rulings' && accepted) this.#addRuling(record!, line.commit);
       return undefined;
     }
     const execution = decision === 'APPROVED' ? receiptName(decided.receipt) : undefined;
-    this.#decisions += 1;
     if (record === undefined) {
       if (this.#withoutRecord.count++ === 0) this.#withoutRecord.firstMs = timeMs;
       this.#withoutRecord.lastMs = timeMs;
@@ -107,7 +106,8 @@ export class PeriodTotals {
       accepted,
       execution,
       record,
-      act: accepted ? 'YES' : reason === 'SPLIT' ? undefined : 'NO',
+      // An approval without its record may be a ruling that rejects.
+      act: record === undefined || reason === 'SPLIT' ? undefined : accepted ? 'YES' : 'NO',
       proposer,
       votes,
     };
@@ -126,14 +126,15 @@ export class PeriodTotals {
 
   #withRuling(undecided: PeriodDecision): PeriodDecision {
     const { id, reason, cursor, record } = undecided;
-    const ruling = reason === 'SPLIT' ? this.#rulings.get(id) : undefined;
+    const ruling = reason === 'SPLIT' && record !== undefined ? this.#rulings.get(id) : undefined;
     if (ruling === undefined || ruling.commit <= Number.parseInt(cursor, 10)) return undecided;
     if (!ruling.isApproval) return { ...undecided, ruling: 'REJECT', act: 'NO' };
     // A record with a key gets its yes under another id, which has its own decision.
-    return { ...undecided, ruling: 'APPROVE', act: record && record.key === undefined ? 'YES' : undefined };
+    return { ...undecided, ruling: 'APPROVE', act: record?.key === undefined ? 'YES' : undefined };
   }
 
   #count(kind: string, result: string): void {
+    this.#decisions += 1;
     const name = this.#kinds.size < MAX_KINDS || this.#kinds.has(kind) ? kind : FURTHER_KINDS;
     const results = this.#kinds.get(name) ?? {};
     results[result] = (results[result] ?? 0) + 1;

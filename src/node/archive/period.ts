@@ -2,11 +2,12 @@
  * Writes the file of a period, page by page. A sealed segment goes in whole, and other commits one by one. The node keeps nothing between
  * two pages, because the token names the next place.
  */
-import { checkedKindOf, saltIn, textIn } from '../../app/record-format.ts';
+import { saltIn, textIn } from '../../app/record-format.ts';
 import {
   type DecisionLine,
   decisionLine,
   firstLine,
+  isRecord,
   isWithin,
   lastLine,
   type Times,
@@ -21,6 +22,7 @@ import { isRecordKind } from '../../protocol/constants.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
 import { encodePagedPaths, encodeSeal } from '../../protocol/proofs/seal.ts';
+import type { DecisionRules } from '../../protocol/types.ts';
 import type { Store } from '../../store/store.ts';
 import type { Epochs } from '../history/epochs.ts';
 import { ArchivedDecision } from './archived-decision.ts';
@@ -59,6 +61,7 @@ export interface PeriodPage {
 
 export interface PeriodParts {
   readonly context: ArchiveContext;
+  readonly rules: DecisionRules;
   readonly store: Pick<Store, 'blocksFrom'>;
   readonly seals: Pick<Seals, 'of'>;
   readonly checkpoints: Pick<Checkpoints, 'pathsOf'>;
@@ -183,17 +186,18 @@ export class PeriodWriter {
   }
 
   #contentOf(segment: Segment, row: Buffer, name: 'entry' | 'leaf'): DecisionLine | undefined {
-    const { context } = this.#parts;
+    const { context, rules } = this.#parts;
     const decision = new ArchivedDecision(context, segment, row);
     const { decided, commit, position, timeMs, expiryMs, proposalKind } = decision.entry;
     if (!isWithin(this.#request, timeMs)) return undefined;
-    const proposal = decided.reason === 'MALFORMED' ? undefined : decision.proposal()?.proposal;
-    const submitted =
-      proposal && checkedKindOf(context.kernels, proposal) !== undefined
-        ? { text: new TextDecoder().decode(textIn(proposal)), salt: saltIn(proposal), expiryMs }
-        : undefined;
     const head = name === 'leaf' && !isRecordKind(proposalKind) ? this.#headOf(decision) : undefined;
-    return { decided, commit, position, timeMs, submitted, head };
+    const line = { decided, commit, position, timeMs, head };
+    const kept = decided.reason === 'MALFORMED' ? undefined : decision.proposal();
+    if (kept === undefined) return line;
+    const { proposal, bytes } = kept;
+    if (!isRecord(context.kernels, rules, proposal)) return { ...line, proposal: bytes };
+    const text = new TextDecoder().decode(textIn(proposal));
+    return { ...line, submitted: { text, salt: saltIn(proposal), expiryMs } };
   }
 
   /** Undefined once the block is deleted. */

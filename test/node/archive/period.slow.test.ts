@@ -1,6 +1,10 @@
 /** The files of periods that one real validator with short segments writes. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { recordProposal } from '../../../src/app/record-format.ts';
+import { Records } from '../../../src/app/records.ts';
+import { loadKernels } from '../../../src/kernels/load.ts';
+import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { openVerifier } from '../../../src/verify.ts';
 import { judged, recordsNetwork } from '../../api/records-network.ts';
 import { genesis as kvGenesis, newHome, startHome, work } from '../worked-home.ts';
@@ -110,4 +114,65 @@ test('proposals that are no records are counted apart, with a seal and without o
   await vi.waitFor(() => node.service.checkpoints.of('1-20'), SOON);
   const period = await verified(kvGenesis, await linesAt(node.service, ALWAYS));
   expect(period).toMatchObject({ decisions: 0, others: { other: 12 } });
+});
+
+/** Proposes a record whose text is not canonical, as only a faulty member would. */
+async function proposeGarbage(service) {
+  const proposal = recordProposal(
+    loadKernels(),
+    loan(1),
+    crypto.getRandomValues(new Uint8Array(16)),
+    Date.now() + 20_000,
+    {},
+  );
+  vi.spyOn(Records.prototype, 'checkTx').mockReturnValueOnce({ ok: true });
+  await service.proposals.submit([encodeProposal({ ...proposal, body: Uint8Array.of(...proposal.body, 0x20) })]);
+  await decide(service, 1);
+}
+
+test('a proposal that only claims to be a record leaves the period whole, and no record can pass as one', async () => {
+  const network = await recordsNetwork(1);
+  const { service } = await network.start(0);
+  await proposeGarbage(service);
+  const lines = await linesAt(service, ALWAYS);
+  expect(await verified(network.genesis, lines)).toMatchObject({ decisions: 1, others: { malformed: 1 } });
+  const place = lines.findIndex((line) => line.includes('"record"'));
+  const { record, salt, expireTime, leaf, ...facts } = JSON.parse(lines[place]);
+  const bytes = encodeProposal(
+    recordProposal(loadKernels(), record, Uint8Array.fromBase64(salt), Date.parse(expireTime), {}),
+  );
+  const hidden = lines.with(place, JSON.stringify({ ...facts, proposal: bytes.toBase64(), leaf }));
+  await expect(verified(network.genesis, hidden)).rejects.toMatchObject({ code: 'PERIOD_CHANGED' });
+});
+
+test('two files are one period exactly if no decision lies between them, and each decision counts once', async () => {
+  const network = await recordsNetwork(1);
+  const { service } = await network.start(0, { segmentCommits: 12 });
+  const outcomes = await decide(service, 8);
+  await vi.waitFor(() => service.checkpoints.of('1-12'), SOON);
+  const times = outcomes.flatMap(({ decidedMs }) => [decidedMs, decidedMs + 1]).slice(0, -1);
+  const later = await Promise.all(times.map((sinceMs) => linesAt(service, { ...ALWAYS, sinceMs })));
+  for (const untilMs of times) {
+    const first = await linesAt(service, { ...ALWAYS, untilMs });
+    for (const [i, sinceMs] of times.entries()) {
+      const hasGap = outcomes.some(({ decidedMs }) => decidedMs >= untilMs && decidedMs < sinceMs);
+      const found = await verified(network.genesis, [...first, ...later[i]]).then(
+        ({ ids }) => ids,
+        ({ code }) => code,
+      );
+      expect(found).toEqual(hasGap ? 'PERIOD_GAP' : outcomes.map(({ id }) => id));
+    }
+  }
+});
+
+test('a file of an idle network joins the next one, although it ends early', async () => {
+  const network = await recordsNetwork(1);
+  const { service } = await network.start(0);
+  await decide(service, 2);
+  await delay(500);
+  const midnightMs = Date.now();
+  const first = await linesAt(service, { ...ALWAYS, untilMs: midnightMs });
+  await decide(service, 2);
+  const second = await linesAt(service, { ...ALWAYS, sinceMs: midnightMs });
+  expect(await verified(network.genesis, [...first, ...second])).toMatchObject({ decisions: 4 });
 });

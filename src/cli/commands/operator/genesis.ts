@@ -11,8 +11,8 @@ import { replaceJsonFile } from '../../../disk/replace-file.ts';
 import {
   type ConsensusRules,
   createGenesis,
-  DEFAULT_RECORDS,
   defaultRules,
+  NEW_NETWORK_KEEP_MS,
   withConsensus,
   withPooled,
 } from '../../../home/new-genesis.ts';
@@ -73,7 +73,7 @@ export function addGenesisCommand(program: Command): void {
     .option(...POOLED_OPTION)
     .option(
       '--keep-records <time>',
-      'how long validators keep the contents of records, such as 90d, or all; decisions and proofs stay; default: 30d',
+      'how long validators keep the contents of records, such as 90d, or all; decisions and proofs stay; default: 45d',
       (text) => orAll(duration(...KEEP_BODIES_MS))(text, '--keep-records'),
     )
     .option(
@@ -112,7 +112,7 @@ async function create(files: readonly string[], options: CreateOptions): Promise
     throw new UsageError('APP_STATE_INVALID', message, { file: sharedModel[twin] });
   }
   if (models.length > 0) parseSpecs(learning.learning);
-  const { keepRecords = DEFAULT_RECORDS.keepBodiesMs } = options;
+  const { keepRecords = NEW_NETWORK_KEEP_MS } = options;
   const records = keepRecords === 'all' ? {} : { keepBodiesMs: keepRecords };
   const application = { name: 'modules', state: { records, ...learning } } as const;
   const created = createGenesis({ chainName: chain, validators, parameters, application });
