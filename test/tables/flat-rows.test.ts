@@ -3,8 +3,9 @@ import { generator } from '../../src/agent/training/random.ts';
 import { recordsOf } from '../../src/backtest/model/records.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { Column } from '../../src/records/column.ts';
+import { FieldReader, fieldValue } from '../../src/records/fields.ts';
 import { RecordReader } from '../../src/records/reader.ts';
-import { mostBytesOf } from '../../src/records/size-bound.ts';
+import { largeRowsIn } from '../../src/records/size-bound.ts';
 import { valueIn, without } from '../../src/tables/row.ts';
 import { openTable } from '../../src/tables/table.ts';
 import { fileOf } from './files.ts';
@@ -58,10 +59,30 @@ test('a flat row gives every column, name and text as its objects do, and its si
         place,
       ).toEqual(NAMES.map((name) => valueIn(plainRow, name)));
       expect(item.text, place).toBe(plain.text);
-      expect(mostBytesOf(item), place).toBeGreaterThanOrEqual(Buffer.byteLength(plain.text));
+      for (const name of NAMES) expect(fieldValue(item, name), place).toEqual(fieldValue(plain, name));
+      const large = item.flat && largeRowsIn(item.flat.block, 'loan', Buffer.byteLength(plain.text) - 1);
+      expect(large?.has(item.flat.row), place).not.toBe(false);
     }
   }
   expect(Math.min(counts.flat, counts.other)).toBeGreaterThan(TABLES);
+});
+
+test('a batch of flat rows and objects gives a model the columns that single records give', async () => {
+  let mixed = 0;
+  for (let seed = 1; seed <= TABLES; seed++) {
+    const { csv, fields } = drawn(seed);
+    const wanted = fields.map((field, i) => ({ ...field, isOptional: (seed + i) % 2 === 0 }));
+    const pairs = await pairsOf(csv);
+    const items = pairs.map(({ item, plain }, i) => ((seed + i) % 5 === 0 ? plain : item));
+    const expected = pairs.map(({ plain }) => new FieldReader(wanted).read(plain));
+    for (const given of [items, new RecordReader(fields).read(items)]) {
+      const { rows, places } = new FieldReader(wanted).readAll(given);
+      expect(rows.rows(), `seed ${seed}`).toEqual(expected.filter(Boolean));
+      expect(places, `seed ${seed}`).toEqual([...expected.keys()].filter((i) => expected[i]));
+      if (places.some((i) => given[i].flat) && places.some((i) => !given[i].flat)) mixed++;
+    }
+  }
+  expect(mixed).toBeGreaterThan(TABLES / 4);
 });
 
 test('a flat row under a misspelt name is unusable, and not absent', async () => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { generator } from '../../src/agent/training/random.ts';
+import { recordsOf } from '../../src/backtest/model/records.ts';
 import { ColumnProfile, numberIn } from '../../src/tables/column-type.ts';
 import { plainSortOf } from '../../src/tables/numbers.ts';
 import { converterOf } from '../../src/tables/parquet-values.ts';
@@ -66,8 +67,8 @@ test('JSON keeps the digits of a long whole number beside a long fraction', asyn
 
 test('a column that is kept apart is still found, and a column named __proto__ stays data', async () => {
   const table = await openTable(fileOf('__proto__,a.label,a.b\n1,0,2\n'));
-  const [row] = (await Array.fromAsync(table.batches(undefined, 'a.label'))).flat();
-  expect(JSON.stringify(row.data)).toBe('{"__proto__":1,"a":{"b":2}}');
+  const [{ item, row }] = await Array.fromAsync(recordsOf(table, { label: 'a.label' }));
+  expect(JSON.stringify(item.data)).toBe('{"__proto__":1,"a":{"b":2}}');
   expect(valueIn(row, 'a.label')).toBe(0);
 });
 

@@ -6,8 +6,8 @@
 
 import { UsageError } from '../../common/errors.ts';
 import { type DeclaredFields, declaredAt } from '../../records/declared-fields.ts';
-import type { Field } from '../../records/fields.ts';
-import { plainText, valueAt } from '../../records/values.ts';
+import { type Field, fieldValue } from '../../records/fields.ts';
+import { plainText } from '../../records/values.ts';
 import { listed } from '../../tables/problem.ts';
 import type { TableRow } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
@@ -61,16 +61,16 @@ export class Absences {
   readonly #rows = new Map<string, Occurrences>();
 
   add(
-    { data, line }: Pick<TableRow, 'data' | 'line'>,
+    row: Pick<TableRow, 'data' | 'line' | 'flat'>,
     fields: readonly Pick<Field, 'path'>[],
     reader: 'window' | 'veto',
   ): void {
     for (const path of new Set(fields.map((field) => field.path))) {
-      const value = valueAt(data, path.split('.')) ?? '';
+      const value = fieldValue(row, path) ?? '';
       if (typeof value !== 'string' || plainText(value) !== '') continue;
       const what = `without ${path}, which a ${reader} reads`;
       if (!this.#rows.has(what)) this.#rows.set(what, new Occurrences());
-      this.#rows.get(what)!.add(line);
+      this.#rows.get(what)!.add(row.line);
     }
   }
 

@@ -15,7 +15,7 @@ import { emptyValueOf, type Outcome, type WindowSet } from '../../records/window
 import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
 import { type TableRow, without } from '../../tables/row.ts';
 import type { RowRecord } from '../model/records.ts';
-import type { Receiver, WindowedRow } from '../windows/windowed-table.ts';
+import type { Receiver } from '../windows/windowed-table.ts';
 import type { RehearsedPolicy } from './policy.ts';
 
 /** Decides one record, which is given as the first member sees it, and as all others do. */
@@ -68,15 +68,15 @@ export class MembersView implements Receiver {
     }
   }
 
-  refuses({ data }: TableRow, values: readonly WindowValue[], _place: number): boolean {
+  refuses(row: TableRow, values: readonly WindowValue[], _place: number): boolean {
     const { kind = DEFAULT_KIND, readers } = this.#policy;
     const { rulebook } = readers.policy;
-    if (this.#schema === undefined && readers.summands.get(kind)?.breachOf(data) !== undefined) return true;
+    if (this.#schema === undefined && readers.summands.get(kind)?.breachOf(row.data) !== undefined) return true;
     if (!rulebook.vetoes.has(kind)) return false;
-    return rulebook.vetoOn(withWindows(this.reader.of({ kind, data }), this.set, values)) !== undefined;
+    return rulebook.vetoOn(withWindows(this.reader.of({ kind, data: row.data }), this.set, values)) !== undefined;
   }
 
-  outcomeOf(row: WindowedRow, place: number): Promise<Outcome | undefined> {
+  outcomeOf(row: TableRow, place: number): Promise<Outcome | undefined> {
     const item = recordData({ kind: this.#policy.kind ?? DEFAULT_KIND, data: without(row.data, this.label) });
     const [own, foreign] = this.itemsOf([{ item, row }]);
     return this.#decide(own[0]!, foreign[0]!, place);
@@ -88,7 +88,7 @@ export class MembersView implements Receiver {
     const windows = this.set?.windows ?? [];
     const seenBy = (isProposer: boolean): ProposalData[] =>
       read.map((item, i) => {
-        const { values }: WindowedRow = records[i]!.row;
+        const { values } = records[i]!.row;
         const seen = values?.map((value, place) => {
           const window = windows[place]!;
           return !isProposer && window.isOwn && typeof value === 'number' ? emptyValueOf(window) : value;

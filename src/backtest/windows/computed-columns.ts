@@ -6,9 +6,9 @@ import type { ComputedField } from '../../records/windows/computed-fields.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';
 import { withComputed } from '../../records/windows/window-values.ts';
 import { ProblemSummary, type RowProblem } from '../../tables/problem.ts';
-import { kindIn, type TableRow } from '../../tables/row.ts';
+import { kindIn, plainRow, type TableRow } from '../../tables/row.ts';
 import { readersOf, type Table } from '../../tables/table.ts';
-import type { Receiver, WindowedRow } from './windowed-table.ts';
+import type { Receiver } from './windowed-table.ts';
 
 /**
  * `table` has its windows already. A field that cannot be computed is a problem of its cell, so it costs the row only where it is needed.
@@ -26,7 +26,7 @@ export function withComputedColumns(
   const isReplaced = (name: string | null): boolean => names.includes(name?.split('.')[0] ?? '');
   let hasRemarked = false;
 
-  function computedRow(row: WindowedRow, unknown: ProblemSummary): WindowedRow {
+  function computedRow(row: TableRow, unknown: ProblemSummary): TableRow {
     const { values = [] } = row;
     if (row.problems.some(({ field }) => field === null) || (kindIn(row) ?? set.kind) !== set.kind) return row;
     const record = withComputed(reader.of(row), set, values);
@@ -42,10 +42,10 @@ export function withComputedColumns(
       else if (remark) unknown.add(unknownField(row, name, value));
       else problems.push(unknownField(row, name, value));
     }
-    return { ...row, data, problems, values };
+    return { ...plainRow(row), data, problems, values };
   }
 
-  async function* batches(): AsyncGenerator<WindowedRow[]> {
+  async function* batches(): AsyncGenerator<TableRow[]> {
     const unknown = new ProblemSummary();
     for await (const batch of table.batches()) yield batch.map((row) => computedRow(row, unknown));
     if (!hasRemarked) remark?.(unknown.lines());

@@ -6,7 +6,7 @@ import { inputsOf, sourcesOf, type WindowSet } from '../../records/windows/windo
 import { unusableIn, type WindowValue } from '../../records/windows/window-values.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { errorOf, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
-import { kindIn, type TableRow, valueIn } from '../../tables/row.ts';
+import { kindIn, plainRow, type TableRow, valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
 import { rowTimeOf } from '../../tables/times.ts';
 import type { Entry } from './table-windows.ts';
@@ -48,6 +48,8 @@ interface RowView {
   readonly reader: RecordReader;
   readonly counted: (data: TableRow['data']) => TableRow['data'];
   readonly countsBreaches: boolean;
+  /** False if `counted` changes nothing. */
+  readonly hasMask: boolean;
 }
 
 export class PlacedRows {
@@ -57,6 +59,7 @@ export class PlacedRows {
   readonly reader: RecordReader;
   readonly counted: RowView['counted'];
   readonly countsBreaches: boolean;
+  readonly hasMask: boolean;
   readonly #table: Table;
   readonly #flags: LabelFlags;
 
@@ -66,6 +69,7 @@ export class PlacedRows {
     this.reader = view?.reader ?? readerFor(table, columns.set);
     this.counted = (data) => view?.counted(data) ?? data;
     this.countsBreaches = view?.countsBreaches ?? false;
+    this.hasMask = view?.hasMask ?? false;
     this.#table = table;
     this.#flags = flags;
   }
@@ -84,14 +88,14 @@ export class PlacedRows {
     const nowMs = Date.now();
     for await (const batch of this.#table.batches()) {
       const values = new Float64Array(width * batch.length);
-      const records = reader.read(batch.map(({ data }) => ({ data: this.counted(data) })));
+      const records = reader.read(this.hasMask ? batch.map(({ data }) => ({ data: this.counted(data) })) : batch);
       const placed: PlacedRow[] = [];
       for (let i = 0; i < batch.length; i++) {
         const row = batch[i]!;
         const at = width * i;
         if (row.problems.some(isLost) || (kindIn(row) ?? set.kind) !== set.kind) {
           const problems = row.problems.map((each) => (isLost(each) ? { ...each, field: null } : each));
-          placed.push({ row: { ...row, problems }, timeMs: Number.NaN, values, at, isReported: false });
+          placed.push({ row: { ...plainRow(row), problems }, timeMs: Number.NaN, values, at, isReported: false });
           continue;
         }
         const reject = label && labelOf(valueIn(row, label), { line: row.line, column: labelColumn });
@@ -122,7 +126,7 @@ export class PlacedRows {
     const { time } = this.columns.set;
     const what = `${quoted(String(valueIn(row, time) ?? ''))} is no time for a window: write a past time as ISO 8601, such as 2024-03-31T08:20:00Z`;
     const problem = problemAt('RECORD_TIME', what, { line: row.line, column: this.#columnOf(time) });
-    return { ...row, problems: [...row.problems, problem] };
+    return { ...plainRow(row), problems: [...row.problems, problem] };
   }
 
   /** A validator's counter says what is wrong, so a table gets the same words. */

@@ -2,7 +2,9 @@
 
 import { UsageError } from '../../common/errors.ts';
 import { DEFAULT_RECORDS } from '../../home/new-genesis.ts';
+import type { FlatBlock, FlatRow } from '../../records/flat-fields.ts';
 import type { RecordReader } from '../../records/reader.ts';
+import { type Vector, vectorOf } from '../../records/vector.ts';
 import {
   type Outcome,
   readWindowSets,
@@ -11,8 +13,9 @@ import {
   windowBeyond,
 } from '../../records/windows/window-set.ts';
 import { dataWithWindows, unusableIn, type WindowValue } from '../../records/windows/window-values.ts';
+import { Views } from '../../tables/flat-rows.ts';
 import { LARGE } from '../../tables/limits.ts';
-import type { TableOptions, TableRow } from '../../tables/row.ts';
+import { plainRow, type TableOptions, type TableRow } from '../../tables/row.ts';
 import type { Source } from '../../tables/source.ts';
 import { openTable, readersOf, type Table } from '../../tables/table.ts';
 import type { WindowFlags } from '../flags.ts';
@@ -26,18 +29,16 @@ import { openSources } from './sources.ts';
 import { type Sorting, TableWindows } from './table-windows.ts';
 import { WindowColumns } from './window-columns.ts';
 
-export interface WindowedRow extends TableRow {
-  /** The value of each window. `data` has them too, unless one is unknown. */
-  readonly values?: readonly WindowValue[];
-}
+export type WindowedRow = TableRow;
 
 /** A row whose windows are all known. They enter its data only when somebody reads that. */
-export class CountedRow implements WindowedRow {
+export class CountedRow implements TableRow {
   readonly line: number;
   readonly envelope: TableRow['envelope'];
-  readonly aside: TableRow['aside'];
   readonly problems: TableRow['problems'];
   readonly values: readonly WindowValue[];
+  /** It is set once the rows around this one are counted. */
+  flat: FlatRow | undefined;
   readonly #own: TableRow;
   readonly #set: WindowSet;
   #data: TableRow['data'] | undefined;
@@ -45,11 +46,14 @@ export class CountedRow implements WindowedRow {
   constructor(own: TableRow, set: WindowSet, values: readonly WindowValue[]) {
     this.line = own.line;
     this.envelope = own.envelope;
-    this.aside = own.aside;
     this.problems = own.problems;
     this.values = values;
     this.#own = own;
     this.#set = set;
+  }
+
+  get aside(): TableRow['aside'] {
+    return this.#own.aside;
   }
 
   /** The row without its windows. */
@@ -60,6 +64,24 @@ export class CountedRow implements WindowedRow {
   get data(): TableRow['data'] {
     this.#data ??= dataWithWindows(this.#own.data, this.#set, this.values);
     return this.#data;
+  }
+}
+
+/** Gives the counted rows of each block a view with one vector for each window. */
+function flatten(rows: readonly TableRow[], views: Views): void {
+  let values: (readonly WindowValue[])[] = [];
+  let last: { readonly block: FlatBlock; readonly view: FlatBlock } | undefined;
+  for (const row of rows) {
+    if (!(row instanceof CountedRow) || row.own.flat === undefined) continue;
+    const { block, row: place } = row.own.flat;
+    if (block !== last?.block) {
+      const own = new Array<readonly WindowValue[]>(block.count);
+      const windowAt = (i: number): Vector => vectorOf(block.count, (at) => own[at]?.[i] ?? undefined);
+      last = { block, view: views.of(block, undefined, windowAt) };
+      values = own;
+    }
+    values[place] = row.values;
+    row.flat = { block: last.view, row: place };
   }
 }
 
@@ -77,7 +99,7 @@ export interface Receiver {
   /** A refused row never reaches the network, so no window counts it. `place`: its number in the file, from 0. */
   refuses(row: TableRow, values: readonly WindowValue[], place: number): boolean;
   /** The members' decision on a row that is not refused. Undefined if it stays undecided. */
-  outcomeOf(row: WindowedRow, place: number): Promise<Outcome | undefined>;
+  outcomeOf(row: TableRow, place: number): Promise<Outcome | undefined>;
 }
 
 interface Counting {
@@ -201,7 +223,7 @@ async function openCounted(
   };
 }
 
-async function* windowedBatches(counting: Counting): AsyncGenerator<WindowedRow[]> {
+async function* windowedBatches(counting: Counting): AsyncGenerator<TableRow[]> {
   const windows = await counting.begin();
   try {
     yield* countedIn(windows, counting);
@@ -210,7 +232,7 @@ async function* windowedBatches(counting: Counting): AsyncGenerator<WindowedRow[
   }
 }
 
-async function* countedIn(windows: TableWindows, counting: Counting): AsyncGenerator<WindowedRow[]> {
+async function* countedIn(windows: TableWindows, counting: Counting): AsyncGenerator<TableRow[]> {
   const { set, rows, receiver, order } = counting;
   const { counter } = rows.columns;
   const ofGroups: Sorting = receiver?.hasMask ? 'none' : 'groups';
@@ -218,13 +240,17 @@ async function* countedIn(windows: TableWindows, counting: Counting): AsyncGener
   const remarks = receiver && new CountRemarks(set, receiver.hasSchema, counting.historyMs);
   const needsOutcomes = receiver !== undefined && set.windows.some(({ only }) => only !== undefined);
   const ofApproved = counter.placesFor('approved');
-  const withValues = (row: TableRow, values: readonly WindowValue[]): WindowedRow => {
+  const withValues = (row: TableRow, values: readonly WindowValue[]): TableRow => {
     const unknown = values.find((value) => typeof value === 'string');
     if (unknown === undefined) return new CountedRow(row, set, values);
     const problem = unknownWindow(row, unusableIn(unknown) ?? 'its sum is too large');
     remarks?.unknown.add(problem);
-    return receiver === undefined ? { ...row, problems: [...row.problems, problem] } : { ...row, values };
+    return receiver === undefined
+      ? { ...plainRow(row), problems: [...row.problems, problem] }
+      : { ...plainRow(row), values };
   };
+  const added = set.windows.map(({ name }) => name);
+  const views = new Views({ isDropped: ({ steps }) => added.includes(steps[0]!), added });
   const turns = new Turns(order);
   for await (const batch of rows.batches()) {
     for (const turn of turns.due(batch)) {
@@ -236,11 +262,13 @@ async function* countedIn(windows: TableWindows, counting: Counting): AsyncGener
       if (!receiver?.refuses(row, values, place))
         windows.count(
           placed,
-          needsOutcomes ? counter.placesFor(await receiver.outcomeOf({ ...row, values }, place)) : ofApproved,
+          needsOutcomes ? counter.placesFor(await receiver.outcomeOf({ ...plainRow(row), values }, place)) : ofApproved,
         );
       turn.result = withValues(row, values);
     }
-    yield turns.takeResults();
+    const results = turns.takeResults();
+    flatten(results, views);
+    yield results;
   }
   if (remarks !== undefined && !counting.hasRemarked) receiver?.remark(remarks.lines());
   counting.hasRemarked = true;

@@ -8,8 +8,8 @@ import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { ServedModel } from '../../agent/served/served-model.ts';
 import type { TableFlags, WindowFlags } from '../../backtest/flags.ts';
 import { columnNotes } from '../../backtest/model/columns.ts';
-import { BATCH, batchesOf } from '../../backtest/model/file.ts';
-import { DEFAULT_LABEL, type RecordOptions, recordsOf } from '../../backtest/model/records.ts';
+import { joined } from '../../backtest/model/file.ts';
+import { DEFAULT_LABEL, type RecordOptions, recordBlocksOf, recordsOf } from '../../backtest/model/records.ts';
 import { CountedRow, forLargeTable, openWindowed } from '../../backtest/windows/windowed-table.ts';
 import { UsageError } from '../../common/errors.ts';
 import { harmless, plural } from '../../common/format.ts';
@@ -23,7 +23,8 @@ import { type TableRow, valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import { PRINTING } from './call-progress.ts';
-import { printLines, printRemarks } from './output.ts';
+import { CsvBytes } from './csv-bytes.ts';
+import { printBytes, printRemarks } from './output.ts';
 
 export interface FeaturesOptions extends TableFlags, WindowFlags {
   readonly allowOperator: readonly string[];
@@ -41,6 +42,7 @@ interface Features {
 
 /** Writes cells, and counts those that get an apostrophe. */
 class Cells {
+  readonly lines = new CsvBytes();
   readonly #isVerbatim: boolean;
   #escaped = 0;
   #firstLine = 0;
@@ -49,8 +51,25 @@ class Cells {
     this.#isVerbatim = verbatim;
   }
 
-  write(value: FeatureArray[number], line: number): string {
-    if (typeof value !== 'string') return Number.isNaN(value) ? '' : String(value);
+  /** A missing value is an empty cell, and true is 1. */
+  add(value: unknown, line: number): void {
+    if (typeof value === 'string') this.lines.addText(this.#cellOf(value, line));
+    else this.lines.addNumber(Number(value ?? Number.NaN));
+  }
+
+  addFeatures({ tensors }: Extractor, arrays: readonly FeatureArray[], row: number, line: number): void {
+    for (let i = 0; i < arrays.length; i++) {
+      const { width } = tensors[i]!;
+      for (let at = row * width; at < (row + 1) * width; at++) this.add(arrays[i]![at], line);
+    }
+  }
+
+  addLine(values: readonly unknown[], line: number): void {
+    for (const value of values) this.add(value, line);
+    this.lines.endLine();
+  }
+
+  #cellOf(value: string, line: number): string {
     const text = process.stdout.isTTY ? harmless(value) : value;
     const cell = csvCell(text, this.#isVerbatim);
     if (cell !== text && /^"?'/.test(cell) && !text.startsWith("'") && this.#escaped++ === 0) this.#firstLine = line;
@@ -82,29 +101,27 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
   const fields = new FieldTally(reader);
   const summary = new ProblemSummary();
   const writer = new Cells(options);
-  const csvLine = (cells: readonly FeatureArray[number][], line: number): string =>
-    cells.map((cell) => writer.write(cell, line)).join();
-  await printLines([csvLine([...names, ...(hasLabels ? [options.label] : [])], 1)]);
+  writer.addLine([...names, ...(hasLabels ? [options.label] : [])], 1);
   let printed = 0;
-  for await (const batch of batchesOf(recordsOf(table, reading))) {
-    const lines: string[] = [];
-    for (const { problems } of batch) for (const problem of problems) summary.add(problem);
+  for await (const batch of joined(recordBlocksOf(table, reading))) {
     const whole = batch.filter(({ problems }) => problems.length === 0);
+    for (const { problems } of batch) for (const problem of problems) summary.add(problem);
     const { rows, places } = reader.readAll(whole.map(({ item }) => item));
     const arrays = allocateRows(extractor, rows.length);
     const lacks = extractor.extract(rows, arrays);
     let next = 0;
-    for (const [place, { item, line, label }] of whole.entries()) {
+    for (let place = 0; place < whole.length; place++) {
+      const { item, line, label } = whole[place]!;
       const row = places[next] === place ? next++ : undefined;
       const isWhole = row !== undefined && lacks[row] === 0;
       fields.add(item, line, isWhole);
       if (!isWhole) continue;
-      const cells = cellsOf(extractor, arrays, row);
-      if (hasLabels) cells.push(label === null ? '' : Number(label));
-      lines.push(csvLine(cells, line));
+      writer.addFeatures(extractor, arrays, row, line);
+      if (hasLabels) writer.add(label, line);
+      writer.lines.endLine();
+      printed += 1;
     }
-    printed += lines.length;
-    await printLines(lines);
+    await printBytes(writer.lines.take());
   }
   printRemarks([
     ...(printed < table.count ? [`${table.count - printed} of ${table.count} left out`] : []),
@@ -114,15 +131,6 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
     ...writer.remarks(),
   ]);
   return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
-}
-
-function cellsOf({ tensors }: Extractor, arrays: readonly FeatureArray[], row: number): FeatureArray[number][] {
-  const cells: FeatureArray[number][] = [];
-  for (let i = 0; i < arrays.length; i++) {
-    const { width } = tensors[i]!;
-    for (let at = row * width; at < (row + 1) * width; at++) cells.push(arrays[i]![at]!);
-  }
-  return cells;
 }
 
 /** Prints every column of a table with windows. A missing value is an empty cell, and the label is 1 or 0. */
@@ -135,29 +143,22 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
   printRemarks(table.notes);
   const summary = new ProblemSummary();
   const writer = new Cells(options);
-  await printLines([[...names, ...(labelOf ? [label] : [])].map((name) => writer.write(name, 1)).join()]);
+  writer.addLine([...names, ...(labelOf ? [label] : [])], 1);
   let printed = 0;
-  const labelCellOf = (row: TableRow): string => {
-    const reject = labelOf?.(valueIn(row, label), { line: row.line, column });
-    if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
-    return reject === undefined ? '' : `,${reject === null ? '' : Number(reject)}`;
-  };
-  let read = 0;
-  let lines: string[] = [];
-  const lineOf = lineWriter(table, names, writer);
+  const addCells = cellWriter(table, names, writer);
   for await (const batch of table.batches()) {
     for (const row of batch) {
       for (const problem of row.problems) summary.add(problem);
-      if (row.problems.length === 0) {
-        lines.push(lineOf(row) + labelCellOf(row instanceof CountedRow ? row.own : row));
-        printed += 1;
-      }
-      if (++read % BATCH !== 0) continue;
-      await printLines(lines);
-      lines = [];
+      if (row.problems.length > 0) continue;
+      const reject = labelOf?.(valueIn(row instanceof CountedRow ? row.own : row, label), { line: row.line, column });
+      if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
+      addCells(row);
+      if (reject !== undefined) writer.add(reject, row.line);
+      writer.lines.endLine();
+      printed += 1;
     }
+    await printBytes(writer.lines.take());
   }
-  await printLines(lines);
   printRemarks([
     ...(printed < table.count ? [`${table.count - printed} of ${table.count} left out`] : []),
     ...summary.lines(),
@@ -167,20 +168,17 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
 }
 
 /** Writes these columns of a row. */
-function lineWriter(table: Table, names: readonly string[], writer: Cells): (row: TableRow) => string {
+function cellWriter(table: Table, names: readonly string[], writer: Cells): (row: TableRow) => void {
   const { windowNames = [], envelopeNames, asideNames } = table;
   // Windows are read from their list, which is quicker. Only `valueIn` knows a name that also stands beside the data.
   const isListed = [...envelopeNames, ...asideNames].every((name) => !windowNames.includes(name));
   const places = names.map((name) => windowNames.indexOf(name));
-  const cells: (string | number)[] = [];
   return (row) => {
     const counted = isListed && row instanceof CountedRow ? row : undefined;
     for (let i = 0; i < names.length; i++) {
       const cell = counted && places[i]! >= 0 ? counted.values[places[i]!] : valueIn(counted?.own ?? row, names[i]!);
-      if (typeof cell === 'string') cells[i] = writer.write(cell, row.line);
-      else cells[i] = cell === null || cell === undefined ? '' : Number(cell);
+      writer.add(cell, row.line);
     }
-    return cells.join();
   };
 }
 
