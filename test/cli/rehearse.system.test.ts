@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { parse } from 'yaml';
 import { Agent, SimpleModel } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -36,11 +35,10 @@ test.each(['quorum', 'pooled'])('a network with the printed thresholds decides a
   const options = ['--false-alarms', '3', '--reviews', '15', '--out', 'out.csv', '--json', 'out.json'];
   const { status, stdout } = rehearse(...options, ...(rule === 'pooled' ? ['--pooled'] : []));
   expect(status).toBe(0);
-  const settings = stdout.match(/thresholds: .*/g).map((line) => parse(line));
+  const cards = stdout.match(/"thresholds": .*/g).map((line) => JSON.parse(`{${line}}`));
   const agent = (member) => {
     const made = new Agent();
-    made.addModel(SimpleModel.of(models[member]));
-    made.configure(settings[member]);
+    made.addModel(SimpleModel.of({ ...models[member], ...cards[member] }));
     return made;
   };
   const network = await startTestNetwork({
@@ -103,4 +101,10 @@ test('--json without a file prints only the figures, and the report goes to the 
   const { rehearse, read } = workspace();
   const [printed, written] = [rehearse('--json'), rehearse('--json', 'out.json')];
   expect([printed.stdout, printed.stderr]).toEqual([read('out.json'), written.stderr + written.stdout]);
+});
+
+test('the thresholds of a member with several models are advised for config.yaml', () => {
+  const { stdout } = workspace().pq('rehearse', 'rows.csv', '--member', '1<&.json,2<&.json', '--member', '3<&.json');
+  expect(stdout).toMatch(/member 1: .*in config\.yaml.*\n +thresholds: {"loan": {approveBelow: /);
+  expect(stdout).toMatch(/member 2: .*in the model's card\n +"thresholds": {"approveBelow": /);
 });

@@ -10,9 +10,11 @@ test('every command of the second tutorial prints what the page shows', async ()
     writeFileSync(file, localise(readFileSync(file, 'utf8')));
   await read(readGuide('tutorial.md'));
   // The page shows only Alice's settings, but says that all banks have the thresholds of the rehearsal.
-  const rehearsed = [...[...outputs.values()].join('').matchAll(/# member \d: (\w+)\.txt\n +(thresholds: .*)/g)];
+  const rehearsed = [...[...outputs.values()].join('').matchAll(/# member \d: (\w+)\.txt.*\n +"thresholds": (.*)/g)];
   expect(rehearsed).toHaveLength(4);
   for (const [, bank, line] of rehearsed) {
-    expect(readFileSync(join(clone, `examples/tutorial/${bank}.yaml`), 'utf8')).toContain(line.replaceAll('"', ''));
+    expect(readFileSync(join(clone, `examples/tutorial/${bank}.yaml`), 'utf8')).toContain(
+      `thresholds: {card: ${line.replaceAll('"', '')}}`,
+    );
   }
 });

@@ -35,7 +35,10 @@ function filesOf(drawn) {
   const { kind, models, code, isPlugged } = drawn;
   const { thresholds, combine, confidenceThreshold, ...settings } = settingsOf(drawn);
   const voting = { thresholds, combine, confidenceThreshold };
-  const ofOperator = isPlugged ? { thresholds: { loan: { approveBelow: 0.4, rejectAbove: 0.6 } } } : voting;
+  // A model for every kind would have two pairs for loans.
+  const hasPair = models.some((model) => model.isGeneral && model.thresholds);
+  const ofLoans = hasPair ? {} : { thresholds: { loan: { approveBelow: 0.4, rejectAbove: 0.6 } } };
+  const ofOperator = isPlugged ? ofLoans : voting;
   const plugin = `import { addCode, ownModel } from '${new URL('own-code.ts', import.meta.url)}';
 export default ({ agent }) => {
   for (const model of ${JSON.stringify(models.filter(isOwn))}) agent.addModel(ownModel(model, '${kind}'));
