@@ -138,7 +138,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'law 9: the reasons show the score of another model',
     file: 'agent/reasons/grounds.ts',
-    from: 'this.ballots[place]!.by?.score ?? ',
+    from: 'this.ballots.by[place]?.score ?? ',
     to: '',
     tests: ['laws/parts'],
   },
@@ -152,8 +152,8 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'law 10: a rehearsal loses the guards',
     file: 'backtest/rehearsal/answers.ts',
-    from: '{ ...models, voices }',
-    to: '{ ...models, voices, guards: undefined }',
+    from: '{ ...given, sums,',
+    to: '{ ...given, guards: sums.map(() => undefined), sums,',
     tests: ['laws/files.system'],
   },
   {
@@ -243,7 +243,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'the doubt of a private copy does not count',
     file: 'agent/vote/ballot.ts',
-    from: 'models.isDoubted || ',
+    from: 'doubted[i] || ',
     to: '',
     tests: ['member/learning/private-copy.slow'],
   },

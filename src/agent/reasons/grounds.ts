@@ -6,15 +6,16 @@
 import { entryFor, type ProposalData } from '../../records/proposals.ts';
 import type { RuleOutcome } from '../../records/rules/rulebook.ts';
 import type { WindowValue } from '../../records/windows/window-values.ts';
+import type { Voice } from '../assessment.ts';
 import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
 import type { Model } from '../model.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { isAsked, type NamedVerdict, type PolicyModule, shownVerdict } from '../modules.ts';
 import { strayTestOf } from '../own-kinds.ts';
-import { modelsFor, type Policy } from '../policy.ts';
+import { modelsFor, type Policy, type PolicyModel } from '../policy.ts';
 import { type Thresholds, thresholdsInForce, tightened } from '../thresholds.ts';
-import type { Answer } from '../vote/answers.ts';
-import { type Ballot, ballotOf } from '../vote/ballot.ts';
+import type { Answers } from '../vote/answers.ts';
+import { type Ballots, ballotsOf } from '../vote/ballot.ts';
 
 /** One model's part in a vote. */
 export interface Score {
@@ -77,81 +78,84 @@ export interface Grounds extends Pick<Details, 'deciding' | 'lacking' | 'doubted
 /** The policy, the answers and the ballots behind an opinion on a list of proposals. */
 export class Basis {
   readonly policy: Policy;
-  readonly ballots: readonly Ballot[];
-  readonly #answers: readonly Answer[];
+  readonly ballots: Ballots;
+  readonly #answers: Answers;
+  readonly #modelsByKind = new Map<string, readonly PolicyModel[]>();
 
-  constructor(policy: Policy, items: readonly ProposalData[], answers: readonly Answer[]) {
+  constructor(policy: Policy, items: readonly ProposalData[], answers: Answers) {
     this.policy = policy;
     this.#answers = answers;
-    this.ballots = answers.map((answer, i) => ballotOf(answer, policy, entryFor(policy.thresholds, items[i]!.kind)));
+    this.ballots = ballotsOf(answers, policy, (i) => entryFor(policy.thresholds, items[i]!.kind));
   }
 
   /** The models that were asked about any of the proposals. */
   get models(): ReadonlySet<Model> {
-    const all = new Set<Model>();
-    for (const { models } of this.#answers) for (const { model } of models.voices) all.add(model);
-    return all;
+    return new Set([...new Set(this.#answers.voices)].flatMap((voices) => voices.map(({ model }) => model)));
   }
 
   /** The score of the models alone; NaN if there is none. */
   pAt(place: number): number {
-    return this.ballots[place]!.by?.score ?? this.#answers[place]!.models.score;
+    return this.ballots.by[place]?.score ?? this.#answers.scores[place]!;
   }
 
   /** Undefined unless a rule fired or failed. */
   rulesAt(place: number): RuleOutcome | undefined {
-    return this.#answers[place]!.sum.rules;
+    return this.#answers.sums[place]!.rules;
   }
 
-  /** Names of the checks that failed. */
-  failedChecksAt(place: number): string[] {
-    return this.#answers[place]!.sum.failed?.flatMap(({ name, isCheck }) => (isCheck ? name : [])) ?? [];
+  /** Names of the checks that failed; undefined if nothing did. */
+  failedChecksAt(place: number): string[] | undefined {
+    return this.#answers.sums[place]!.failed?.flatMap(({ name, isCheck }) => (isCheck ? name : []));
   }
 
   /** Undefined if the policy and {@link pAt} say all. */
-  detailsAt(place: number, kind: string): Details | undefined {
-    return detailsOf(this.policy, kind, this.#answers[place]!, this.ballots[place]!);
+  detailsAt(place: number, kind: string, hasFailed = this.ballots.failed?.[place] === 1): Details | undefined {
+    const answers = this.#answers;
+    const voices = answers.voices[place]!;
+    const { fired, rules, failed } = answers.sums[place]!;
+    const by = this.ballots.by[place];
+    const own = this.#modelsFor(kind);
+    const stated = by === undefined ? answers.thresholds[place] : by.thresholds;
+    const thresholds = thresholdsInForce(stated, this.policy.confidenceThreshold);
+    const isAlone = voices.length < 2 && own.length < 2 && (voices[0] && modelKeyOf(voices[0].model)) === own[0]?.key;
+    const isPlain = isAlone && thresholds === stated;
+    const forests = answers.forests[place]?.facts;
+    const lacking = answers.guards[place]?.lacking;
+    const isDoubted = answers.doubted[place];
+    if (isPlain && !fired?.length && !lacking?.length && rules === undefined && !hasFailed && !isDoubted)
+      return forests && { forests };
+    const scores = scoresOf(this.policy, voices, answers.voicedAt[place]!);
+    const [problem, ...otherProblems] = failed?.map((each) => each.problem) ?? [];
+    const isByAll = by === undefined || by.singles.length === scores.filter(({ p }) => p !== null && p >= 0).length;
+    return {
+      ...(!isPlain && { scores, thresholds }),
+      ...(!isPlain && !isByAll && { deciding: by.singles.map(({ model }) => modelKeyOf(model)) }),
+      ...(lacking?.length && { lacking }),
+      ...(isDoubted && { doubted: true }),
+      ...(fired?.length && { modules: fired }),
+      ...(rules && { rules }),
+      ...(forests && { forests }),
+      ...(hasFailed && {
+        failed: true,
+        ...(problem && { problem }),
+        ...(otherProblems.length > 0 && { otherProblems }),
+      }),
+    };
+  }
+
+  #modelsFor(kind: string): readonly PolicyModel[] {
+    if (!this.#modelsByKind.has(kind)) this.#modelsByKind.set(kind, modelsFor(this.policy, kind));
+    return this.#modelsByKind.get(kind)!;
   }
 }
 
-export function detailsOf(
-  policy: Policy,
-  kind: string,
-  { models, sum, forest }: Answer,
-  { by, hasFailed }: Ballot,
-): Details | undefined {
-  const { voices, guards, isDoubted } = models;
-  const { fired = [], rules, failed } = sum;
-  const own = modelsFor(policy, kind);
-  const stated = (by ?? models).thresholds;
-  const thresholds = thresholdsInForce(stated, policy.confidenceThreshold);
-  const isAlone = voices.length < 2 && own.length < 2 && (voices[0] && modelKeyOf(voices[0].model)) === own[0]?.key;
-  const isPlain = isAlone && thresholds === stated;
-  const forests = forest?.facts;
-  const lacking = guards?.lacking ?? [];
-  if (isPlain && fired.length + lacking.length === 0 && rules === undefined && !hasFailed && !isDoubted)
-    return forests && { forests };
-  const scoreOf = ({
-    model,
-    p,
-    weight,
-  }: Answer['models']['voices'][number]): NonNullable<Details['scores']>[number] => {
+/** `at`: the place of a record in the `p` of these voices. */
+function scoresOf(policy: Policy, voices: readonly Voice[], at: number): NonNullable<Details['scores']> {
+  return voices.map(({ model, p, weight }) => {
     const key = modelKeyOf(model);
     const isOwn = policy.models.some((each) => each.key === key);
-    return { key, p: numberOr(p), weight, ...(!isOwn && { name: model.name, sha256: model.sha256 }) };
-  };
-  const [problem, ...otherProblems] = failed?.map((each) => each.problem) ?? [];
-  const isByAll = by === undefined || by.singles.length === voices.filter(({ p }) => p >= 0).length;
-  return {
-    ...(!isPlain && { scores: voices.map(scoreOf), thresholds }),
-    ...(!isPlain && !isByAll && { deciding: by.singles.map(({ model }) => modelKeyOf(model)) }),
-    ...(lacking.length > 0 && { lacking }),
-    ...(isDoubted && { doubted: true }),
-    ...(fired.length > 0 && { modules: fired }),
-    ...(rules && { rules }),
-    ...(forests && { forests }),
-    ...(hasFailed && { failed: true, ...(problem && { problem }), ...(otherProblems.length > 0 && { otherProblems }) }),
-  };
+    return { key, p: numberOr(p[at]!), weight, ...(!isOwn && { name: model.name, sha256: model.sha256 }) };
+  });
 }
 
 /** `p`: see {@link Basis.pAt}. */

@@ -1,14 +1,15 @@
 /**
- * The vote. {@link answersOf} asks all judges, and returns one {@link Answer} for each record. The ballot (`ballot.ts`) and the reasons
- * (`../reasons/`) are pure functions of that answer, so they cannot disagree. This folder may import the rest of `agent`.
+ * The vote. {@link answersOf} asks all judges, and returns their {@link Answers} as columns. The ballots (`ballot.ts`) and the reasons
+ * (`../reasons/`) are pure functions of these, so they cannot disagree. This folder may import the rest of `agent`.
  */
+
 import type { Budget } from '../../records/budget.ts';
 import type { ProposalData } from '../../records/proposals.ts';
-import { GAP } from '../assessment.ts';
 import { askPanels, type ForestOpinion, type ForestPanel } from '../forest-panel.ts';
 import { type ModuleSet, type ModuleSum, NO_MODULES } from '../modules.ts';
 import type { Policy } from '../policy.ts';
 import type { Jury, Scores } from './jury.ts';
+import { noScores } from './jury.ts';
 
 export interface Judges {
   readonly policy: Pick<Policy, 'combine'>;
@@ -17,30 +18,43 @@ export interface Judges {
   readonly panels: ReadonlyMap<string, ForestPanel>;
 }
 
-/** All that the judges have said about one record. */
-export interface Answer {
-  readonly models: Scores;
+/** All that the judges have said about some records. Each column has an entry for each record. */
+export interface Answers extends Scores {
   /** The modules, checks and rules. */
-  readonly sum: ModuleSum;
-  readonly forest: ForestOpinion | undefined;
+  readonly sums: readonly ModuleSum[];
+  readonly forests: readonly (ForestOpinion | undefined)[];
 }
 
-export const NO_ANSWER: Answer = {
-  models: { score: Number.NaN, thresholds: undefined, gap: GAP.NONE, guards: undefined, voices: [] },
-  sum: NO_MODULES,
-  forest: undefined,
-};
+/** The answers on records about which no judge has said anything. */
+export function noAnswers(count: number): Answers {
+  return { ...noScores(count), sums: new Array(count).fill(NO_MODULES), forests: new Array(count).fill(undefined) };
+}
+
+/** The answers of all parts, one after another. */
+export function joinedAnswers(parts: readonly Answers[]): Answers {
+  return byColumn((name) => parts.flatMap<unknown>((part) => part[name]));
+}
+
+/** The answers at these places. */
+export function answersAt(answers: Answers, places: readonly number[]): Answers {
+  return byColumn((name) => places.map((place) => answers[name][place]));
+}
+
+function byColumn(columnOf: (name: keyof Answers) => unknown[]): Answers {
+  const names = Object.keys(noAnswers(0)) as (keyof Answers)[];
+  return Object.fromEntries(names.map((name) => [name, columnOf(name)])) as unknown as Answers;
+}
 
 /** Null if load kept a model, module or rule from answering in time. */
 export async function answersOf(
   { policy, jury, modules, panels }: Judges,
   items: readonly ProposalData[],
   budget: Budget,
-): Promise<Answer[] | null> {
+): Promise<Answers | null> {
   const [scores, sums, forests] = await Promise.all([
     jury.assess(items, budget, policy.combine),
     modules.ask(items, budget),
     askPanels(panels, items, budget),
   ]);
-  return scores && sums && scores.map((models, i) => ({ models, sum: sums[i]!, forest: forests?.[i] }));
+  return scores && sums && { ...scores, sums, forests: items.map((_, i) => forests?.[i]) };
 }

@@ -8,7 +8,7 @@ import type { Opinion } from '../opinion.ts';
 import type { TrackedItem } from '../pooling/track-record.ts';
 import type { Confidence, Thresholds } from '../thresholds.ts';
 import { answersOf } from './answers.ts';
-import { ballotOf } from './ballot.ts';
+import { ballotsOf } from './ballot.ts';
 import { Jury } from './jury.ts';
 
 export const MAX_SHADOW_MODELS = 4;
@@ -72,11 +72,9 @@ export class Shadow {
     this.#freeMs = tookMs < FREE_RUN_MS ? 0 : performance.now() + REST_FACTOR * tookMs;
     if (answers === null) return this.#skip(own.length);
     const { confidence, thresholdsFor } = this.#host;
-    const ballots = answers.map((answer, i) =>
-      ballotOf(answer, confidence(), this.model.thresholds ?? thresholdsFor(own[i]!.kind)),
-    );
+    const { verdicts } = ballotsOf(answers, confidence(), (i) => this.model.thresholds ?? thresholdsFor(own[i]!.kind));
     this.#compared += own.length;
-    this.#disagreed += places.filter((place, i) => ballots[i]!.verdict !== opinion.verdicts[place]).length;
+    this.#disagreed += places.filter((place, i) => verdicts[i] !== opinion.verdicts[place]).length;
   }
 
   #skip(records: number): void {

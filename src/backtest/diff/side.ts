@@ -8,7 +8,7 @@ import { GAP } from '../../agent/assessment.ts';
 import type { Model } from '../../agent/model.ts';
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
 import { languageModelsIn } from '../../agent/policy.ts';
-import type { Answer } from '../../agent/vote/answers.ts';
+import { type Answers, joinedAnswers } from '../../agent/vote/answers.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
 import { MASK_FIELD } from '../../app/masked-format.ts';
 import { UsageError } from '../../common/errors.ts';
@@ -218,11 +218,12 @@ export class Side extends MembersView {
   async #vote(items: readonly ProposalData[]): Promise<Result[]> {
     const { agent } = this.#own;
     const { pooling } = this.#options;
-    const answers: Answer[] = [];
+    const parts: Answers[] = [];
     // Plugins and language models get no more records at once than a validator would give them.
     const atOnce = agent.parts.plugins.length + this.paid.length > 0 ? PIECE_PROPOSALS : items.length;
     for (let from = 0; from < items.length; from += atOnce)
-      answers.push(...(await ask(agent, items.slice(from, from + atOnce))));
+      parts.push(await ask(agent, items.slice(from, from + atOnce)));
+    const answers = joinedAnswers(parts);
     const opinion = voteOn(answers, agent.confidence, agent.configuredThresholds(this.kind));
     const verdicts = pooling
       ? decide(
@@ -231,15 +232,16 @@ export class Side extends MembersView {
           Array.from(pooling.stakes, () => opinion),
         )
       : opinion.verdicts;
-    return answers.map((answer, i) => this.#resultOf(answer, verdicts[i] as Verdict));
+    return items.map((_, i) => this.#resultOf(answers, i, verdicts[i] as Verdict));
   }
 
-  #resultOf({ models, sum }: Answer, vote: Verdict): Result {
+  #resultOf({ scores, gaps, voices, sums }: Answers, i: number, vote: Verdict): Result {
+    const sum = sums[i]!;
     const { rules } = sum;
     const fired = this.#firedOf(rules);
     const isRuled = (rules?.verdict ?? 'approve') !== 'approve' || rules?.failed !== undefined;
-    const scoring = [...new Set(models.voices.map(({ model }) => `the model ${basename(model.name)}`))];
-    if (!isRuled && (models.gap === GAP.FAILED || sum.hasFailed)) {
+    const scoring = [...new Set(voices[i]!.map(({ model }) => `the model ${basename(model.name)}`))];
+    if (!isRuled && (gaps[i] === GAP.FAILED || sum.hasFailed)) {
       const detail = sum.failed?.[0]?.problem ?? this.#own.agent.modelFailures()[0];
       return { verdict: 'unjudged', cause: 'a model, module or check that gave no answer', detail, fired };
     }
@@ -253,7 +255,7 @@ export class Side extends MembersView {
       const modules =
         sum.fired?.flatMap(({ name, verdict }) => (verdict === 'reject' ? `the module ${name}` : [])) ?? [];
       const cause = [...scoring, ...modules].join(' and ') || 'the lack of any approval';
-      return { verdict, cause, detail: Number.isNaN(models.score) ? undefined : models.score, fired };
+      return { verdict, cause, detail: Number.isNaN(scores[i]) ? undefined : scores[i], fired };
     }
     const { checks = [], asking = [], failed = [] } = rules!;
     const stopping = fired.flatMap((rule) => (['veto', 'reject', 'review'].includes(rule.verdict) ? rule.name : []));

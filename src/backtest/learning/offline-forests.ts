@@ -11,7 +11,7 @@ import { logitByte, type Opinion, VERDICT } from '../../agent/opinion.ts';
 import { leastGoodFor, rarityOf, referenceOf } from '../../agent/pooling/rarity.ts';
 import { SCALED_THRESHOLD } from '../../agent/thresholds.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
-import { NO_ANSWER } from '../../agent/vote/answers.ts';
+import { noAnswers } from '../../agent/vote/answers.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
 import { UsageError } from '../../common/errors.ts';
 import type { TrainingItem } from '../../member/learning/private-labels.ts';
@@ -99,7 +99,7 @@ export class OfflineMember {
               false,
             ),
           );
-    const answers = items.map((_, row) => ({ ...NO_ANSWER, forest: forests[row] }));
+    const answers = { ...noAnswers(items.length), forests };
     return voteOn(answers, { confidenceThreshold: SCALED_THRESHOLD });
   }
 

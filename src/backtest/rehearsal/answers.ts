@@ -7,7 +7,8 @@ import type { Agent } from '../../agent/agent.ts';
 import type { Model } from '../../agent/model.ts';
 import type { ModuleSum } from '../../agent/modules.ts';
 import { languageModelsIn } from '../../agent/policy.ts';
-import { type Answer, NO_ANSWER } from '../../agent/vote/answers.ts';
+import { type Answers, joinedAnswers } from '../../agent/vote/answers.ts';
+import { NO_VOICES } from '../../agent/vote/jury.ts';
 import { UsageError } from '../../common/errors.ts';
 import { plural } from '../../common/format.ts';
 import { PIECE_PROPOSALS } from '../../node/drive/forming-opinions.ts';
@@ -48,7 +49,7 @@ export interface Judged extends Measures {
   /** False unless the table has labels of both classes. Every row is then judged, and none counts as bad. */
   readonly hasLabels: boolean;
   readonly isBad: readonly boolean[];
-  readonly answers: ReadonlyMap<Agent, readonly Answer[]>;
+  readonly answers: ReadonlyMap<Agent, Answers>;
   /** Remarks on the table and the models, for people. */
   readonly notes: readonly string[];
 }
@@ -97,7 +98,7 @@ export async function judgeTable(
   requireVetoColumns(table, ofVetoes, { label, allowMissing: [...optional, ...(options.allowMissing ?? [])] });
   const absences = new Absences();
   const [lines, isBad]: [number[], boolean[]] = [[], []];
-  const answers = new Map(agents.map((agent): [Agent, Answer[]] => [agent, []]));
+  const batches = new Map(agents.map((agent): [Agent, Answers[]] => [agent, []]));
   const live = new Map<number, string>();
   const paid = languageModelsIn(agents.flatMap((agent) => judgesOf(agent.models(), named ?? DEFAULT_KIND)));
   await announceRows(paid, table, view, { ...options, label, hasLabels });
@@ -129,7 +130,7 @@ export async function judgeTable(
       if (!view.hasSchema && ofVetoes.length > 0) absences.add(record.row, ofVetoes, 'veto');
     }
     for (let from = 0; from < records.length; from += atOnce)
-      await addAnswers(answers, view.itemsOf(records.slice(from, from + atOnce)), policy);
+      await addAnswers(batches, view.itemsOf(records.slice(from, from + atOnce)), policy);
   }
   const lack = hasLabels ? 'without a label, or ' : '';
   if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} ${lack}of another kind than ${kind}.`);
@@ -141,6 +142,7 @@ export async function judgeTable(
   if (unseen.length > 0) notes.push(`Rules read ${unseen.join(', ')}, which no record has: check the spelling.`);
   const measured = measures.finish(lines, notes);
   notes.push(...unaskedNotes(agents[0]!, kind!), ...unapprovedNotes(agents[0]!, kind!));
+  const answers = new Map(Array.from(batches, ([agent, all]) => [agent, joinedAnswers(all)]));
   notes.push(...failureNotes(answers.get(agents[0]!)!, lines));
   return { kind: kind!, isAnyKind, lines, live, hasLabels, isBad, answers, notes, ...measured };
 }
@@ -206,7 +208,7 @@ async function labelsOf(
 
 /** Lets each agent judge one batch. The first agent sees the records as its own. */
 async function addAnswers(
-  answers: ReadonlyMap<Agent, Answer[]>,
+  answers: ReadonlyMap<Agent, Answers[]>,
   [own, foreign]: ReturnType<MembersView['itemsOf']>,
   { readers }: RehearsedPolicy,
 ): Promise<void> {
@@ -214,15 +216,14 @@ async function addAnswers(
   const refused = own.map((item) => readers.policy.rulebook.vetoOn(item) !== undefined);
   for (const [agent, all] of answers) {
     const given = await ask(agent, agent === first ? own : foreign);
+    const sums = given.sums.map((sum, i) => (refused[i] ? vetoed(sum) : sum));
     // The single models' scores would double the memory that a large table needs.
-    const { voices } = NO_ANSWER.models;
-    for (const [i, { models, sum, forest }] of given.entries())
-      all.push({ models: { ...models, voices }, sum: refused[i] ? vetoed(sum) : sum, forest });
+    all.push({ ...given, sums, voices: sums.map(() => NO_VOICES) });
   }
 }
 
 export function scoresOf({ answers }: Judged, agent: Agent): number[] {
-  return answers.get(agent)!.map(({ models }) => models.score);
+  return answers.get(agent)!.scores.slice();
 }
 
 /** The number of classes among the labels. It reads only until it has seen both. */
@@ -266,7 +267,7 @@ export function refusalsIn({ answers }: Judged): boolean[] {
   return answers
     .values()
     .next()
-    .value!.map(({ sum }) => sum.rules?.verdict === 'veto');
+    .value!.sums.map(({ rules }) => rules?.verdict === 'veto');
 }
 
 function fieldsFor(agent: Agent, kind: string): (readonly Field[])[] {

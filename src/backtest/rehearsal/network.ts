@@ -2,7 +2,7 @@
 import type { Agent } from '../../agent/agent.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import { type Opinion, VERDICT } from '../../agent/opinion.ts';
-import type { Answer } from '../../agent/vote/answers.ts';
+import type { Answers } from '../../agent/vote/answers.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
 import { PqError } from '../../common/errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
@@ -20,7 +20,7 @@ export interface Network {
 }
 
 /** Throws `MODEL_LATE`. */
-export async function ask(agent: Agent, items: readonly ProposalData[]): Promise<Answer[]> {
+export async function ask(agent: Agent, items: readonly ProposalData[]): Promise<Answers> {
   const asked = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
   if (asked === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
   return asked.answers;

@@ -1,6 +1,8 @@
 /** Divides the records by time, so that thresholds are measured on records that came after those they were chosen on. */
 
+import { answersAt } from '../../agent/vote/answers.ts';
 import { UsageError } from '../../common/errors.ts';
+import { indexesWhere } from '../../common/indexes.ts';
 import { dateText } from '../../tables/grid.ts';
 import type { Judged } from './answers.ts';
 
@@ -33,7 +35,10 @@ export function periodsOf(judged: Judged, { values, areDates }: NonNullable<Judg
 function partOf(judged: Judged, isIn: (index: number) => boolean): Judged {
   const { kind, isAnyKind, notes, lines, isBad, hasLabels, amounts } = judged;
   const keeps = (_: unknown, i: number): boolean => isIn(i);
-  const answers = Array.from(judged.answers, ([agent, all]) => [agent, all.filter(keeps)] as const);
+  const answers = Array.from(
+    judged.answers,
+    ([agent, all]) => [agent, answersAt(all, indexesWhere(lines.length, isIn))] as const,
+  );
   return {
     ...{ kind, isAnyKind, notes, lines: lines.filter(keeps), isBad: isBad.filter(keeps), answers: new Map(answers) },
     hasLabels,

@@ -3,7 +3,7 @@
 import type { Agent } from '../../agent/agent.ts';
 import { isAsked } from '../../agent/modules.ts';
 import { modelsFor } from '../../agent/policy.ts';
-import type { Answer } from '../../agent/vote/answers.ts';
+import type { Answers } from '../../agent/vote/answers.ts';
 import { plural, shellWord } from '../../common/format.ts';
 
 /** Names those for a kind that no model or rule knows, because that kind may be misspelt. */
@@ -27,10 +27,8 @@ export function unapprovedNotes({ policy }: Agent, kind: string): string[] {
 }
 
 /** One remark for each that has failed. `lines`: the line of each record. */
-export function failureNotes(answers: readonly Answer[], lines: readonly number[]): string[] {
-  const failures = answers.flatMap(({ sum: { failed = [] } }, i) =>
-    failed.map((each) => ({ ...each, line: lines[i] })),
-  );
+export function failureNotes({ sums }: Answers, lines: readonly number[]): string[] {
+  const failures = sums.flatMap(({ failed = [] }, i) => failed.map((each) => ({ ...each, line: lines[i] })));
   return Array.from(Map.groupBy(failures, ({ name }) => name).values(), (own) => {
     const { problem, line } = own[0]!;
     return `${problem} It fails on ${plural(own.length, 'record')}, first in line ${line}. No member approves these.`;

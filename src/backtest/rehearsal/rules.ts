@@ -25,11 +25,11 @@ export function ruleFigures({ kind: judgedKind, lines, hasLabels, isBad, answers
   return [...rules, ...checks].map((rule) => {
     const isCheck = 'isCheck' in rule;
     const isIn = (list: 'checks' | 'asking' | 'fired', i: number): boolean =>
-      own[i]!.sum.rules?.[list]?.includes(rule.name) === true;
+      own.sums[i]!.rules?.[list]?.includes(rule.name) === true;
     const labels = isBad.filter((_, i) => (isCheck ? isIn('checks', i) || isIn('asking', i) : isIn('fired', i)));
     const onlyAsks = isCheck && labels.length > 0 && !lines.some((_, i) => isIn('checks', i));
     const failures = lines.flatMap((line, i) => {
-      const failure = (isCheck ? own[i]!.sum : own[i]!.sum.rules)?.failed?.find(({ name }) => name === rule.name);
+      const failure = (isCheck ? own.sums[i]! : own.sums[i]!.rules)?.failed?.find(({ name }) => name === rule.name);
       return failure === undefined ? [] : { line, problem: failure.problem };
     });
     const rightly = labels.filter((bad) => bad !== (rule.verdict === 'approve')).length;

@@ -37,7 +37,7 @@ export class RuleReports {
     const failed = new Map<string, number>();
     for (const { by } of records) {
       if (typeof by === 'string') continue;
-      for (const name of basis.failedChecksAt(by.place)) failed.set(name, (failed.get(name) ?? 0) + 1);
+      for (const name of basis.failedChecksAt(by.place) ?? []) failed.set(name, (failed.get(name) ?? 0) + 1);
       const outcome = basis.rulesAt(by.place);
       if (outcome === undefined) continue;
       for (const name of outcome.fired.concat(outcome.checks ?? [], outcome.asking ?? []))

@@ -12,7 +12,7 @@ import { NO_MODULES } from '../../../src/agent/modules.ts';
 import { logitByte, VERDICT } from '../../../src/agent/opinion.ts';
 import { meanRarity, rarityOf, referenceOf } from '../../../src/agent/pooling/rarity.ts';
 import { DEFAULT_ALARM_BUDGET as BUDGET } from '../../../src/agent/training/alarm-budget.ts';
-import { NO_ANSWER } from '../../../src/agent/vote/answers.ts';
+import { noAnswers } from '../../../src/agent/vote/answers.ts';
 import { voteOn } from '../../../src/agent/vote/ballot.ts';
 import { exchangeOffline, OfflineMember, voteOffline } from '../../../src/backtest/learning/offline-forests.ts';
 import { POOLED_MARGIN } from '../../../src/protocol/constants.ts';
@@ -228,8 +228,8 @@ describe('the rule of rarity', () => {
     const forests = Array.from({ length: size }, (_, i) => ({ isOwn: i === 0, guard: new Guard() }));
     const weigher = new Weigher({ ...BUDGET, alone, faulty: Math.floor((size - 1) / 3) }, forests);
     const vote = (rarities, { p = Number.NaN, sum = NO_MODULES, gap = 0 } = {}) => {
-      const models = { ...NO_ANSWER.models, score: p, gap };
-      return voteOn([{ models, sum, forest: weigher.weigh(rarities, true) }], { confidenceThreshold: 0.7 });
+      const answers = { ...noAnswers(1), scores: [p], gaps: [gap], sums: [sum] };
+      return voteOn({ ...answers, forests: [weigher.weigh(rarities, true)] }, { confidenceThreshold: 0.7 });
     };
     return { vote, verdict: (...given) => vote(...given).verdicts[0], guards: forests.map(({ guard }) => guard) };
   };
