@@ -74,7 +74,6 @@ export function runValidator(
   const plugged = new PluggedValidator({ ...config, problems: () => files.problems, onAgreed: onNewKeys && onAgreed });
   const started = plugged.start().then(async (validator) => {
     try {
-      config.agent.claim();
       onPolicy?.();
     } catch (error) {
       await validator.stop({ drain: false });

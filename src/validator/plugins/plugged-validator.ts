@@ -29,7 +29,10 @@ export class PluggedValidator {
   /** A plugin may add a model at any time. So a reload replaces these models, and keeps all others. */
   #ofSettings = new Set<Model>();
 
-  constructor(config: ValidatorConfig) {
+  readonly #isClaimed: boolean;
+
+  constructor(config: ValidatorConfig, { isClaimed = false } = {}) {
+    this.#isClaimed = isClaimed;
     this.#config = config;
     this.#plugins = new Plugins(config.log);
     this.#paths = config.settings.plugins;
@@ -70,6 +73,8 @@ export class PluggedValidator {
       stopsForNewKeys: plugins.hasServices || agent.untrainedModels().length > 0,
     });
     this.#ofSettings = this.#models().difference(own);
+    // A plugin's replica runs only with a claimed agent. `startNode` has claimed its own already.
+    if (!this.#isClaimed) agent.claim();
     return validator;
   }
 
