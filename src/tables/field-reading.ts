@@ -9,6 +9,11 @@ function namesOfColumn(column: string): string[] {
   return [column, exportedName(column), withoutSpaces(column)];
 }
 
+/** True if a model with fields of these paths may read a column. */
+export function isWantedBy(paths: readonly string[] | undefined, column: string): boolean {
+  return paths !== undefined && [WHOLE_RECORD, ...namesOfColumn(column)].some((name) => paths.includes(name));
+}
+
 /** How to read a table for a model with these fields. A CSV file does not tell numbers from texts. */
 export function readingFor(fields: readonly Field[]): Required<Pick<TableOptions, 'expects' | 'uses'>> & {
   readonly wanted: string[];

@@ -41,4 +41,6 @@ test('a column is decoded only when it is read, and a damaged one is refused the
   const rows = (await Array.fromAsync(table.batches())).flat();
   expect(rows.map((row) => valueIn(row, 'whole'))).toEqual(rows.map((_, i) => dataOf(i).whole));
   expect(() => valueIn(rows[1], 'amount')).toThrow(expect.objectContaining({ code: 'FILE_DAMAGED' }));
+  const forModel = await openTable(fileOf(bytes), { text: ['amount'], wanted: ['amount'] });
+  await expect(Array.fromAsync(forModel.batches())).rejects.toMatchObject({ code: 'FILE_DAMAGED' });
 });

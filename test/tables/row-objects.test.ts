@@ -84,6 +84,7 @@ const CELLS = [
   ['4', '4', '4', 'four'],
 ];
 const TIMES = ['2024-03-01 10:00:00', '2024-03-01T10:00:00+02:00', '2024-03-31 02:30:00', 'NaT'];
+const BERLIN = zoneOf('Europe/Berlin');
 const TYPES = ['number', 'integer', 'string', 'boolean', ['number', 'null'], ['string', 'integer']];
 
 test('a schema and a zone give the same rows by columns as by objects', async () => {
@@ -117,7 +118,7 @@ test('a schema and a zone give the same rows by columns as by objects', async ()
       for await (const batch of table.batches()) yield batch.map(plainRow);
     }
     const [actual, expected] = await Array.fromAsync([table, { ...table, batches: asObjects }], async (rows) => {
-      const fitted = await schemaRows(await zonedRows(rows, options, zoneOf('Europe/Berlin'), []), options, []);
+      const fitted = await schemaRows(await zonedRows(rows, options, BERLIN, []), options, []);
       return (await Array.fromAsync(fitted.batches())).flat();
     });
     const shown = ({ line, data, aside, problems }) => ({ line, data, aside: new Map(aside), problems });

@@ -26,6 +26,9 @@ import { PRINTING } from './call-progress.ts';
 import { CsvBytes } from './csv-bytes.ts';
 import { printBytes, printRemarks } from './output.ts';
 
+/** Features that are made at once. A text may have thousands. */
+const BATCH_CELLS = 500_000;
+
 export interface FeaturesOptions extends TableFlags, WindowFlags {
   readonly allowOperator: readonly string[];
   readonly input: readonly string[];
@@ -103,7 +106,7 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
   const writer = new Cells(options);
   writer.addLine([...names, ...(hasLabels ? [options.label] : [])], 1);
   let printed = 0;
-  for await (const batch of joined(recordBlocksOf(table, reading))) {
+  for await (const batch of joined(recordBlocksOf(table, reading), Math.ceil(BATCH_CELLS / names.length))) {
     const whole = batch.filter(({ problems }) => problems.length === 0);
     for (const { problems } of batch) for (const problem of problems) summary.add(problem);
     const { rows, places } = reader.readAll(whole.map(({ item }) => item));
