@@ -1,4 +1,5 @@
 /** Every reader of records, each with a small policy of its own. A reader does the work of a validator's main thread. */
+
 import { readFileSync } from 'node:fs';
 import { type Extractor, extractorFor, featuresOf } from '../../src/agent/features/extractor.ts';
 import { tokensExtractor } from '../../src/agent/onnx/tokens.ts';
@@ -6,6 +7,8 @@ import { checkedKindOf, type JsonRecord, readRecord, recordProposal } from '../.
 import { loadKernels } from '../../src/kernels/load.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { RecordReading } from '../../src/node/drive/record-reading.ts';
+import { Payload } from '../../src/protocol/blocks/payload.ts';
+import { ProposalList } from '../../src/protocol/blocks/proposal-list.ts';
 import { MAX_RECORD_BYTES } from '../../src/protocol/constants.ts';
 import { FieldReader } from '../../src/records/fields.ts';
 import { KindReaders } from '../../src/records/kind-readers.ts';
@@ -124,7 +127,10 @@ async function scanner(): Promise<Read> {
   const reading = new RecordReading({ kernels, readers: () => readers, rules: {} });
   return (record) => {
     const proposal = recordProposal(kernels, record, new Uint8Array(16), 0, {}, MAX_RECORD_BYTES);
-    return checkedKindOf(kernels, proposal) && (reading.scan(proposal) ?? readRecord(kernels, proposal));
+    return (
+      checkedKindOf(kernels, proposal) &&
+      (reading.scanAll(ProposalList.in(Payload.encode(kernels, [proposal])))[0] ?? readRecord(kernels, proposal))
+    );
   };
 }
 

@@ -243,8 +243,8 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'a refused proposal enters the log with the others of its submit',
     file: 'node/admission/admission.ts',
-    from: 'const isWhole = taken.length === payload.count;',
-    to: 'const isWhole = true;',
+    from: 'ProposalList.in(payload, taken).toPayload(kernels);',
+    to: 'payload;',
     tests: ['node/admission/admission'],
   },
   {

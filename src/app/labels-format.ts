@@ -2,8 +2,6 @@
 import { concatBytes, utf8 } from '../common/bytes.ts';
 import { sha3_256 } from '../crypto/bytes.ts';
 import { DIGEST_BYTES } from '../protocol/blocks/header.ts';
-import { statedKind } from '../protocol/blocks/stated-kind.ts';
-import { isRecordKind } from '../protocol/constants.ts';
 import type { Proposal } from '../protocol/types.ts';
 import { type JsonRecord, LABELS_KIND, saltIn } from './record-format.ts';
 
@@ -13,8 +11,6 @@ export const SAMPLE_LABELS_KIND = 'devnet.samples';
 /** So many ids fit into one record beside the signature. */
 export const MAX_LABELS_PER_RECORD = 80;
 const SIGNING_PREFIX = utf8('pq/labels/1');
-/** Most bodies differ from that of a record of labels in the first letter of their kind. */
-const FIRST_LETTER = LABELS_KIND.charCodeAt(0);
 
 export interface PublishedLabel {
   /** Any proposal id of the labelled record. Nobody has checked that there is such a proposal. */
@@ -32,12 +28,6 @@ export interface MemberLabels {
    */
   readonly order: number;
   readonly labels: readonly PublishedLabel[];
-}
-
-/** True if a proposal says that it is a record of labels. Its body is not checked. */
-export function statesLabels({ kind, body }: Pick<Proposal, 'kind' | 'body'>): boolean {
-  const first = body[body.length - '"}'.length - LABELS_KIND.length];
-  return first === FIRST_LETTER && isRecordKind(kind) && statedKind(body) === LABELS_KIND;
 }
 
 /** The record without a key that carries signed labels. Its lists of ids and its signature are in base64. */

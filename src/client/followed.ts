@@ -89,7 +89,7 @@ export class Followed {
     const parts: Part[] = [];
     const rest = { watcher, submittedMs: performance.now(), again: false, ids: new Uint8Array(0), acknowledgedMs: 0 };
     for (let from = 0, end = 0; from < proposals.length; from = end) {
-      end = submitEnd(proposals, from);
+      end = submitEnd(proposals.length, (i) => proposals[i]!.length, from);
       parts.push({ ...rest, proposals: proposals.slice(from, end), from });
     }
     for (const part of parts) this.#unacknowledged.add(part);

@@ -15,9 +15,6 @@ const [BLANK, QUOTE, COLON, LIST, BACKSLASH, LIST_END, OBJECT, OBJECT_END] = [
 ];
 /** The first character of a stand-in. A true name that begins with it gets a stand-in too. */
 const MARK = 0x7f;
-const NEEDS_RESPELLING = /[\\\x7f]/;
-/** In a text without escapes, this matches all but brackets, colons and a quote that is not closed. */
-const CONTENT = /"[^"]*"|[^"{}[\]:]+/g;
 const NEEDS_STAND_IN = /^\x7f|["\\]|[^ -\uffff]/;
 
 /** Replaces a number or a text, and must return objects unchanged. `source`: its spelling, where the engine gives it. */
@@ -71,10 +68,7 @@ function read(json: string, reviver: Reviver | undefined, isStrict: boolean): un
   let written: number;
   try {
     const maxDepth = isStrict || reviver ? MAX_DEPTH : Number.POSITIVE_INFINITY;
-    // A pattern is fast at its first use, and a loop over all characters only after many requests.
-    const { text, members } = NEEDS_RESPELLING.test(json)
-      ? respell(json, names, maxDepth)
-      : { text: json, members: respell(json.replace(CONTENT, ''), names, maxDepth).members };
+    const { text, members } = respell(json, names, maxDepth);
     written = members;
     root.push(
       JSON.parse(
@@ -155,9 +149,11 @@ function restoreAndCount(root: unknown[], names: PlainNames): number {
       for (let i = 0; i < holder.length; i++) visit(holder, i, holder[i]);
       continue;
     }
-    const keys = Object.keys(holder);
-    members += keys.length;
-    for (const key of keys) visit(holder, key, (holder as Members)[key]);
+    for (const key in holder) {
+      if (!Object.hasOwn(holder, key)) continue;
+      members++;
+      visit(holder, key, (holder as Members)[key]);
+    }
   }
   return members;
 }

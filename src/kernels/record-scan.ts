@@ -18,6 +18,8 @@ export const SCAN = { UNSURE: -1, NEW_NAME: -2 } as const;
 
 /** The value of a text or a list is its start times this, plus its length, without quotes or brackets. So records must be shorter. */
 export const TEXT_START = 65_536;
+/** The value of a list also has the number of its items, times this. */
+export const LIST_ITEMS = 2 ** 32;
 
 /** A name that an object may have. Without `members`, the names inside of its value are checked, and get no slots. */
 export interface PlannedName {
@@ -54,10 +56,18 @@ export interface RecordFrame {
   readonly keyHead: Uint8Array;
 }
 
-/** The parts of a proposal that hold a record. The body is longer than `dataAt`, and shorter than {@link TEXT_START}. */
+/** Encoded proposals. The sender of each stands directly before its body, and more than 16 bytes of a head stand before the sender. */
 export interface RecordBytes {
-  readonly body: Uint8Array;
-  readonly sender: Uint8Array;
+  readonly bytes: Uint8Array;
+  senderStart(position: number): number;
+  bodyStart(position: number): number;
+  bodyEnd(position: number): number;
+}
+
+/** Record i is at `positions[i]` of `payloads[i]`. Its body is longer than `dataAt`, and shorter than {@link TEXT_START}. */
+export interface RecordPlaces {
+  readonly payloads: readonly RecordBytes[];
+  readonly positions: readonly number[];
 }
 
 /**
@@ -67,7 +77,7 @@ export interface RecordBytes {
 export type RecordScanKernel = (
   plan: ScanPlan,
   frame: RecordFrame,
-  records: readonly RecordBytes[],
+  records: RecordPlaces,
   rows: ScannedRows,
   at: number,
 ) => number[];

@@ -104,7 +104,7 @@ export function createFeatures(core: FeatureHost): Features {
   return {
     ...shared,
     all: FEATURES.flatMap(({ connect }) => connect(core, shared) ?? []),
-    problemOf: (proposal) => voter.problemOf(proposal),
-    ruleOn: (proposal) => voter.ruleOn(proposal) ?? learning.ruleOn(proposal),
+    problemOf: (payload, position) => voter.problemOf(payload, position),
+    ruleOn: (payload, position) => voter.ruleOn(payload, position) ?? learning.ruleOn(payload, position),
   };
 }

@@ -1,8 +1,9 @@
 /** The calls that the core of a node makes to its features. The core knows them only by these types. */
+
 import type { NodeProblem } from '../client/messages.ts';
 import type { PqError } from '../common/errors.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
-import type { IdentifiedProposal } from '../protocol/types.ts';
+import type { Payload } from '../protocol/blocks/payload.ts';
 import type { ClientName } from '../qzmq/shares.ts';
 import type { Screening } from './admission/screening.ts';
 import type { JudgeParts } from './drive/judge.ts';
@@ -46,7 +47,7 @@ export interface FeatureHooks extends Pick<JudgeParts, 'windows' | 'policies'> {
     lapsed(id: Uint8Array): void;
   };
   /** The reason why a client must not send this proposal; null if there is none. */
-  problemOf(proposal: IdentifiedProposal): PqError | null;
+  problemOf(payload: Payload, position: number): PqError | null;
   /** P(should be rejected) of a proposal that a feature judges in place of the models. */
-  ruleOn(proposal: IdentifiedProposal): number | undefined;
+  ruleOn(payload: Payload, position: number): number | undefined;
 }

@@ -98,7 +98,8 @@ export class RecordLayout implements ScanPlan {
 
   /** False if a row has a list or a scalar where wanted fields should be. The reader must say what that means. */
   hasPlainShape(tags: Uint8Array, at: number): boolean {
-    for (const { slot, mayBeScalar } of this.#holders) {
+    for (let i = 0; i < this.#holders.length; i++) {
+      const { slot, mayBeScalar } = this.#holders[i]!;
       const tag = tags[at + slot]!;
       if (tag === TAG.LIST || (tag > TAG.NULL && tag !== TAG.OBJECT && !mayBeScalar)) return false;
     }

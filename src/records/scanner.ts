@@ -8,6 +8,7 @@ import {
   SCAN,
   SCAN_RECORDS,
 } from '../kernels/record-scan.ts';
+import type { ProposalList } from '../protocol/blocks/proposal-list.ts';
 import type { Column } from './column.ts';
 import type { RecordReader } from './reader.ts';
 import { KnownNames } from './record-layout.ts';
@@ -46,6 +47,7 @@ const BLOCK_SLOTS = 4096;
 /** A new layout costs as much as many records. After so many, the next one waits for {@link MISSES_PER_LAYOUT} records with unknown names. */
 const FREE_LAYOUTS = 16;
 const MISSES_PER_LAYOUT = 4096;
+const NO_COLUMNS: readonly Column<'number'>[] = [];
 
 export class RecordScanner {
   readonly #parts: ScannerParts;
@@ -65,46 +67,45 @@ export class RecordScanner {
   }
 
   /** Undefined for each record that must be parsed. `parse` gives the data of a record with a new name, or undefined if that is not valid. */
-  scan<Bytes extends RecordBytes>(
-    records: readonly Bytes[],
-    parse: (record: Bytes) => Data | undefined,
-  ): (ScannedRecord | undefined)[] {
-    const all: (ScannedRecord | undefined)[] = [];
+  scan(records: ProposalList, parse: (i: number) => Data | undefined): (ScannedRecord | undefined)[] {
+    const all = new Array<ScannedRecord | undefined>(records.length).fill(undefined);
     /** The last record that has caused a new layout. It is scanned only once more. */
     let learned = -1;
-    while (all.length < records.length) {
-      for (const result of this.#scanSome(records, all.length)) {
-        const isLearned = result === 'name' && learned < all.length && this.#learn(parse(records[all.length]!));
-        if (isLearned) {
-          learned = all.length;
+    for (let next = 0; next < all.length;) {
+      const results = this.#scanSome(records, next);
+      for (let i = 0; i < results.length; i++, next++) {
+        const result = results[i]!;
+        if (result === 'name' && learned < next && this.#learn(parse(next))) {
+          learned = next;
           break;
         }
         this.#parts.counts[typeof result === 'string' ? result : 'scanned']++;
-        all.push(typeof result === 'string' ? undefined : result);
+        if (typeof result !== 'string') all[next] = result;
       }
     }
     return all;
   }
 
   /** Scans as many records from `first` on as the block of rows has room for. */
-  #scanSome(records: readonly RecordBytes[], first: number): (ScannedRecord | ParseCause)[] {
+  #scanSome(records: ProposalList, first: number): (ScannedRecord | ParseCause)[] {
     if (this.#block === undefined) return ['name'];
     const { layout } = this.#block;
-    const some = records.slice(first, first + Math.min(SCAN_RECORDS, Math.floor(BLOCK_SLOTS / layout.slots)));
-    if (this.#at + some.length * layout.slots > BLOCK_SLOTS) this.#beginBlock(layout);
+    const count = Math.min(records.length - first, SCAN_RECORDS, Math.floor(BLOCK_SLOTS / layout.slots));
+    const some = records.slice(first, first + count);
+    if (this.#at + count * layout.slots > BLOCK_SLOTS) this.#beginBlock(layout);
     const at = this.#at;
     const ends = this.#parts.kernel(layout, this.#frame, some, this.#block, at);
-    this.#at += some.length * layout.slots;
-    return ends.map((end, i) => this.#recordAt(at + i * layout.slots, some[i]!.body, end));
+    this.#at += count * layout.slots;
+    return ends.map((end, i) => this.#recordAt(at + i * layout.slots, some.payloads[i]!, some.positions[i]!, end));
   }
 
-  #recordAt(at: number, bytes: Uint8Array, end: number): ScannedRecord | ParseCause {
-    const { requiredIds, amounts = [], summands = [] } = this.#parts;
+  #recordAt(at: number, payload: RecordBytes, position: number, end: number): ScannedRecord | ParseCause {
+    const { requiredIds, amounts = NO_COLUMNS, summands = NO_COLUMNS } = this.#parts;
     const block = this.#block!;
     if (end === SCAN.NEW_NAME) return 'name';
     if (end === SCAN.UNSURE) return 'bytes';
     if (!block.layout.hasPlainShape(block.tags, at)) return 'shape';
-    const record = new ScannedRecord(block, at, bytes);
+    const record = new ScannedRecord(block, at, payload, position);
     if (this.#fits?.(record) === false) return 'schema';
     for (const column of requiredIds) if (record.value(column) === undefined) return 'schema';
     for (const column of amounts) if (typeof record.value(column) !== 'number') return 'schema';

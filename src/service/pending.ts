@@ -3,7 +3,7 @@ import type { Proposal } from '../protocol/types.ts';
 
 /** Different records that are remembered under one key. A repetition of an older one becomes a second proposal of that record. */
 const MAX_PENDING_PER_KEY = 16;
-const NONE: readonly Entry[] = [];
+const NONE: readonly never[] = [];
 
 interface Entry {
   readonly proposal: Proposal;
@@ -54,8 +54,10 @@ export class PendingRecords {
   }
 
   /** The proposals under a key, also those that are on their way to admission. `only`: those that were made for this owner. */
-  under(keyHash: Uint8Array, only?: string): Proposal[] {
-    const owned = this.#entriesOf(keyHash).filter(({ owner }) => only === undefined || owner === only);
+  under(keyHash: Uint8Array, only?: string): readonly Proposal[] {
+    const entries = this.#byKey.get(keyHash);
+    if (entries === undefined) return NONE;
+    const owned = entries.filter(({ owner }) => only === undefined || owner === only);
     return owned.map(({ proposal }) => proposal);
   }
 
@@ -91,7 +93,7 @@ export class PendingRecords {
 
   #add(proposal: Proposal, owner?: string): Entry {
     const entry: Entry = { proposal, owner, id: undefined };
-    const entries = [...this.#entriesOf(proposal.sender), entry];
+    const entries = this.#entriesOf(proposal.sender).concat(entry);
     this.#byKey.set(proposal.sender, entries);
     if (entries.length > MAX_PENDING_PER_KEY) this.#remove(entries[0]!);
     return entry;

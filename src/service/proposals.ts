@@ -19,11 +19,13 @@ import type { NodeMetrics } from '../node/metrics/metrics.ts';
 import type { Decisions } from '../node/notifications/decisions.ts';
 import type { Follower } from '../node/notifications/followers.ts';
 import type { TimeWatch } from '../node/time/time-watch.ts';
+import type { Payload } from '../protocol/blocks/payload.ts';
+import type { ProposalList } from '../protocol/blocks/proposal-list.ts';
 import { encodeCertificate } from '../protocol/proofs/certificate.ts';
 import type { ProposalId } from '../protocol/types.ts';
 import { LOCAL_CLIENT } from '../qzmq/shares.ts';
 import { checkExpired } from './expired.ts';
-import { NOT_SIGNING, refuseAll, submitList } from './submit-queue.ts';
+import { NOT_SIGNING, refuseAll, submitInParts, submitList } from './submit-queue.ts';
 
 export interface ProposalServiceParts extends ProofSources {
   readonly proofs: Proofs;
@@ -56,11 +58,20 @@ export class ProposalService {
     return submitList(proposals, (payload) => this.submitPayload(payload, caller));
   }
 
+  /** As {@link submit}, for proposals that this node has made. */
+  submitOwn(proposals: ProposalList, caller: Submitter): Promise<SubmitResult[]> {
+    return submitInParts(
+      proposals.length,
+      (i) => proposals.payloads[i]!.sizeOf(proposals.positions[i]!),
+      (from, end) => this.submitPayload(proposals.slice(from, end).toPayload(this.#parts.kernels), caller),
+    );
+  }
+
   /**
-   * Takes the proposals of an encoded payload. A taken proposal is in the log: even after a restart, it will be decided or expire. Codes of
+   * Takes the proposals of a payload. A taken proposal is in the log: even after a restart, it will be decided or expire. Codes of
    * refusals: see `Admission`, `NODE_NOT_SIGNING`, `CLOCK_SKEW` and `COMMIT_TIME_AHEAD`. Rejects with `NODE_STOPPED` or a code of the store.
    */
-  async submitPayload(payload: Uint8Array, caller: Submitter = LOCAL_CLIENT): Promise<Submitted> {
+  async submitPayload(payload: Payload | Uint8Array, caller: Submitter = LOCAL_CLIENT): Promise<Submitted> {
     const submitted = await this.#admit(payload, caller);
     this.#parts.metrics.submitted(caller, submitted);
     const { ids, refusals } = submitted;
@@ -99,7 +110,8 @@ export class ProposalService {
     return proof ?? new Uint8Array(0);
   }
 
-  async #admit(payload: Uint8Array, caller: Submitter): Promise<Submitted> {
+  async #admit(given: Payload | Uint8Array, caller: Submitter): Promise<Submitted> {
+    const payload = given instanceof Uint8Array ? given : given.bytes;
     const { timeWatch, isServing, isSigning, admission, freshness, archivist } = this.#parts;
     // Only the peers can tell a clock that is behind from a commit time that is ahead.
     if (timeWatch.look()?.code === 'COMMIT_TIME_AHEAD') await timeWatch.peers.recheck();
@@ -108,7 +120,7 @@ export class ProposalService {
     if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
     const untimely = timeWatch.refusal();
     if (untimely !== undefined) return refuseAll(payload, untimely);
-    const { ids, refusals } = await admission.submit(payload, caller);
+    const { ids, refusals } = await admission.submit(given, caller);
     if (!refusals.values().some(isForExpiry)) return { ids, refusals };
     await timeWatch.peers.recheck();
     const cause = timeWatch.refusal();

@@ -43,8 +43,8 @@ export function saltingFor({ kernels, saltKey }: Salting, owner: string): Saltin
   return { kernels, saltKey: kernels.sha3_256(OWNER_PREFIX, utf8(owner), saltKey).slice() };
 }
 
-/** The salt that this node gives to a record's text. Nobody else can compute it. */
-export function saltOf({ kernels, saltKey }: Salting, text: Uint8Array): Uint8Array {
+/** The salt that `RecordBatch` gives to a record's text at this node. Nobody else can compute it. */
+function saltOf({ kernels, saltKey }: Salting, text: Uint8Array): Uint8Array {
   return kernels.sha3_256(saltKey, text).slice(0, SALT_BYTES);
 }
 

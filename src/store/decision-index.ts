@@ -5,7 +5,7 @@
  * decisions of a batch become one sorted list, which is merged with older lists of a similar length.
  */
 
-import { concatBytes } from '../common/bytes.ts';
+import { concatBytes, copyBytes } from '../common/bytes.ts';
 import { bisect } from './bisect.ts';
 import * as keys from './keys.ts';
 import { idAt, LEAF_BYTES, LEAVES_PER_CHUNK } from './leaves.ts';
@@ -116,7 +116,7 @@ function entriesOf({ key, value }: WrittenOperation): Uint8Array {
   const first = keys.readU64(key, 9) * LEAVES_PER_CHUNK;
   const entries = Buffer.allocUnsafe((leaves.length / LEAF_BYTES) * ENTRY_BYTES);
   for (let i = 0, at = 0; at < entries.length; i++, at += ENTRY_BYTES) {
-    entries.set(leaves.subarray(i * LEAF_BYTES, i * LEAF_BYTES + 8), at);
+    copyBytes(leaves, i * LEAF_BYTES, i * LEAF_BYTES + 8, entries, at);
     entries.set(commit, at + 8);
     entries.writeUInt32BE(first + i, at + 16);
   }

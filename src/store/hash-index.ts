@@ -40,6 +40,12 @@ export function prefixOf(bytes: Uint8Array, at = 0): number {
   return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 }
 
+/** True if the prefix at one place is lower than that at another. */
+function isBefore(bytes: Uint8Array, at: number, other: Uint8Array, otherAt: number): boolean {
+  for (let i = 0; i < 4; i++) if (bytes[at + i] !== other[otherAt + i]) return bytes[at + i]! < other[otherAt + i]!;
+  return false;
+}
+
 /** The runs of an index as its files show them. Use it only if the list of runs is lost, because a crash may have left half a run. */
 export function runsOnDisk(disk: ArchiveDisk, name: string, recordBytes: number): Run[] {
   const blockBytes = BLOCK_RECORDS * recordBytes + CRC_BYTES;
@@ -120,7 +126,7 @@ export class HashIndex {
 
   /** False if no record has this prefix. It reads no file, and allocates nothing. */
   mayHave(prefix: number): boolean {
-    for (const run of this.#runs) if (this.#mayHold(run, prefix)) return true;
+    for (let i = 0; i < this.#runs.length; i++) if (this.#mayHold(this.#runs[i]!, prefix)) return true;
     if (this.#count === 0) return false;
     for (let next = this.#heads[prefix >>> (32 - CHAIN_BITS)]!; next > 0; next = this.#links[next - 1]!) {
       if (prefixOf(this.#waiting, (next - 1) * this.#recordBytes) === prefix) return true;
@@ -145,7 +151,7 @@ export class HashIndex {
       const words = new Uint32Array(block.buffer);
       for (let number = 0; number * BLOCK_RECORDS < run.records; number++) {
         const end = this.#readIntact(run, number, block);
-        for (let at = 0; at < end; at += this.#recordBytes) writer.add(words, at / 4, prefixOf(block, at));
+        for (let at = 0; at < end; at += this.#recordBytes) writer.add(words, at / 4);
         if ((number + 1) % STEP_BLOCKS === 0) yield;
       }
       this.#merge = undefined;
@@ -174,9 +180,8 @@ export class HashIndex {
     order.sort();
     const writer = this.#newRun(this.#count);
     const words = new Uint32Array(this.#waiting.buffer);
-    for (const each of order) {
-      const prefix = Math.floor(each / MAX_WAITING);
-      writer.add(words, ((each - prefix * MAX_WAITING) * this.#recordBytes) / 4, prefix);
+    for (let i = 0; i < order.length; i++) {
+      writer.add(words, ((order[i]! % MAX_WAITING) * this.#recordBytes) / 4);
     }
     this.#runs = [...this.#runs, this.#finish(writer)];
     this.#dropWaiting();
@@ -280,7 +285,7 @@ export class HashIndex {
     const writer = this.#newRun(first.records + second.records);
     const [a, b] = [first, second].map((run) => {
       const bytes = Buffer.alloc(this.#block.length);
-      return { run, bytes, words: new Uint32Array(bytes.buffer), block: -1, at: 0, end: 0, prefix: 0 };
+      return { run, bytes, words: new Uint32Array(bytes.buffer), block: -1, at: 0, end: 0 };
     });
     const advance = (side: NonNullable<typeof a>): void => {
       side.at += this.#recordBytes;
@@ -289,14 +294,14 @@ export class HashIndex {
         side.at = 0;
         side.end = side.block * BLOCK_RECORDS < side.run.records ? this.#read(side.run, side.block, side.bytes) : 0;
       }
-      side.prefix = side.end === 0 ? PREFIXES : prefixOf(side.bytes, side.at);
     };
     advance(a!);
     advance(b!);
     const step = (count: number): void => {
       for (let i = 0; i < count; i++) {
-        const side = a!.prefix <= b!.prefix ? a! : b!;
-        if (keeps(side.bytes, side.at)) writer.add(side.words, side.at / 4, side.prefix);
+        const isA = b!.end === 0 || (a!.end > 0 && !isBefore(b!.bytes, b!.at, a!.bytes, a!.at));
+        const side = isA ? a! : b!;
+        if (keeps(side.bytes, side.at)) writer.add(side.words, side.at / 4);
         advance(side);
       }
     };
@@ -384,9 +389,10 @@ class RunWriter {
     this.#words = new Uint32Array(this.#bytes.buffer);
   }
 
-  add(words: Uint32Array, at: number, prefix: number): void {
-    this.filter?.add(prefix);
+  add(words: Uint32Array, at: number): void {
+    const start = this.#end;
     for (let i = 0; i < this.#recordWords; i++) this.#words[this.#end++] = words[at + i]!;
+    this.filter?.add(prefixOf(this.#bytes, 4 * start));
     if (++this.#records % BLOCK_RECORDS > 0) return;
     this.#endBlock();
     if (this.#end === this.#words.length) this.#write();

@@ -91,6 +91,7 @@ export class RunningNode {
       reporter: core.reporter,
       metrics: core.metrics,
       screening: core.features.screening,
+      reading: core.reading,
       windows: core.features.windows,
       policies: core.features.policies,
       reviews: core.features.reviews,

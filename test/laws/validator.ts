@@ -88,7 +88,7 @@ export class Validator {
       return started;
     });
     member.readers = readers;
-    return proposals.map((proposal, i) => {
+    return Array.from(proposals, (proposal, i) => {
       if (items[i].kind !== this.kind) return undefined;
       const [seen] = member.windows.seeAll([proposal], [items[i]], sightOf(member, false));
       this.seen.set(toHex(proposal.id), seen.values);

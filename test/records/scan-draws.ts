@@ -1,4 +1,5 @@
 /** Draws policies and records, and compares the reader's quick path with the reader. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { readRecord, recordProposal, recordText } from '../../src/app/record-format.ts';
 import { loadKernels, loadRecordScan } from '../../src/kernels/load.ts';
@@ -7,6 +8,7 @@ import { Column } from '../../src/records/column.ts';
 import { KindReaders } from '../../src/records/kind-readers.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { schemaOf } from '../../src/records/schema.ts';
+import { scanOne } from '../support/proposal-lists.ts';
 import { seeded } from '../support/random.ts';
 
 const kernels = loadKernels();
@@ -131,7 +133,7 @@ export async function differencesOf(seed, counts) {
   for (let i = 0; i < RECORDS_PER_POLICY; i++) {
     const drawn = proposal();
     const record = readRecord(kernels, drawn);
-    const scanned = ways.map(({ reading }) => reading.scan(drawn));
+    const scanned = ways.map(({ reading }) => scanOne(reading, drawn));
     const differs = (what) => differences.push(`seed ${seed}, ${what}: ${Buffer.from(drawn.body.subarray(16))}`);
     if (scanned.includes(undefined) && scanned.some(Boolean)) differs('only one build takes it');
     for (const [build, quick] of scanned.entries()) {

@@ -4,6 +4,7 @@ import { RecordReader } from '../../src/records/reader.ts';
 import { copyOfItem } from '../../src/records/record-copy.ts';
 import { MAX_LAYOUT_NAMES } from '../../src/records/record-layout.ts';
 import { schemaOf } from '../../src/records/schema.ts';
+import { scanOne } from '../support/proposal-lists.ts';
 import { differencesOf, proposalOf, readingOf } from './scan-draws.ts';
 
 const AMOUNT = { path: 'amount', wants: 'number' };
@@ -27,14 +28,15 @@ test.each([
   ['an absent field', AMOUNT, { tip: 1 }, undefined],
 ])('a record with %s is not parsed, with a key or without', (_, field, data, value) => {
   const { reading } = readingOf({ fields: [field] });
-  for (const key of ['K-1', undefined]) expect(reading.scan(proposalOf(data, key)).value(columnOf(field))).toBe(value);
+  for (const key of ['K-1', undefined])
+    expect(scanOne(reading, proposalOf(data, key)).value(columnOf(field))).toBe(value);
   expect(causesOf(reading)).toEqual([]);
 });
 
 test('a field that a record has under two names is read as the full reader reads it', () => {
   const field = { path: 'loan.amount', wants: 'number' };
   const data = { loan: { amount: 5000 }, 'loan.amount': 5 };
-  const scanned = readingOf({ fields: [field] }).reading.scan(proposalOf(data));
+  const scanned = scanOne(readingOf({ fields: [field] }).reading, proposalOf(data));
   expect(scanned.value(columnOf(field))).toEqual(new RecordReader([field]).of({ data }).value(columnOf(field)));
 });
 
@@ -44,7 +46,7 @@ test('an empty category that is read as a number has the same problem in a scann
   const { reading, readers } = readingOf({ fields: [field], schema });
   const data = { amount: '' };
   const parsed = readers.of('card').of({ data });
-  expect(reading.scan(proposalOf(data)).value(columnOf(field))).toEqual(parsed.value(columnOf(field)));
+  expect(scanOne(reading, proposalOf(data)).value(columnOf(field))).toEqual(parsed.value(columnOf(field)));
 });
 
 test('schemas as pq schema and Pydantic write them are checked in the row', async () => {
@@ -63,12 +65,12 @@ test('schemas as pq schema and Pydantic write them are checked in the row', asyn
   });
   const { reading } = readingOf({ fields: [AMOUNT], schema });
   const good = { amount: 5, time: '2026-03-01T09:00:00Z', tip: null, shop: { id: 'T-1' } };
-  expect(reading.scan(proposalOf(good)).breach).toBeUndefined();
+  expect(scanOne(reading, proposalOf(good)).breach).toBeUndefined();
   expect(causesOf(reading)).toEqual([]);
   const { time: _, ...timeless } = good;
   const changes = [{ amount: -1 }, { amount: '5' }, { time: 'now' }, { tip: 'no' }, { shop: { id: '' } }, { more: 1 }];
   for (const data of [timeless, ...changes.map((change) => ({ ...good, ...change }))])
-    expect(reading.scan(proposalOf(data)), JSON.stringify(data)).toBeUndefined();
+    expect(scanOne(reading, proposalOf(data)), JSON.stringify(data)).toBeUndefined();
   expect(reading.counts).toMatchObject({ scanned: 1, schema: 7 });
 });
 
@@ -78,29 +80,29 @@ test.each([
   ['bytes', { other: { '\uffee': 1, '😀': 2 } }],
 ])('a record that leaves the quick path is counted with the cause %s', (cause, data) => {
   const { reading } = readingOf({ fields: [AMOUNT, { path: 'loan.rate', wants: 'number' }] });
-  expect(reading.scan(proposalOf(data))).toBeUndefined();
+  expect(scanOne(reading, proposalOf(data))).toBeUndefined();
   expect(causesOf(reading)).toEqual([cause]);
 });
 
 test("one client's many names do not keep other records from the quick path for good", () => {
   const { reading } = readingOf({ fields: [AMOUNT] });
   const namesOf = (batch) => Object.fromEntries(Array.from({ length: 256 }, (_, i) => [`n${batch}_${i}`, 1]));
-  for (let batch = 0; batch < (3 * MAX_LAYOUT_NAMES) / 256; batch++) reading.scan(proposalOf(namesOf(batch)));
+  for (let batch = 0; batch < (3 * MAX_LAYOUT_NAMES) / 256; batch++) scanOne(reading, proposalOf(namesOf(batch)));
   const honest = proposalOf({ amount: 5 });
-  for (let i = 0; i < 4096; i++) reading.scan(honest);
-  expect(reading.scan(honest).value(columnOf(AMOUNT))).toBe(5);
+  for (let i = 0; i < 4096; i++) scanOne(reading, honest);
+  expect(scanOne(reading, honest).value(columnOf(AMOUNT))).toBe(5);
 });
 
 test('a list is read without parsing the rest of its record', () => {
   const field = { path: 'items', wants: 'value' };
   const { reading } = readingOf({ fields: [field] });
   const items = [{ name: 'é"]', price: 1.5 }, [], null];
-  expect(reading.scan(proposalOf({ a: 'é', items, z: [] })).value(columnOf(field))).toEqual(items);
+  expect(scanOne(reading, proposalOf({ a: 'é', items, z: [] })).value(columnOf(field))).toEqual(items);
   expect(causesOf(reading)).toEqual([]);
 });
 
 test("users' code can copy a scanned record", () => {
   const { reading } = readingOf({ fields: [AMOUNT] });
-  expect({ ...copyOfItem(reading.scan(proposalOf({ amount: 5 }))) }).toEqual({ kind: 'card', data: { amount: 5 } });
+  expect({ ...copyOfItem(scanOne(reading, proposalOf({ amount: 5 }))) }).toEqual({ kind: 'card', data: { amount: 5 } });
   expect(causesOf(reading)).toEqual(['whole']);
 });

@@ -3,7 +3,7 @@ import { Agent } from '../../src/agent/agent.ts';
 import { recordKey } from '../../src/app/record-format.ts';
 import { fromHex, toHex } from '../../src/common/bytes.ts';
 import { PqError } from '../../src/common/errors.ts';
-import { identifyProposal } from '../../src/protocol/blocks/proposal.ts';
+import { DEFAULT_RECORD_BYTES } from '../../src/protocol/constants.ts';
 import { PendingRecords } from '../../src/service/pending.ts';
 import { RecordService } from '../../src/service/records.ts';
 import { Archives, COMMIT_MS, kernels, proposalOf } from '../node/archive/archives.ts';
@@ -24,7 +24,7 @@ function nodeOf(secret = 1) {
   const node = { pending, taken: new Set<string>(), answers: [], doubted: [], isOverloaded: false };
   let salts = 0;
   const records = new RecordService({
-    screening: { scan: () => undefined },
+    reading: { take: () => [] },
     kindGate: { refusalOf: () => undefined },
     ...{ kernels, archivist, pending, rules: {}, clock: new ManualClock(), saltKey: new Uint8Array(32).fill(secret) },
     timeWatch: { inBlockTime: (expiryMs) => expiryMs },
@@ -36,6 +36,7 @@ function nodeOf(secret = 1) {
     metrics: { submitted: () => undefined },
     stands: ({ decided }) => decided.decision === 'REJECTED',
     admission: {
+      maxRecordBytes: DEFAULT_RECORD_BYTES,
       isPending: (id) => node.taken.has(toHex(id)),
       overloadCheck: () => (_, isNew) => (node.isOverloaded && isNew() ? BUSY : null),
     },
@@ -50,8 +51,7 @@ function nodeOf(secret = 1) {
         const answer = node.answers.shift();
         await new Promise(setImmediate);
         if (answer === 'fail') throw new PqError('STORE_DISK_FULL', 'full');
-        return proposals.map((bytes) => {
-          const { id } = identifyProposal(kernels, bytes);
+        return Array.from(proposals, ({ id }) => {
           if (answer === 'refuse') return { taken: false, ...BUSY };
           node.taken.add(toHex(id));
           return { taken: true, id };

@@ -2,24 +2,33 @@ import { describe, expect, it } from 'vitest';
 import type { SubmitResult } from '../../src/client/messages.ts';
 import { LOCAL_CLIENT } from '../../src/qzmq/shares.ts';
 import { SubmitQueue } from '../../src/service/submit-queue.ts';
+import { listOfNew } from '../support/proposal-lists.ts';
 
-const proposal = (byte: number): Uint8Array => Uint8Array.of(byte);
+const NONE = new Uint8Array(0);
+const proposal = (byte: number) => ({
+  version: 1,
+  kind: 1,
+  expiryMs: 1,
+  sender: NONE,
+  body: Uint8Array.of(byte),
+  signature: NONE,
+});
 
 describe('submits of one turn of the event loop', () => {
   it('reach the node as one, and each gets its own results', async () => {
     const submits: number[] = [];
     const queue = new SubmitQueue(async (proposals) => {
       submits.push(proposals.length);
-      return proposals.map((id): SubmitResult => ({ taken: true, id }));
+      return Array.from(proposals, (each): SubmitResult => ({ taken: true, id: each.proposal.body }));
     });
     const results = await Promise.all([
-      queue.submit([proposal(1)], LOCAL_CLIENT),
-      queue.submit([proposal(2), proposal(3)], LOCAL_CLIENT),
-      queue.submit([proposal(4)], LOCAL_CLIENT),
+      queue.submit(listOfNew([proposal(1)]), LOCAL_CLIENT),
+      queue.submit(listOfNew([proposal(2), proposal(3)]), LOCAL_CLIENT),
+      queue.submit(listOfNew([proposal(4)]), LOCAL_CLIENT),
     ]);
     expect(results.map((each) => each.map((result) => result.taken && result.id[0]))).toEqual([[1], [2, 3], [4]]);
     expect(submits).toEqual([4]);
-    await queue.submit([proposal(5)], LOCAL_CLIENT);
+    await queue.submit(listOfNew([proposal(5)]), LOCAL_CLIENT);
     expect(submits).toEqual([4, 1]);
   });
 
@@ -30,7 +39,7 @@ describe('submits of one turn of the event loop', () => {
       return [];
     });
     const other = { session: -16, host: '192.0.2.1' };
-    await Promise.all([other, LOCAL_CLIENT, other].map((caller) => queue.submit([proposal(1)], caller)));
+    await Promise.all([other, LOCAL_CLIENT, other].map((caller) => queue.submit(listOfNew([proposal(1)]), caller)));
     expect(submits).toEqual([
       ['192.0.2.1', 2],
       ['', 1],
@@ -44,11 +53,11 @@ describe('submits of one turn of the event loop', () => {
       return [];
     });
     const both = await Promise.allSettled([
-      queue.submit([proposal(1)], LOCAL_CLIENT),
-      queue.submit([proposal(2)], LOCAL_CLIENT),
+      queue.submit(listOfNew([proposal(1)]), LOCAL_CLIENT),
+      queue.submit(listOfNew([proposal(2)]), LOCAL_CLIENT),
     ]);
     expect(both.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
     fails = false;
-    expect(await queue.submit([proposal(1)], LOCAL_CLIENT)).toEqual([]);
+    expect(await queue.submit(listOfNew([proposal(1)]), LOCAL_CLIENT)).toEqual([]);
   });
 });

@@ -7,9 +7,10 @@ import type { NodeApplication } from '../../node/drive/application.ts';
 import { recordData } from '../../node/drive/described.ts';
 import type { Certificates } from '../../node/history/certificates.ts';
 import { ModelProofs } from '../../node/history/model-proofs.ts';
+import type { Payload } from '../../protocol/blocks/payload.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
 import { encodeModelProof } from '../../protocol/proofs/model-proof.ts';
-import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { learnableData } from '../../records/learnable.ts';
 import { Labeller, type LabellerParts } from '../labels/labeller.ts';
 import { isNotJudging } from '../labels/member-skill.ts';
@@ -107,7 +108,9 @@ export class NodeLearning {
   }
 
   /** See {@link Learner.ruleOn}. */
-  ruleOn(proposal: IdentifiedProposal): number | undefined {
+  ruleOn(payload: Payload, position: number): number | undefined {
+    if (isRecordKind(payload.kinds[position]!)) return undefined;
+    const proposal = payload.at(position);
     this.#progress.proposed(proposal);
     return this.learner.ruleOn(proposal);
   }

@@ -94,11 +94,12 @@ export class OutvotedRules {
 
   /** `isOwn`: the records are those of this member's clients. */
   voted(records: readonly JudgedRecord[], basis: Basis, isOwn: boolean): void {
-    for (const { id, by } of records) {
-      if (typeof by === 'string') continue;
-      const fired = stopOf(basis.rulesAt(by.place), isOwn);
+    for (let i = 0; i < records.length; i++) {
+      const { payload, position, answer, windows } = records[i]!;
+      const fired = answer === undefined ? undefined : stopOf(basis.rulesAt(answer), isOwn);
       if (fired === undefined) continue;
-      const stop = by.windows === undefined ? fired : { ...fired, countedMs: this.#parts.clock.systemMs() };
+      const id = payload.idOf(position);
+      const stop = windows === undefined ? fired : { ...fired, countedMs: this.#parts.clock.systemMs() };
       // The other members may have been quicker than this vote.
       const decided = this.#parts.decisionOn(id);
       if (decided === undefined) this.#watched.set(toHex(id), stop);

@@ -35,10 +35,12 @@ export class RuleReports {
   voted(records: readonly JudgedRecord[], basis: Basis): void {
     const fired = new Map<string, number>();
     const failed = new Map<string, number>();
-    for (const { by } of records) {
-      if (typeof by === 'string') continue;
-      for (const name of basis.failedChecksAt(by.place) ?? []) failed.set(name, (failed.get(name) ?? 0) + 1);
-      const outcome = basis.rulesAt(by.place);
+    for (let i = 0; i < records.length; i++) {
+      const { answer } = records[i]!;
+      if (answer === undefined) continue;
+      const checks = basis.failedChecksAt(answer);
+      if (checks !== undefined) for (const name of checks) failed.set(name, (failed.get(name) ?? 0) + 1);
+      const outcome = basis.rulesAt(answer);
       if (outcome === undefined) continue;
       for (const name of outcome.fired.concat(outcome.checks ?? [], outcome.asking ?? []))
         fired.set(name, (fired.get(name) ?? 0) + 1);

@@ -160,6 +160,10 @@ export class CaseBook {
     return (this.#byKey.size > 0 && this.#byKey.get(toHex(keyHash))) || NO_CASES;
   }
 
+  get hasKeys(): boolean {
+    return this.#byKey.size > 0;
+  }
+
   withText(textHash: string | undefined): Case | undefined {
     return this.#byText.get(textHash ?? '');
   }

@@ -121,8 +121,8 @@ export function createReviewVoter(core: FeatureHost, reviews: Reviews, labels: R
   const { reader: archive, keys } = core.archivist;
   const rulings = new ReviewVotes({ kernels, archive, keys, rules: core.application.rules ?? {} }, reviews);
   const voter: ReviewVoter = {
-    problemOf: (proposal) => labels.problemOf(proposal) ?? rulings.problemOf(proposal),
-    ruleOn: (proposal) => labels.ruleOn(proposal) ?? rulings.ruleOn(proposal),
+    problemOf: (payload, position) => labels.problemOf(payload, position) ?? rulings.problemOf(payload, position),
+    ruleOn: (payload, position) => labels.ruleOn(payload, position) ?? rulings.ruleOn(payload, position),
   };
   return reviewVoter?.(voter) ?? voter;
 }

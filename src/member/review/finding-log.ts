@@ -133,6 +133,10 @@ export class FindingLog {
     return this.#rejectedKeys.has((keyHash[0]! << 16) | (keyHash[1]! << 8) | keyHash[2]!);
   }
 
+  get hasRejectedKeys(): boolean {
+    return this.#rejectedKeys.size > 0;
+  }
+
   add(finding: PersonFinding): void {
     const number = this.#head.count++;
     if (number >= MAX_KEPT_FINDINGS) this.#forget(number - MAX_KEPT_FINDINGS);

@@ -2,8 +2,8 @@ import type { RecordKeys } from '../../app/records.ts';
 import { equalBytes } from '../../common/bytes.ts';
 import { isPqError } from '../../common/errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import type { Payload } from '../../protocol/blocks/payload.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
-import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from './archived-decision.ts';
 import type { ArchiveContext } from './context.ts';
 import { APPROVED_KEY_BYTES } from './indexes.ts';
@@ -68,12 +68,14 @@ export class ApprovedKeys {
   }
 
   /** The reason why this validator must not approve a proposal, whatever its models say. */
-  problemOf({ id, proposal: { kind, sender } }: IdentifiedProposal): KeyProblem | undefined {
-    if (!this.areGuarded || !isRecordKind(kind) || sender.length !== DIGEST_BYTES) return undefined;
+  problemOf(payload: Payload, position: number): KeyProblem | undefined {
+    if (!this.areGuarded || !isRecordKind(payload.kinds[position]!) || payload.senderBytes(position) !== DIGEST_BYTES)
+      return undefined;
+    const sender = payload.senderOf(position);
     if ((this.#state!.ageOf(sender) ?? this.#safeAge) < this.#safeAge) return undefined;
     try {
       const winner = this.winner(sender);
-      if (winner !== undefined) return equalBytes(winner, id) ? undefined : 'taken';
+      if (winner !== undefined) return equalBytes(winner, payload.idOf(position)) ? undefined : 'taken';
     } catch (error) {
       if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
       return 'unknown';

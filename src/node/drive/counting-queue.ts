@@ -1,9 +1,9 @@
 /** The blocks whose records must enter the windows without being judged. They wait while the windows catch up, and none overtakes another. */
+
 import { RULING_KIND } from '../../app/record-format.ts';
+import { those } from '../../common/indexes.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
-import { statedKind } from '../../protocol/blocks/stated-kind.ts';
-import { isRecordKind } from '../../protocol/constants.ts';
-import { type Entry, type EntryParts, entryAt, readEntries, seeWindows } from './entries.ts';
+import { type Entry, type EntryParts, entryAt, readEntries } from './entries.ts';
 import { PIECE_PROPOSALS } from './forming-opinions.ts';
 import type { JudgeParts } from './judge.ts';
 
@@ -38,9 +38,7 @@ export class CountingQueue {
    * so later records must not find their limits unused. Never rejects.
    */
   async recall(payload: Payload, isOwn: boolean): Promise<void> {
-    const kinds = payload
-      .all()
-      .map(({ proposal }) => (isRecordKind(proposal.kind) ? statedKind(proposal.body) : undefined));
+    const kinds = Array.from(payload.kinds, (_, i) => payload.statedKindOf(i));
     await this.#add({ payload, kinds, isOwn, occasion: 'recall' });
   }
 
@@ -98,9 +96,8 @@ export class CountingQueue {
       (entry) => entry !== undefined,
     );
     for (let from = 0; from < records.length; from += PIECE_PROPOSALS) {
-      const entries = records.slice(from, from + PIECE_PROPOSALS).filter(({ check }) => check !== 'taken');
-      readEntries(this.#parts, entries);
-      seeWindows(this.#parts, entries, isOwn, occasion);
+      const entries = those(records.slice(from, from + PIECE_PROPOSALS), ({ check }) => check !== 'taken');
+      readEntries(this.#parts, entries, isOwn, occasion);
     }
     if (occasion === 'commit') this.#lastCounted = { payload, entries: all };
   }

@@ -36,16 +36,23 @@ export class ScoreWatch {
 
   voted(records: readonly JudgedRecord[], basis: Basis): void {
     let soundKind: string | undefined;
-    for (const { id, verdict, by } of records) {
-      if (typeof by === 'string' || by.kind === soundKind) continue;
-      const own = modelsFor(basis.policy, by.kind);
+    for (let i = 0; i < records.length; i++) {
+      const { payload, position, verdict, answer, item } = records[i]!;
+      if (answer === undefined || item!.kind === soundKind) continue;
+      const { kind } = item!;
+      const own = modelsFor(basis.policy, kind);
       const models = own.map(({ key }) => key).join();
-      if (verdict === VERDICT.APPROVE || !Number.isNaN(basis.pAt(by.place))) this.#scoring.set(models, true);
-      if (own.length === 0 || this.#scoring.has(models)) soundKind = by.kind;
+      if (verdict === VERDICT.APPROVE || !Number.isNaN(basis.pAt(answer))) this.#scoring.set(models, true);
+      if (own.length === 0 || this.#scoring.has(models)) soundKind = kind;
       else if (verdict === VERDICT.ABSTAIN) {
         this.#missCounts.set(models, (this.#missCounts.get(models) ?? 0) + 1);
         const atMs = this.#core.parts.clock.now();
-        this.#missById.set(toHex(id), { models, kinds: [by.kind, own[0]!.kind], policy: basis.policy.id, atMs });
+        this.#missById.set(toHex(payload.idOf(position)), {
+          models,
+          kinds: [kind, own[0]!.kind],
+          policy: basis.policy.id,
+          atMs,
+        });
       }
     }
   }

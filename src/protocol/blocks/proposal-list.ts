@@ -34,6 +34,15 @@ export class ProposalList implements Iterable<IdentifiedProposal> {
     );
   }
 
+  /** The proposals of all lists, one after another. */
+  static joined(lists: readonly ProposalList[]): ProposalList {
+    if (lists.length === 1) return lists[0]!;
+    return new ProposalList(
+      lists.flatMap(({ payloads }) => payloads),
+      lists.flatMap(({ positions }) => positions),
+    );
+  }
+
   get length(): number {
     return this.positions.length;
   }
@@ -65,6 +74,14 @@ export class ProposalList implements Iterable<IdentifiedProposal> {
   slice(start: number, end: number): ProposalList {
     if (end - start === this.length) return this;
     return new ProposalList(this.payloads.slice(start, end), this.positions.slice(start, end));
+  }
+
+  /** These proposals as one payload. Throws `SSZ_LIMIT`. */
+  toPayload(kernels: Kernels): Payload {
+    const [first] = this.payloads;
+    const isWhole =
+      first?.count === this.length && this.positions.every((at, i) => at === i && this.payloads[i] === first);
+    return isWhole ? first : Payload.gather(kernels, this.payloads, this.positions);
   }
 
   *[Symbol.iterator](): Generator<IdentifiedProposal> {

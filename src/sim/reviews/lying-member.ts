@@ -5,7 +5,6 @@ import { fromHex, utf8 } from '../../common/bytes.ts';
 import { NOTICE_FEATURES } from '../../member/review/notices.ts';
 import { ABSTAIN, AGAINST, FOR } from '../../member/review/votes.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
-import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { encodeChannelMessage } from '../../protocol/channel-messages.ts';
 import { parseCursor } from '../../protocol/cursor.ts';
 import type { SimValidator } from '../validator.ts';
@@ -34,9 +33,9 @@ export class LyingMember {
     this.#nextExpiryMs = nextExpiryMs;
     validator.reviewVoter = (honest) => ({
       problemOf: () => null,
-      ruleOn: (identified) => {
-        const isRuling = statedKind(identified.proposal.body) === RULING_KIND;
-        return isRuling ? world.streams.byzantine.pick([FOR, FOR, ABSTAIN, AGAINST]) : honest.ruleOn(identified);
+      ruleOn: (payload, position) => {
+        const isRuling = payload.statedKindOf(position) === RULING_KIND;
+        return isRuling ? world.streams.byzantine.pick([FOR, FOR, ABSTAIN, AGAINST]) : honest.ruleOn(payload, position);
       },
     });
   }

@@ -54,10 +54,10 @@ export class ScreeningPlay {
       const times = { blocked: some(), names: some(), down: [downMs, downMs + some()], hasRequestIds } as const;
       member.partsOf = (parts) => ({ agent: this.#agentOf(parts, times, { before, after }) });
       member.reviewVoter ??= (honest) => ({
-        problemOf: (proposal) => honest.problemOf(proposal),
-        ruleOn: (identified) => {
-          const vote = honest.ruleOn(identified);
-          if (vote === FOR) this.#checkVote(member, times, identified.proposal);
+        problemOf: (payload, position) => honest.problemOf(payload, position),
+        ruleOn: (payload, position) => {
+          const vote = honest.ruleOn(payload, position);
+          if (vote === FOR) this.#checkVote(member, times, payload.at(position).proposal);
           return vote;
         },
       });

@@ -6,6 +6,7 @@ import { Agent, SimpleModel } from '../../../src/index.ts';
 import { Policies, policyFilesIn } from '../../../src/member/policies/policies.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { judgedRecord } from '../../support/proposal-lists.ts';
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];
 const model = (bias) => SimpleModel.of({ kind: 'loan', input: ['x'], weights: [1], bias });
@@ -28,7 +29,7 @@ function policiesOf() {
   policies.notePolicy();
   const vote = async (numbers) => {
     const { basis } = await agent.opine(numbers.map((x) => recordData({ kind: 'loan', data: { x: x % 7 } })));
-    const records = numbers.map((n, place) => ({ id: idOf(n), verdict: VERDICT.REJECT, by: { kind: 'loan', place } }));
+    const records = numbers.map((n, place) => judgedRecord(idOf(n), 'loan', place, { verdict: VERDICT.REJECT }));
     policies.noteVotes(records, basis);
   };
   const pass = (ms) => {

@@ -7,6 +7,7 @@ import { Screening } from '../../../src/node/admission/screening.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import { Rulebook } from '../../../src/records/rules/rulebook.ts';
+import { judgedRecord } from '../../support/proposal-lists.ts';
 
 const VERDICTS = ['veto', 'reject', 'review', 'approve'];
 
@@ -30,7 +31,7 @@ async function watching(isApproved) {
   const outvoted = new OutvotedRules({ clock: clockAtZero(), log, decisionOn });
   const vote = (verdict, isOwn = true, windows = undefined) =>
     outvoted.voted(
-      [{ id: randomBytes(32), by: { kind: 'card', place: VERDICTS.indexOf(verdict), windows } }],
+      [judgedRecord(randomBytes(32), 'card', VERDICTS.indexOf(verdict), { windows: windows && { values: windows } })],
       basis,
       isOwn,
     );

@@ -6,7 +6,6 @@ import { RULING_KIND, recordProposal } from '../../../src/app/record-format.ts';
 import { AnswerVerifier } from '../../../src/client/http/answer-verifier.ts';
 import { fromHex, toHex, utf8 } from '../../../src/common/bytes.ts';
 import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';
-import { statedKind } from '../../../src/protocol/blocks/stated-kind.ts';
 import { CALM } from '../../../src/sim/settings.ts';
 import { simulate } from '../../sim/run.ts';
 
@@ -76,11 +75,11 @@ export async function reviewNetwork({
       },
       review: own ? { [own.kind ?? 'loan']: own } : {},
       reviewVoter: (honest) => ({
-        problemOf: (proposal) => (index === LIAR ? null : honest.problemOf(proposal)),
-        ruleOn(identified) {
-          const isRuling = statedKind(identified.proposal.body) === RULING_KIND;
+        problemOf: (payload, position) => (index === LIAR ? null : honest.problemOf(payload, position)),
+        ruleOn(payload, position) {
+          const isRuling = payload.statedKindOf(position) === RULING_KIND;
           const lies = isRuling && net.lie !== undefined && (index === LIAR || net.doAllLie);
-          return lies ? P[net.lie] : honest.ruleOn(identified);
+          return lies ? P[net.lie] : honest.ruleOn(payload, position);
         },
       }),
       log: (line) => {

@@ -1,4 +1,5 @@
 /** Draws policies and records, and has the parts of a member that judge them, with the kernel or with its twin. */
+
 import { recordIn, recordProposal } from '../../../src/app/record-format.ts';
 import { loadHeap, loadKernels } from '../../../src/kernels/load.ts';
 import { KindWindows } from '../../../src/member/windows/kind-windows.ts';
@@ -15,6 +16,7 @@ import { SetCompiler } from '../../../src/records/windows/set-compiler.ts';
 import { parseWindowSet } from '../../../src/records/windows/window-set.ts';
 import { withWindows } from '../../../src/records/windows/window-values.ts';
 import { SimArchiveDisk } from '../../../src/sim/edges/archive-disk.ts';
+import { listOfNew } from '../../support/proposal-lists.ts';
 
 const kernels = loadKernels();
 const BUDGET = { untilMs: Infinity, signal: new AbortController().signal, onFailure() {} };
@@ -163,7 +165,7 @@ export class Member {
   async judge(block, { isOwn = false, isKept = true } = {}) {
     const { rulebook, models } = this.readers.policy;
     const isTwin = this.name === 'twin';
-    const scanned = isTwin ? [] : this.reading.scanAll(block.map(({ proposal }) => proposal));
+    const scanned = isTwin ? [] : this.reading.scanAll(listOfNew(block.map(({ proposal }) => proposal)));
     const records = block.map(({ proposal }, i) => scanned[i] ?? this.readers.one(recordIn(proposal)));
     const seen = this.windows.seeAll(block, records, { nowMs: this.nowMs, seenMs: this.nowMs, isOwn, isKept });
     const items = seen.map(({ set, values }, i) => withWindows(records[i], set, values));

@@ -35,7 +35,7 @@ type Posted = Parameters<AdmissionParts['post']>[0];
 /** Acknowledges at once, for tests with hundreds of submits. */
 const NO_DISK = { addProposals: () => 0, removeProposals: () => undefined, sync: () => Promise.resolve() };
 
-async function setUp(parts: Partial<AdmissionParts> = {}) {
+async function setUp({ check = async () => null, ...parts } = {}) {
   const store = await temporaryStore();
   const clock = new ManualClock();
   const posted: Posted[] = [];
@@ -46,7 +46,7 @@ async function setUp(parts: Partial<AdmissionParts> = {}) {
     clock,
     store,
     judge: { judge: async ({ count }) => judgementOf(count) },
-    check: async () => null,
+    check: (proposals) => Array.from(proposals, (each) => check(each)),
     areOpaque: () => false,
     isDecided: () => false,
     wasDecided: () => false,

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { toHex } from '../../../src/common/bytes.ts';
 import { cursorBehind } from '../../../src/node/archive/reader.ts';
 import { encodeEpochChain } from '../../../src/protocol/proofs/epoch-chain.ts';
+import { placeOf } from '../../support/proposal-lists.ts';
 import { seeded } from '../../support/random.ts';
 import { Archives, COMMIT_MS, idsOf, KEY_LIMIT, keyOf, proposalOf } from './archives.ts';
 
@@ -110,7 +111,7 @@ test('a period with deleted decisions is an error that names their commits and t
 
 test('a validator objects to a key that the state has forgotten or is about to forget', async () => {
   const { member } = await alone(29);
-  const problemOf = (key: string) => member.archivist.keys.problemOf(proposalOf(key, 2));
+  const problemOf = (key: string) => member.archivist.keys.problemOf(...placeOf(proposalOf(key, 2)));
   expect(member.records.approved).toBeGreaterThan(KEY_LIMIT);
   expect([member.records.idOf(keyOf('a-1')), problemOf('a-1')]).toEqual([undefined, 'taken']);
   expect([member.records.ageOf(keyOf('a-12')), problemOf('a-12')]).toEqual([14, 'taken']);
@@ -121,12 +122,13 @@ test('a damaged index is built again, and no keyed record is approved meanwhile'
   const { network, member } = await alone(29, { keepDecisions: 18 * COMMIT_MS });
   member.damage(/^keys-/, 5);
   // Only a search that passes the filter reads the file.
-  for (const key of ['r-11', 'new']) expect(member.archivist.keys.problemOf(proposalOf(key))).toBe('unknown');
+  for (const key of ['r-11', 'new'])
+    expect(member.archivist.keys.problemOf(...placeOf(proposalOf(key)))).toBe('unknown');
   expect(() => member.reader.requireComplete()).toThrow(code('NODE_STARTING'));
   await network.wait(1000);
   expect(member.codes).toContain('ARCHIVE_DAMAGED');
   expect(member.reader.approvedUnder(keyOf('a-11'))).toEqual(proposalOf('a-11').id);
-  expect(member.archivist.keys.problemOf(proposalOf('new'))).toBeUndefined();
+  expect(member.archivist.keys.problemOf(...placeOf(proposalOf('new')))).toBeUndefined();
 });
 
 test('a node without its state file finds the closed segments again', async () => {

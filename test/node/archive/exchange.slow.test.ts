@@ -6,6 +6,7 @@ import { encodeOffer, HOLDING, type Request } from '../../../src/node/archive/me
 import { decodeArchiveProof, encodeArchiveProof } from '../../../src/protocol/proofs/seal.ts';
 import { Verifier } from '../../../src/protocol/proofs/verifier.ts';
 import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
+import { placeOf } from '../../support/proposal-lists.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { Archives, COMMIT_MS, genesis, idsOf, kernels, keyOf, type Member, proposalOf } from './archives.ts';
 
@@ -239,7 +240,7 @@ test('a newcomer gets the forgotten keys of segments that its peers have deleted
   network.members[0]!.tamper = ({ type }, answer) =>
     type === 'keys' ? Buffer.concat([Buffer.of(0), invented]) : answer;
   const newcomer = install(network, 45);
-  const problemOf = (key: string) => newcomer.archivist.keys.problemOf(proposalOf(key, 2));
+  const problemOf = (key: string) => newcomer.archivist.keys.problemOf(...placeOf(proposalOf(key, 2)));
   expect([problemOf('a-1'), problemOf('new')]).toEqual(['unknown', 'unknown']);
   await network.wait(5000);
   expect(newcomer.ids).toEqual(idsOf(31, 45));

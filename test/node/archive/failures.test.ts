@@ -1,9 +1,11 @@
 /** A disk that fills up, and damage that no peer can repair. */
+
 import { expect, test, vi } from 'vitest';
 import { PqError } from '../../../src/common/errors.ts';
+import { placeOf } from '../../support/proposal-lists.ts';
 import { Archives, COMMIT_MS, idsOf, type Member, proposalOf } from './archives.ts';
 
-const problemOf = (member: Member, key: string) => member.archivist.keys.problemOf(proposalOf(key, 2));
+const problemOf = (member: Member, key: string) => member.archivist.keys.problemOf(...placeOf(proposalOf(key, 2)));
 const rangesOf = ({ disk }: Member) =>
   disk
     .names()

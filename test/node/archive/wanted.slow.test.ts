@@ -1,4 +1,5 @@
 /** Whatever an archive lacks is wanted until it is restored or given up. */
+
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/common/bytes.ts';
 import { encodeFooters } from '../../../src/node/archive/footer.ts';
@@ -8,12 +9,13 @@ import { rowBytes } from '../../../src/node/archive/segment.ts';
 import { readState, useNextState, writeNextState } from '../../../src/node/archive/state-file.ts';
 import { BEGINNING } from '../../../src/protocol/cursor.ts';
 import { DecisionFinder } from '../../../src/service/finder.ts';
+import { placeOf } from '../../support/proposal-lists.ts';
 import { Archives, COMMIT_MS, idsOf, kernels, type Member, proposalOf } from './archives.ts';
 
 const ROW = rowBytes(4);
 const code = (name: string) => expect.objectContaining({ code: name });
 const found = (member: Member, key: string) => member.reader.byId(proposalOf(key).id)!;
-const problemOf = (member: Member, key: string) => member.archivist.keys.problemOf(proposalOf(key, 2));
+const problemOf = (member: Member, key: string) => member.archivist.keys.problemOf(...placeOf(proposalOf(key, 2)));
 const fileOf = ({ disk }: Member, name: RegExp) => disk.names().find((each) => name.test(each))!;
 
 function shown(member: Member) {

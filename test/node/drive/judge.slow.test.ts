@@ -73,7 +73,7 @@ const payloadOf = (...proposals: readonly IdentifiedProposal[]): Payload => Payl
 const makePayload = (count: number): Payload => payloadOf(...makeProposals(kernels, count));
 
 function signedWith(signature: Uint8Array, each: IdentifiedProposal): IdentifiedProposal {
-  return { ...each, proposal: { ...each.proposal, signature } };
+  return identifyProposals(kernels, [encodeProposal({ ...each.proposal, signature })])[0]!;
 }
 
 test('scores a proposal once, however many blocks carry it', async () => {
@@ -157,7 +157,7 @@ test('a vote has no logits if a model failed on a proposal that is decided by po
 test('lateness never makes this node abstain on the adoption of a shared model', async () => {
   const [record, other] = makeProposals(kernels, 2) as [IdentifiedProposal, IdentifiedProposal];
   const payload = payloadOf(ofKind(ADOPTION_KIND, other), record);
-  const ruleOn: JudgeParts['ruleOn'] = ({ proposal }) => (proposal.kind === ADOPTION_KIND ? 1 : undefined);
+  const ruleOn: JudgeParts['ruleOn'] = (payload, i) => (payload.kinds[i] === ADOPTION_KIND ? 1 : undefined);
   const verdictsOf = async (options: Options) =>
     (await setUp({ ruleOn, ...options }).judge.judge(payload, AUTHOR))?.verdicts;
   expect(await verdictsOf({ opine: failsOnFirst })).toEqual(Uint8Array.of(OPINION.REJECT, OPINION.ABSTAIN));

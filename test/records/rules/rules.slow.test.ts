@@ -9,6 +9,7 @@ import { untilReviewing } from '../../../src/validator/policy/review-models.ts';
 import { openRules } from '../../../src/validator/policy/rules.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { judgedRecord } from '../../support/proposal-lists.ts';
 
 const APPROVING = { kind: 'card', input: ['risk'], weights: [1], bias: 0 };
 const PATIENCE = { timeout: 30_000 };
@@ -94,7 +95,7 @@ test('a restarted validator knows which records a rule kept for a person, and ke
   const { basis, verdicts } = await agent.opine(
     [true, false].map((odd) => ({ kind: 'card', data: { odd }, text: '' })),
   );
-  const votes = [0, 1].map((place) => ({ id: ids[place], verdict: verdicts[place], by: { kind: 'card', place } }));
+  const votes = [0, 1].map((place) => judgedRecord(ids[place], 'card', place, { verdict: verdicts[place] }));
   before.noteVotes(votes, basis);
   await before.close();
   const after = open(new Agent());
