@@ -53,8 +53,8 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
     name: 'the scanner passes a negative amount',
     file: 'records/scanner.ts',
-    from: 'if (isNegative(record.value(column)))',
-    to: 'if (false)',
+    from: '!isNegative(record.value(column))',
+    to: 'true',
     tests: OPEN_LIMITS,
   },
   {

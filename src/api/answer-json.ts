@@ -24,10 +24,12 @@ export function answerJson(schema: DescMessage, message: object): JsonValue {
       schema.fields.toSorted((a, b) => a.number - b.number),
     );
   const json: JsonObject = {};
-  for (const field of sortedFields.get(schema)!) {
+  const fields = sortedFields.get(schema)!;
+  for (let i = 0; i < fields.length; i++) {
+    const field = fields[i]!;
     const value = (message as Record<string, unknown>)[field.localName];
     if (value === undefined || (field.presence === FeatureSet_FieldPresence.IMPLICIT && isEmpty(value))) continue;
-    json[field.jsonName] = Array.isArray(value) ? value.map((item) => jsonOf(field, item)) : jsonOf(field, value);
+    json[field.jsonName] = Array.isArray(value) ? listOf(field, value) : jsonOf(field, value);
   }
   return json;
 }
@@ -36,10 +38,14 @@ function isEmpty(value: unknown): boolean {
   return !value || (value as ArrayLike<unknown>).length === 0;
 }
 
+function listOf(field: DescField, items: readonly unknown[]): JsonValue {
+  return items.map((item) => jsonOf(field, item));
+}
+
 function jsonOf(field: DescField, value: unknown): JsonValue {
   if (field.message !== undefined) return answerJson(field.message, value as object);
   if (field.enum !== undefined) return field.enum.value[value as number]!.name;
-  if (field.scalar === ScalarType.BYTES) return Buffer.from(value as Uint8Array).toString('base64');
+  if (field.scalar === ScalarType.BYTES) return (value as Uint8Array).toBase64();
   return typeof value === 'bigint' ? String(value) : (value as JsonValue);
 }
 

@@ -77,7 +77,8 @@ function* viewsOf(records: Uint8Array, recordBytes: number): Generator<Uint8Arra
 }
 
 export function checkDigests(digests: readonly Uint8Array[]): void {
-  for (const { length } of digests) {
+  for (let i = 0; i < digests.length; i++) {
+    const { length } = digests[i]!;
     if (length !== DIGEST_BYTES) throw new PqError('KERNEL_ARGUMENT', 'the hash of a leaf has 32 bytes', { length });
   }
 }

@@ -12,7 +12,7 @@ import type { ScannedRecord } from './scanned-record.ts';
 import type { RecordSchema } from './schema.ts';
 import type { Data } from './values.ts';
 
-type RowCheck = (record: ScannedRecord) => boolean;
+export type RowCheck = (record: ScannedRecord) => boolean;
 
 /** Keywords that restrict no record. */
 const NOTES = /^(?:title|description|default|examples?|deprecated|\$comment|\$defs|definitions|\$schema|x-.*)$/s;

@@ -12,7 +12,7 @@ import type { ProposalList } from '../protocol/blocks/proposal-list.ts';
 import type { Column } from './column.ts';
 import type { RecordReader } from './reader.ts';
 import { KnownNames } from './record-layout.ts';
-import { rowCheckOf } from './row-schema.ts';
+import { type RowCheck, rowCheckOf } from './row-schema.ts';
 import { type RowBlock, ScannedRecord } from './scanned-record.ts';
 import type { RecordSchema } from './schema.ts';
 import type { Data } from './values.ts';
@@ -47,14 +47,14 @@ const BLOCK_SLOTS = 4096;
 /** A new layout costs as much as many records. After so many, the next one waits for {@link MISSES_PER_LAYOUT} records with unknown names. */
 const FREE_LAYOUTS = 16;
 const MISSES_PER_LAYOUT = 4096;
-const NO_COLUMNS: readonly Column<'number'>[] = [];
 
 export class RecordScanner {
   readonly #parts: ScannerParts;
   readonly #frame: RecordFrame;
   readonly #known: KnownNames;
   #block: RowBlock | undefined;
-  #fits: ((record: ScannedRecord) => boolean) | undefined;
+  /** A record that fails one of them must be parsed. */
+  #checks: readonly RowCheck[] = [];
   #at = 0;
   #hasNewNames = false;
   /** Each layout takes {@link MISSES_PER_LAYOUT} of it, and each record with an unknown name adds one. */
@@ -100,29 +100,42 @@ export class RecordScanner {
   }
 
   #recordAt(at: number, payload: RecordBytes, position: number, end: number): ScannedRecord | ParseCause {
-    const { requiredIds, amounts = NO_COLUMNS, summands = NO_COLUMNS } = this.#parts;
     const block = this.#block!;
     if (end === SCAN.NEW_NAME) return 'name';
     if (end === SCAN.UNSURE) return 'bytes';
     if (!block.layout.hasPlainShape(block.tags, at)) return 'shape';
     const record = new ScannedRecord(block, at, payload, position);
-    if (this.#fits?.(record) === false) return 'schema';
-    for (const column of requiredIds) if (record.value(column) === undefined) return 'schema';
-    for (const column of amounts) if (typeof record.value(column) !== 'number') return 'schema';
-    for (const column of summands) if (isNegative(record.value(column))) return 'schema';
+    for (let i = 0; i < this.#checks.length; i++) if (!this.#checks[i]!(record)) return 'schema';
     return record;
   }
 
   /** Returns true if there is a new layout. */
   #learn(data: Data | undefined): boolean {
-    const { schema } = this.#parts;
+    const { schema, requiredIds, amounts = [], summands = [] } = this.#parts;
     if (data !== undefined && this.#known.learn(data)) this.#hasNewNames = true;
     this.#credit = Math.min(this.#credit + 1, FREE_LAYOUTS * MISSES_PER_LAYOUT);
     if (!this.#hasNewNames || this.#credit < MISSES_PER_LAYOUT) return false;
     this.#credit -= MISSES_PER_LAYOUT;
     this.#hasNewNames = false;
     const layout = this.#known.layout(RECORD_ENCODING.levels);
-    this.#fits = schema && rowCheckOf(schema, layout);
+    this.#checks = [
+      ...(schema === undefined ? [] : [rowCheckOf(schema, layout)]),
+      ...requiredIds.map(
+        (column): RowCheck =>
+          (record) =>
+            record.value(column) !== undefined,
+      ),
+      ...amounts.map(
+        (column): RowCheck =>
+          (record) =>
+            typeof record.value(column) === 'number',
+      ),
+      ...summands.map(
+        (column): RowCheck =>
+          (record) =>
+            !isNegative(record.value(column)),
+      ),
+    ];
     this.#beginBlock(layout);
     return true;
   }

@@ -46,9 +46,9 @@ export class Staging {
   put(parts: readonly Uint8Array[], length: number, padding: number): void {
     this.instance.reserve(this.at + length + padding);
     let at = this.at;
-    for (const part of parts) {
-      this.instance.u8.set(part, at);
-      at += part.length;
+    for (let i = 0; i < parts.length; i++) {
+      this.instance.u8.set(parts[i]!, at);
+      at += parts[i]!.length;
     }
   }
 
@@ -111,6 +111,6 @@ export class Staging {
 /** Bytes of all parts. */
 export function lengthOf(parts: readonly Uint8Array[]): number {
   let length = 0;
-  for (const part of parts) length += part.length;
+  for (let i = 0; i < parts.length; i++) length += parts[i]!.length;
   return length;
 }

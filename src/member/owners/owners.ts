@@ -96,10 +96,12 @@ export class Owners {
   executed({ index, timestampMs }: Commit, decisions: DecisionList): (i: number) => string {
     const { leaves } = decisions;
     const [owned, ended]: [Owned[], Open[]] = [[], []];
-    const firsts: string[] = [];
+    const firsts = new Array<string | undefined>(decisions.length);
     for (let position = 0; position < decisions.length && this.#places.size > 0; position++) {
       const at = decisions.idAt(position);
-      for (const { owner } of this.#settle(leaves, at, ended)) {
+      const submits = this.#settle(leaves, at, ended);
+      for (let k = 0; k < submits.length; k++) {
+        const { owner } = submits[k]!;
         owned.push({ position, ids: leaves, at, owner });
         firsts[position] ??= owner;
       }
@@ -258,7 +260,7 @@ export class Owners {
     if (place < 0) return NO_SUBMITS;
     const submits = this.#submits[place]!;
     this.#submits[place] = undefined;
-    for (const submit of submits) if (--submit.left === 0) ended.push(submit);
+    for (let i = 0; i < submits.length; i++) if (--submits[i]!.left === 0) ended.push(submits[i]!);
     return submits;
   }
 

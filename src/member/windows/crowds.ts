@@ -60,10 +60,10 @@ export class Crowds {
     const slot = inFlight.withId(id);
     // Another id stands for the record, or no window counts it.
     if (slot === END) return wasKnown && occasion === 'early';
-    const groups = this.#waiting.size > 0 ? this.#groupsOf(slot, limits) : [];
-    if (occasion === 'commit') for (const group of groups) this.#waiting.delete(group);
+    if (occasion === 'commit' && this.#waiting.size > 0)
+      for (const group of this.#groupsOf(slot, limits)) this.#waiting.delete(group);
     const isAlone =
-      !wasKnown && inFlight.groups.isOldest(slot, limits) && !groups.some((each) => this.#waiting.has(each));
+      !wasKnown && inFlight.groups.isOldest(slot, limits) && !(this.#waiting.size > 0 && this.#isAwaited(slot, limits));
     if (occasion === 'hold' && !wasKnown) standings[slot] = isAlone ? 'held alone' : 'held';
     if (occasion === 'commit') standings[slot] = 'settled';
     if (occasion !== 'early') return false;
@@ -74,6 +74,10 @@ export class Crowds {
     for (const group of this.#groupsOf(slot, limits)) this.#waiting.set(group, true);
     inFlight.delete(slot);
     return true;
+  }
+
+  #isAwaited(slot: number, limits: readonly number[]): boolean {
+    return this.#groupsOf(slot, limits).some((group) => this.#waiting.has(group));
   }
 
   #groupsOf(slot: number, limits: readonly number[]): string[] {

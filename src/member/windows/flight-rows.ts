@@ -100,7 +100,8 @@ export class FlightRows {
 
   /** The values that the kernel has written. */
   valuesOf(slot: number): WindowValue[] {
-    const values = new Array<WindowValue>(this.#counter.set.windows.length);
+    // In a list of nothing but numbers, each reader would make an object of each number.
+    const values = new Array<WindowValue>(this.#counter.set.windows.length).fill(null);
     for (let i = 0; i < values.length; i++)
       values[i] = eitherOf(this.#valueAt(slot, this.valuesAt + i), this.#valueAt(slot, this.assumedAt + i));
     return values;

@@ -71,7 +71,8 @@ export class RecentDecision {
   }
 
   get isCarriedOut(): boolean {
-    const [{ decisions }, { position }] = [this.#commit, this.cursor];
+    const { decisions } = this.#commit;
+    const { position } = this.cursor;
     return decisions.decisionOf(position) === 'APPROVED' && decisions.receiptOf(position) === RECEIPT.OK;
   }
 }

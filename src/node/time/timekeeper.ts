@@ -101,7 +101,8 @@ export class Timekeeper implements Clock {
 
   /** The system time without a leap that is not confirmed. */
   ownMs(): number {
-    const [nowMs, systemMs] = [this.#machine.now(), this.#machine.systemMs()];
+    const nowMs = this.#machine.now();
+    const systemMs = this.#machine.systemMs();
     const byMs = systemMs - nowMs - this.#offsetMs;
     if (Math.abs(byMs) <= MAX_STEP_MS) this.#follow(byMs);
     else if (this.#mayFollow(byMs, systemMs)) this.#followLeap(byMs, systemMs);

@@ -84,12 +84,16 @@ export function decodeEntry(bytes: Uint8Array, validators: number): ArchiveEntry
   const reader = new SszReader(bytes);
   reader.enterFixed(0, bytes.length, entryBytes(validators));
   const decided = readDecisionLeaf(reader);
-  const [commit, position, timeMs, expiryMs] = [reader.u64(), reader.u32(), reader.u64(), reader.u64()];
+  const commit = reader.u64();
+  const position = reader.u32();
+  const timeMs = reader.u64();
+  const expiryMs = reader.u64();
   const hash = reader.vector(DIGEST_BYTES);
   const keyHash = hasKey(bytes) ? hash : undefined;
-  const [proposalKind, proposer] = [reader.u16(), reader.u16()];
-  const ballots: number[] = [];
-  for (let i = 0; i < validators; i++) ballots.push(reader.u16());
+  const proposalKind = reader.u16();
+  const proposer = reader.u16();
+  const ballots = new Array<number>(validators);
+  for (let i = 0; i < validators; i++) ballots[i] = reader.u16();
   return { decided, commit, position, timeMs, expiryMs, keyHash, proposalKind, proposer, ballots };
 }
 

@@ -7,7 +7,7 @@ const BITS_PER_KEY = 20;
 export function keyHashOf(bytes: Uint8Array, at: number): number {
   let hash = 0x811c9dc5;
   for (let i = at + 1, end = i + bytes[at]!; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
-  return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) >>> 0;
+  return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b);
 }
 
 function bitsOf(hash: number): number {
@@ -20,7 +20,7 @@ export function filterBytesFor(keys: number): number {
 }
 
 function placeOf(bytes: number, hash: number): number {
-  return 4 * Math.floor((hash / 2 ** 32) * (bytes / 4));
+  return 4 * Math.floor(((hash >>> 0) / 2 ** 32) * (bytes / 4));
 }
 
 /** The filter has the first `bytes` bytes of the view. */
