@@ -1,4 +1,8 @@
 import { expect, test } from 'vitest';
+import { loadKernels } from '../../src/kernels/load.ts';
+import { RecordReading } from '../../src/node/drive/record-reading.ts';
+import { Payload } from '../../src/protocol/blocks/payload.ts';
+import { ProposalList } from '../../src/protocol/blocks/proposal-list.ts';
 import { Column } from '../../src/records/column.ts';
 import { RecordReader } from '../../src/records/reader.ts';
 import { copyOfItem } from '../../src/records/record-copy.ts';
@@ -99,6 +103,26 @@ test('a list is read without parsing the rest of its record', () => {
   const items = [{ name: 'é"]', price: 1.5 }, [], null];
   expect(scanOne(reading, proposalOf({ a: 'é', items, z: [] })).value(columnOf(field))).toEqual(items);
   expect(causesOf(reading)).toEqual([]);
+});
+
+test.each([0, 1, 63, 64, 500])('the scanner counts a list of %i items, but not what is inside them', (length) => {
+  const field = { path: 'items', wants: 'value', isCounted: true };
+  const items = Array.from({ length }, (_, i) => [[1, 2], { a: 1, b: 2 }, 'x,y'][i % 3]);
+  const { reading } = readingOf({ fields: [field] });
+  expect(scanOne(reading, proposalOf({ items })).value(columnOf(field))).toHaveLength(length);
+  expect(causesOf(reading)).toEqual([]);
+});
+
+test('the scan of a taken record serves its vote, unless the policy has changed', () => {
+  let { readers } = readingOf({ fields: [AMOUNT] });
+  const kernels = loadKernels();
+  const reading = new RecordReading({ kernels, readers: () => readers, rules: {} });
+  const taken = ProposalList.in(Payload.encode(kernels, [proposalOf({ amount: 5 }), proposalOf({ amount: 6 })]));
+  const [, second] = reading.take(taken);
+  expect(reading.scanAll(taken.slice(1, 2))[0]).toBe(second);
+  expect(reading.counts.scanned).toBe(2);
+  ({ readers } = readingOf({ fields: [AMOUNT] }));
+  expect(reading.scanAll(taken).map(({ reader }) => reader === readers.of('card'))).toEqual([true, true]);
 });
 
 test("users' code can copy a scanned record", () => {
