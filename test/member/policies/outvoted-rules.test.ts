@@ -119,7 +119,7 @@ test.each([
   const feature = policiesFeature(policies, new Screening({ readers: () => agent.readers }), () => (commit += 5000));
   const id = randomBytes(32);
   const decisions = DecisionList.of([{ id, decision: 'APPROVED', reason: 'QUORUM', confidence: 1 }]);
-  const decided = { proposals: [{ id, proposal: { kind: 64, body: new Uint8Array(32) } }] };
+  const decided = { proposals: { kindOf: () => 64, statedKindOf: () => undefined } };
   for (const ms of [0, 1000, 60_000]) {
     vi.advanceTimersByTime(ms);
     if (cause === 'a snapshot') feature.recovered('snapshot');
