@@ -12,9 +12,6 @@ export interface Turns {
 /** Work that may pause wherever it yields. */
 export type Steps = Generator<void, void>;
 
-/** Work on entries yields after so many. A pause after each would cost more than the entry. */
-export const ENTRIES_PER_STEP = 16;
-
 /** The first turn begins now. */
 export function turnsOn(clock: Pick<Clock, 'now' | 'after'>): Turns {
   let endMs = clock.now() + TURN_MS;
