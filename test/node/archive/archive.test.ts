@@ -103,7 +103,8 @@ test('keepDecisions deletes whole old segments, and keeps their approved keys', 
 test('a period with deleted decisions is an error that names their commits and the members', async () => {
   const { member } = await alone(45, { keepDecisions: 20 * COMMIT_MS });
   const request = { sinceMs: 15 * COMMIT_MS, untilMs: 30 * COMMIT_MS, checkpoint: '', pageToken: '' };
-  await expect(member.archivist.period(request, { chainFrom: () => encodeEpochChain([]) })).rejects.toMatchObject({
+  const epochs = { chainFrom: () => encodeEpochChain([]) };
+  await expect(member.archivist.period(request, { epochs, rules: {} })).rejects.toMatchObject({
     code: 'PERIOD_HOLE',
     message: expect.stringMatching(/commits 1 to 20.*another member.*validator-1/),
   });
