@@ -27,7 +27,7 @@ services:
         for at in alice:5001 bob:5002 carol:5003 dave:5004; do
           home=/homes/$${at%:*}
           [ -e $$home/keystore.json ] || pq init --home $$home --name $${at%:*} --address $$at
-          [ -e $$home/clients.json ] || pq clients add trial --role propose,read --home $$home > $$home/trial.token
+          [ -e $$home/clients.json ] || pq clients add trial --role propose,read --scope all --home $$home > $$home/trial.token
           [ ! -e $$home/genesis.json ] || genesis=$$home/genesis.json
         done
         [ -e $$genesis ] || pq genesis create /homes/*/validator.json --chain trial --out $$genesis

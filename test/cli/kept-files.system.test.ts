@@ -100,3 +100,12 @@ test('only its owner can read a new file with records', async () => {
   replaceFile(join(folder, 'proof.json'), '{}', { isPrivate: true });
   expect(modeOf(folder, 'proof.json')).toBe(0o640);
 });
+
+test('a new client that may propose sees only its own records, and other clients see all', async () => {
+  const { folder } = folderWithFiles();
+  const roles = { shop: 'propose,read', desk: 'propose,read --scope all', auditor: 'read' };
+  for (const [name, role] of Object.entries(roles)) await runPq(folder, `clients add ${name} --home . --role ${role}`);
+  const clients = JSON.parse((await runPq(folder, 'clients list --home . --json')).stdout);
+  const scopes = Object.fromEntries(clients.map(({ name, scope }) => [name, scope]));
+  expect(scopes).toEqual({ shop: 'own', desk: 'all', auditor: 'all' });
+});

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { UsageError } from '../../../common/errors.ts';
+import { shellWord } from '../../../common/format.ts';
 import { refuseRetired } from '../../../home/hand-over/previous-home.ts';
 import {
   addClient,
@@ -46,7 +47,7 @@ export function addClientsCommand(program: Command): void {
     ofHome(name)
       .option(
         '--scope <scope>',
-        'the records that it sees: own, member (of all clients here), or all. A new client has all',
+        'the records that it sees: own, member (of all clients here), or all. A new client has own if it may propose, and otherwise all',
         scopeOf,
       )
       .option(
@@ -82,10 +83,15 @@ export function addClientsCommand(program: Command): void {
 /** Only the token goes to standard output, so that it can be written into a file. */
 async function add(name: string, { home, role, scope, kinds }: ClientsOptions): Promise<void> {
   requireUsable({ roles: role, scope, kinds });
+  const usual = role.includes('propose') ? 'own' : 'all';
   const terminal = new Terminal(process.stderr, process.env);
-  process.stdout.write(`${addClient(home, name, role, { scope, kinds })}\n`);
+  process.stdout.write(`${addClient(home, name, role, { scope: scope ?? usual, kinds })}\n`);
   await auditClient(home, 'added', name);
   terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again.`);
+  if (scope === undefined && usual === 'own')
+    terminal.advice(
+      `It sees only its own records. To change that, use pq clients change ${name} --scope all --home ${shellWord(home)}.`,
+    );
   if ((scope ?? 'all') !== 'all') terminal.line(WINDOWS_WARNING);
 }
 
