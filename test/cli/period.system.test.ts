@@ -125,4 +125,9 @@ test('after deleted records, masked ones, reviews and new keys, four validators 
   await pq('committee chain --home alice --out epochs.bin');
   const { stdout } = await pq('verify late.json --genesis genesis.json --epochs epochs.bin');
   expect(stdout).toMatch(/^VERIFIED.*act +YES.*key +late, of the kind loan/s);
+
+  // With the true clock, the deleted records are still within their retention.
+  await members.stop('alice');
+  vi.stubEnv('CLOCK_SHIFT_MS', '0');
+  expect(await pq('store check --home alice')).toMatchObject({ code: 0 });
 }, 600_000);
