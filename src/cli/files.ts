@@ -5,25 +5,9 @@ import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { UsageError } from '../common/errors.ts';
 import { decodeText } from '../common/text.ts';
-import { homePaths } from '../disk/home-layout.ts';
 import { requireNoFolder } from '../disk/input-file.ts';
-import type { Paths } from '../disk/output-file.ts';
 
 const SMALL_FILE_BYTES = 256 * 1024;
-
-interface NodeFiles {
-  readonly home?: string | undefined;
-  readonly genesis?: string | undefined;
-  readonly apiTokenFile?: string | readonly string[] | undefined;
-  readonly clientCert?: string | undefined;
-  readonly clientKey?: string | undefined;
-}
-
-/** The inputs with which a command reaches a node. */
-export function filesOfNode({ home, genesis, apiTokenFile, clientCert, clientKey }: NodeFiles): Paths {
-  const names = ['config', 'genesis', 'keystore', 'entry', 'clients', 'token'] as const;
-  return [genesis, apiTokenFile, clientCert, clientKey, home && names.map((name) => homePaths(home)[name])];
-}
 
 /**
  * Throws `EROFS`, `EACCES` or `FILE_EXISTS` if a new folder cannot be made at `path`. Its parents need not exist. Without this check, Node.js

@@ -1,12 +1,10 @@
 /** A folder whose config.yaml holds a whole policy. It may be a home. Options and variables do not change its settings. */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { likelyCompanionsOf, modelFileOf } from '../agent/card-paths.ts';
 import { UsageError } from '../common/errors.ts';
 import { layoutIn } from '../devnet/testnet-layout.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { knownTerms } from '../home/known-terms.ts';
-import { pluginFiles } from '../records/plugin-places.ts';
 import { readPolicyFolder } from '../validator/given-settings.ts';
 import { type OpenPolicy, withPolicy } from '../validator/policy/equip.ts';
 import { filesNamedIn } from '../validator/setting-files.ts';
@@ -75,14 +73,6 @@ export function refuseTestNode(home: string): void {
   throw new UsageError('HOME_MISSING', `${home} belongs to a test network, and has no config.yaml: ${advice}.`, {
     home,
   });
-}
-
-/** The files that a policy reads. Call it after its plugins have loaded. */
-export function filesOfPolicy(folder: string | undefined, settings: object): string[] {
-  const named = filesNamedIn(settings).flatMap(({ keys, path }) =>
-    /models/i.test(keys.join()) ? [modelFileOf(path), ...likelyCompanionsOf(modelFileOf(path))] : path,
-  );
-  return [...(folder === undefined ? [] : [homePaths(folder).config]), ...named, ...pluginFiles];
 }
 
 export const RULES_OPTION = [

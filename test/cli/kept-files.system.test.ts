@@ -17,6 +17,9 @@ rules: {pay: [{when: amount > 1000, verdict: reject}]}
   'policy/model.json': '{"kind": "pay", "input": ["amount"], "weights": [0.01], "bias": -10}',
   'rules.yaml': 'rules: {pay: [{otherwise: approve}]}',
   'genesis.json': '{}',
+  'history.csv': 'ref,amount\nH-1,5\n',
+  'keystore.json': '{\n  "version": 5\n}',
+  'logo.svg': '<svg xmlns="http://www.w3.org/2000/svg"></svg>',
 };
 const PASSWORD = { PQ_PASSWORD: 'correct horse' };
 const modeOf = (...path) => statSync(join(...path)).mode & 0o777;
@@ -43,17 +46,33 @@ test.each([
   'learn past.csv --rules policy/config.yaml --json policy/blocked.csv',
   'committee chain --endpoint 127.0.0.1:1 --genesis genesis.json --out genesis.json',
   'checkpoint --home policy --out policy/config.yaml',
-])('pq %s keeps its input', async (line) => {
+  'rehearse past.csv --policy policy --out history.csv',
+  'rehearse past.csv --policy policy --json keystore.json',
+  'rehearse past.csv --policy policy --svg logo.svg',
+  'learn past.csv --out policy/model.json',
+  'proof --since 1d --home policy --out history.csv',
+  'store export --home policy --out keystore.json',
+  'sim --json keystore.json',
+  'bench wasm --markdown history.csv',
+])('pq %s keeps a file of another format', async (line) => {
   const { folder, expectKept } = folderWithFiles();
   expect(await runPq(folder, line)).toMatchObject({ code: 2, stderr: expect.stringContaining('FILE_OUT') });
   expectKept();
 });
 
-test('a second rehearsal replaces its earlier output', async () => {
+test.for([
+  'rehearse past.csv --policy policy --out out.csv --json out.json --svg out.svg',
+  'rehearse history.csv --policy policy --out out.csv --json out.json',
+  'learn past.csv --members 1 --rounds 2 --out out.json --json report.json --svg out.svg',
+  'policy diff policy policy past.csv --out out.csv --json out.json',
+  'sim --scenario calm --seed 1 --json out.json',
+  'bench wasm --quick --filter shake256 --json out.json --markdown out.md',
+])('pq %s replaces its own earlier output', async (line) => {
   const { folder } = folderWithFiles();
-  writeFileSync(join(folder, 'out.csv'), 'earlier');
-  expect(await runPq(folder, 'rehearse past.csv --policy policy --out out.csv')).toMatchObject({ code: 0 });
-  expect(readFileSync(join(folder, 'out.csv'), 'utf8')).toMatch(/^line,/);
+  for (const _ of ['first', 'second']) {
+    const { code, stderr } = await runPq(folder, line);
+    expect(code, stderr).toBe(0);
+  }
 });
 
 test('pq init keeps the config.yaml of its folder, and only sets the signer in it', async () => {
@@ -87,9 +106,16 @@ test('only its owner can read a new file with records', async () => {
   const api = `--api ${node.api}`;
   await runPq(folder, `propose today.csv --kind pay --key ref ${api} --genesis home/genesis.json --proofs proofs`);
   const { id } = await node.get({ kind: 'pay', key: 'P-1' });
-  await runPq(folder, `proof ${id} --votes ${api} --out proof.json`);
+  const twice = async (line) => {
+    for (const _ of ['first', 'second']) expect((await runPq(folder, line)).stderr).not.toContain('FILE_OUT');
+  };
+  await twice(`proof ${id} --votes ${api} --out proof.json`);
+  await twice(`proof --since 1d ${api} --out period.jsonl`);
+  await twice('verify period.jsonl --genesis home/genesis.json --out period.csv');
+  await twice(`decision ${id} ${api} --genesis home/genesis.json --proof proof.bin`);
   await node.stop();
-  await runPq(folder, 'store export --home home --out store.jsonl');
+  await twice('store export --home home --out store.jsonl');
+  await twice('store export --home home --archive --out archive.jsonl');
   writeFileSync(join(folder, 'policy/config.yaml'), 'rules: {pay: [{otherwise: reject}]}');
   const diff = await runPq(folder, 'policy diff policy next past.csv --out changes.csv');
   expect(diff.code, diff.stderr).toBeLessThan(2);

@@ -46,6 +46,8 @@ export interface Column {
   /** Such as `amount`, or `applicant.risk`. */
   readonly path: string;
   readonly isText: boolean;
+  /** True if the model must name none of the column's texts. It then reads n-grams, and no categories. */
+  readonly isPrivate?: boolean | undefined;
   readonly values: readonly (string | number)[];
 }
 
@@ -75,7 +77,7 @@ export function columnsOf(items: readonly TrainingItem[], texts: ReadonlySet<str
  */
 export function specOf(
   items: readonly TrainingItem[],
-  columns: readonly Pick<Column, 'path' | 'isText'>[],
+  columns: readonly Omit<Column, 'values'>[],
   hidden?: readonly number[],
 ): SharedModelSpec {
   const features = featuresOf(measuredColumns(items, columns), items.length, hidden ? LAYERED_BINS : BINS, hidden);
@@ -93,12 +95,12 @@ export function specOf(
 }
 
 /** These `columns` with the values of the `items`. */
-export function measuredColumns(
-  items: readonly TrainingItem[],
-  columns: readonly Pick<Column, 'path' | 'isText'>[],
-): Column[] {
+export function measuredColumns(items: readonly TrainingItem[], columns: readonly Omit<Column, 'values'>[]): Column[] {
   const texts = new Set(columns.flatMap(({ path, isText }) => (isText ? [path] : [])));
-  return columnsOf(items, texts).filter(({ path }) => columns.some((column) => column.path === path));
+  const byPath = new Map(columns.map((column) => [column.path, column]));
+  return columnsOf(items, texts).flatMap(({ path, values }) =>
+    byPath.has(path) ? { ...byPath.get(path)!, values } : [],
+  );
 }
 
 function tooManyWeights(features: JoinedFeatures, layers: readonly number[]): UsageError {
@@ -140,7 +142,8 @@ export function featuresOf(
 }
 
 /** Null if the texts are not a few that come again and again. */
-function categories({ path, values }: Column, most: number): Omit<CategoryFeatures, 'flagsMissing'> | null {
+function categories({ path, values, isPrivate }: Column, most: number): Omit<CategoryFeatures, 'flagsMissing'> | null {
+  if (isPrivate) return null;
   const all = counted(values.map((value) => String(value).slice(0, MAX_TEXT)));
   if (all.length > most) return null;
   const common = all.filter(([, count]) => count >= LEAST_RECORDS);

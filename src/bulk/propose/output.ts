@@ -18,7 +18,7 @@ import { pipeline } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
 import { UsageError } from '../../common/errors.ts';
 import { harmless } from '../../common/format.ts';
-import { type Paths, requireOutput } from '../../disk/output-file.ts';
+import { requireWritable } from '../../disk/output-file.ts';
 import { ifSupported, syncFolder } from '../../disk/replace-file.ts';
 import { csvText } from '../../tables/csv-text.ts';
 import { isRunning } from '../../validator/temporary-home.ts';
@@ -108,7 +108,7 @@ export class OutputFile {
   readonly #path: string;
 
   /** Throws `FILE_OUT` for a path that must not be replaced, and the system's errors. */
-  constructor(path: string, inputs: Paths) {
+  constructor(path: string) {
     const stat = statSync(path, { throwIfNoEntry: false });
     if (stat?.isFile() === false)
       throw new UsageError('FILE_OUT', `${path} is no ordinary file: name another file with --out.`, { path });
@@ -118,7 +118,7 @@ export class OutputFile {
       });
     }
     this.#path = stat === undefined ? path : realpathSync(path);
-    requireOutput(this.#path, inputs);
+    requireWritable(this.#path);
   }
 
   get #hasRows(): boolean {

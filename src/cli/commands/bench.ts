@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { UsageError } from '../../common/errors.ts';
+import { requireOutput } from '../../disk/output-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
@@ -44,6 +45,8 @@ async function runOverview(): Promise<ExitCode> {
 
 /** Throws `BENCH_FILTER` if the filter matches no row, and `BENCH_CHECKSUM` if two implementations disagree. */
 async function runBench(options: BenchOptions): Promise<ExitCode> {
+  requireOutput(options.json, 'report of a benchmark');
+  requireOutput(options.markdown, 'page of a benchmark');
   // Loaded here, because --help needs no kernels and no libraries.
   const { KERNEL_GROUPS, measureGroups } = await import('../../bench/wasm.ts');
   const { NETWORK_GROUP } = await import('../devnet/bench-network.ts');

@@ -16,7 +16,6 @@ import type { LabelFlags } from '../../tables/labels.ts';
 import { hasFailed, jsonReport } from '../client-report.ts';
 import { teachSamples } from '../devnet/sample-labels.ts';
 import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
-import { filesOfNode } from '../files.ts';
 import { rate } from '../options.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
 import { addFormatOptions, addLabelOptions } from '../table-options.ts';
@@ -60,7 +59,7 @@ async function runClient(options: ClientCommandOptions): Promise<ExitCode> {
   const records = await readRecords(terminal, options);
   requireSingle(records, options.proof);
   requireAccounts(records);
-  requireOutput(options.proof, [options.file, options.epochs, ...filesOfNode(options)]);
+  requireOutput(options.proof, 'proof');
   const onProblem = problemPrinter(terminal);
   const { client, network } = await reach(options, { reconnect: true, reconnectForMs: RECONNECT_MS, onProblem });
   const status = await client.status();

@@ -17,7 +17,6 @@ import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts
 import { openIdentity } from '../../validator/signer.ts';
 import { committeesAlong } from '../epochs.ts';
 import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
-import { filesOfNode } from '../files.ts';
 import { entryOfHome } from '../operator/entry.ts';
 import { addressesFor, requireHistory } from '../operator/new-member.ts';
 import { keysOfHome, settingsOfHome } from '../operator/password.ts';
@@ -85,8 +84,7 @@ function show(options: ReachOptions): Promise<ExitCode> {
 }
 
 function chain(options: ReachOptions & { readonly out: string }): Promise<ExitCode> {
-  // The file of --epochs may be replaced by the longer chain.
-  requireOutput(options.out, filesOfNode(options));
+  requireOutput(options.out, 'chain of epochs');
   return withNode(options, async ({ committee, chain: encoded }) => {
     replaceFile(options.out, encoded);
     if (options.json === true) print({ epoch: committee.epoch, bytes: encoded.length, file: options.out });
@@ -147,7 +145,7 @@ interface ConsentOptions extends ReachOptions {
 }
 
 async function consent(options: ConsentOptions): Promise<ExitCode> {
-  requireOutput(options.out, [options.epochs, ...filesOfNode(options)]);
+  requireOutput(options.out, 'consent');
   const newest = await newestCommittee(options);
   const { committee, chain } = newest;
   const { identity, name, stake } = await newcomer(options);

@@ -12,7 +12,6 @@ import { replaceFile } from '../../disk/replace-file.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
 import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
-import { filesOfNode } from '../files.ts';
 import { integer } from '../options.ts';
 import { addClientCertificate } from '../propose/target.ts';
 import { addNodeChoice } from '../reach.ts';
@@ -50,7 +49,7 @@ export function addDecisionCommand(program: Command): void {
 }
 
 async function runDecision(id: Uint8Array, options: DecisionOptions): Promise<ExitCode> {
-  requireOutput(options.proof, [options.epochs, ...filesOfNode(options)]);
+  requireOutput(options.proof, 'proof');
   const told = await askDecision(id, options);
   const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
   if (options.json === true) process.stdout.write(`${JSON.stringify(answerJson(id, told), null, 2)}\n`);

@@ -116,7 +116,7 @@ export function addDemoCommand(program: Command): void {
 
 async function runDemo(options: DemoOptions): Promise<ExitCode> {
   requireModelRuntime();
-  requireOutput(options.json, [options.file]);
+  requireOutput(options.json, 'report of a benchmark');
   const notes: string[] = [];
   const records = await readRecords(options, notes);
   requireAccounts(records);

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
@@ -21,7 +20,6 @@ import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../member/learnin
 import { fieldsOf } from '../../member/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../validator/devnet.ts';
-import { fromFile } from '../../validator/given-settings.ts';
 import { firstPortOption, portsFrom } from '../devnet/first-port.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { withExitCode } from '../exit.ts';
@@ -30,9 +28,10 @@ import { kindNamed } from '../kind-options.ts';
 import { curveSvg } from '../learning/curve-svg.ts';
 import { type FileOptions, type FileTask, readTask } from '../learning/labelled-file.ts';
 import { LearningRun } from '../learning/learning-run.ts';
+import { categoriesIn, publicValuesOf } from '../learning/public-values.ts';
 import { addBudgetOptions } from '../model/budget-options.ts';
+import { printRemarks } from '../model/output.ts';
 import { collect, integer } from '../options.ts';
-import { filesOfPolicy } from '../policy-folder.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { showBudgets } from '../ui/budgets.ts';
 import type { Terminal } from '../ui/terminal.ts';
@@ -104,6 +103,12 @@ export function addLearnCommand(program: Command): void {
       modelName,
     )
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')
+    .option(
+      '--public <column>',
+      "let the file of --out name this column's texts, as categories; may be given several times",
+      collect(String),
+      [],
+    )
     .option(...JSON_OPTION)
     .action(withExitCode(runLearn));
 }
@@ -140,12 +145,16 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   if (options.forests === true && !(options.falseAlarms > 0 && options.falseAlarms < 50 && options.reviews <= 49))
     throw new UsageError('USAGE_NUMBER', 'Forests need --false-alarms above 0 and below 50, and --reviews up to 49.');
   const outputs = [out, svg, json].filter((file) => typeof file === 'string');
-  const { rules } = options;
-  const named = filesOfPolicy(undefined, rules !== undefined && existsSync(rules) ? fromFile(rules) : {});
-  const inputs = [path, options.schema, options.windows, options.history, rules, named];
-  for (const file of outputs) requireOutput(file, inputs);
+  requireOutput(out, 'learned model');
+  requireOutput(svg, 'learning curve');
+  requireOutput(json, 'report of learning');
   const ports = options.firstPort === undefined ? undefined : await portsFrom(options.firstPort, members);
-  const read = await readTask(path, { ...options, rounds, privacy: epsilon === undefined ? undefined : { epsilon } });
+  const read = await readTask(path, {
+    ...options,
+    public: out === undefined ? undefined : options.public,
+    rounds,
+    privacy: epsilon === undefined ? undefined : { epsilon },
+  });
   const { task } = read;
   const terminal = terminalBeside(json);
   describeTable(terminal, path, read);
@@ -184,8 +193,12 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       if (svg !== undefined)
         replaceFile(svg, curveSvg(learned, `${basename(path)}: AUC on ${task.heldOut.length} held-out records`));
       writeJson(json, { ...learned.report, inForceRound, thresholds, budgets, curve: learned.curve });
-      if (out !== undefined)
-        replaceFile(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
+      if (out !== undefined) {
+        const named = categoriesIn(task.spec).map(({ field }) => field);
+        const spec = { ...task.spec, intervalMs: OWN_NETWORK_MS };
+        replaceFile(out, modelFile(spec, weights, thresholds, named.length > 0 ? named : undefined));
+        printRemarks(publicValuesOf(spec));
+      }
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
       if (out !== undefined) showSettings(terminal, out, read.task);
       if (out !== undefined) terminal.line(terminal.paint('yellow', spentText(epsilon, rounds)));

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { firstSchema, type SchemaOptions } from '../../backtest/schema/first-schema.ts';
 import { UsageError } from '../../common/errors.ts';
 import { readTextSync } from '../../disk/input-file.ts';
-import { requireOutput } from '../../disk/output-file.ts';
+import { requireWritable } from '../../disk/output-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { printRemarks } from '../model/output.ts';
 import { collect } from '../options.ts';
@@ -26,7 +26,7 @@ export function addSchemaCommand(program: Command): void {
 
 async function writeSchema(file: string, options: SchemaOptions & { readonly out?: string }): Promise<void> {
   const { out = '-' } = options;
-  if (out !== '-') requireOutput(out);
+  if (out !== '-') requireWritable(out);
   const text = `${JSON.stringify(await firstSchema(file, options, (note) => printRemarks([note])), null, 2)}\n`;
   if (out === '-') return void process.stdout.write(text);
   // An existing schema may have been edited by hand.

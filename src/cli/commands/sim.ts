@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { UsageError } from '../../common/errors.ts';
 import { plural } from '../../common/format.ts';
+import { requireOutput } from '../../disk/output-file.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { Totals } from '../../sim/report.ts';
 import { SCENARIOS } from '../../sim/scenarios.ts';
@@ -56,6 +57,7 @@ export function addSimCommand(program: Command): void {
 async function runSim(options: SimCommandOptions): Promise<ExitCode> {
   const terminal = terminalBeside(options.json);
   if (options.list === true) return list(options);
+  requireOutput(options.json, 'report of a simulation');
   const tasks = tasksOf(options);
   const outcomes: Outcome[] = [];
   const add = (outcome: Outcome): void => {

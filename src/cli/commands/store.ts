@@ -2,6 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import { UsageError } from '../../common/errors.ts';
+import { requireOutput } from '../../disk/output-file.ts';
 import { readGenesis as genesisOfHome, version1Genesis } from '../../home/home.ts';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
@@ -60,6 +61,7 @@ export function addStoreCommand(program: Command): void {
     )
     .option('--out <file>', 'file to write; default: standard output')
     .action(async (options: ExportFlags) => {
+      requireOutput(options.out, 'export of a store');
       if (options.archive === true)
         return exportArchive(options, (text) => new Terminal(process.stderr, process.env).line(text));
       const file = options.genesis ?? version1Genesis(options.home);

@@ -32,7 +32,7 @@ import { EXIT, type ExitCode } from '../exit.ts';
 import { type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { PRINTING } from '../model/call-progress.ts';
 import { clearStatus, printRemarks } from '../model/output.ts';
-import { filesOfPolicy, genesisFileFor, unreadCopies, withPolicyFolder } from '../policy-folder.ts';
+import { genesisFileFor, unreadCopies, withPolicyFolder } from '../policy-folder.ts';
 import { Changes } from './changes.ts';
 import { Effects } from './effects.ts';
 import { DiffProgress } from './progress.ts';
@@ -55,21 +55,14 @@ export async function diff(
 ): Promise<ExitCode> {
   const genesis = genesisFileFor(newFolder, genesisFileFor(oldFolder, options.genesis));
   const progress = new DiffProgress();
+  requireOutput(options.json, 'report of a diff');
+  requireOutput(options.out, 'table of changes');
   const source = await openSource(path, LIMITS, (name, share) => progress.read(name, share));
   return withPolicyFolder(
     oldFolder,
     genesis,
     (old) =>
       withPolicyFolder(newFolder, genesis, (next) => {
-        const inputs = [
-          path,
-          genesis,
-          options.schema,
-          options.history,
-          filesOfPolicy(oldFolder, old.settings),
-          filesOfPolicy(newFolder, next.settings),
-        ];
-        for (const file of [options.json, options.out]) requireOutput(file, inputs);
         const known = new Set(old.warnings.map(({ message }) => message));
         const warnings = next.warnings.filter(({ message }) => !known.has(message));
         printRemarks(warnings.map(({ code, message }) => `warn ${code}: ${message}`));

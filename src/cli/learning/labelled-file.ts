@@ -38,6 +38,8 @@ export interface FileOptions extends TableFlags, WindowFlags {
   readonly rules?: string;
   /** Columns that are left out. */
   readonly without: readonly string[];
+  /** The only columns whose texts the model may name. Undefined for a model that is not kept. */
+  readonly public?: readonly string[] | undefined;
   /** Column whose values divide the records among the members; default: all members get records of the same kind. */
   readonly by?: string;
   /** The model's name. Default: `learned`. */
@@ -78,7 +80,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   const tableNotes = [...table.notes];
   const label = requireLabelColumn(table, options.label, tableNotes);
   const unused = [...options.without, ...(options.by === undefined ? [] : [options.by])];
-  for (const name of unused) table.require(name);
+  for (const name of [...unused, ...(options.public ?? [])]) table.require(name);
   const isOpen = mask && openTestOf(mask, mask.kind);
   const isUsed = (name: string): boolean => !unused.includes(name) && isOpen?.(name) !== false;
   const used = table.columns.filter(({ name, type }) => type !== 'other' && name !== label && isUsed(name));
@@ -95,7 +97,9 @@ export async function readTask(path: string, options: FileOptions): Promise<File
     data: mask === undefined ? data : learnableData({ kind: mask.kind, data }, mask)!,
     reject: label === true,
   });
-  const columns = columnsOf(labelled.map(itemOf), texts).filter((column) => isUsed(column.path));
+  const columns = columnsOf(labelled.map(itemOf), texts)
+    .filter(({ path }) => isUsed(path))
+    .map((column) => ({ ...column, isPrivate: options.public?.includes(column.path) === false }));
   const { learning, heldOut } = divide(labelled);
   const members =
     options.by === undefined

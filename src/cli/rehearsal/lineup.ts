@@ -22,7 +22,7 @@ import { picked, type SettingName, type Settings } from '../../validator/setting
 import { loadingFor } from '../model/classes.ts';
 import { printRemarks } from '../model/output.ts';
 import { filesIn } from '../options.ts';
-import { filesOfPolicy, refuseTestNode, unreadCopies } from '../policy-folder.ts';
+import { refuseTestNode, unreadCopies } from '../policy-folder.ts';
 
 export interface LineupFlags extends LabelFlags {
   readonly policy?: string;
@@ -45,8 +45,6 @@ export interface Lineup {
   readonly voting: VoteSettings;
   /** The agents that own the plugins' checks. They must be told which kinds are pooled. */
   readonly owners: readonly Agent[];
-  /** The files that the members' policies read. */
-  readonly files: readonly string[];
 }
 
 const NO_JUDGE =
@@ -92,8 +90,7 @@ export async function withLineup(
       };
     });
     const voting = isPart ? picked(all[0]!, 'thresholds') : {};
-    const files = all.flatMap((settings) => filesOfPolicy(folder, settings));
-    await work({ members, policy, windows, voting, files, owners: opened.map(({ agent }) => agent) });
+    await work({ members, policy, windows, voting, owners: opened.map(({ agent }) => agent) });
   });
 }
 

@@ -17,22 +17,30 @@ import type { ProposalData } from '../../records/proposals.ts';
 import { SharedScorer } from './shared-scorer.ts';
 
 /** The content of a learned model's file. Without its thresholds, it describes a shared model that begins with these weights. */
-export function modelFile(spec: SharedModelSpec, weights: Float32Array, thresholds?: Thresholds): string {
-  return `${JSON.stringify({ thresholds, ...spec, weights: toHex(bytesOf(weights)) }, null, 2)}\n`;
+export function modelFile(
+  spec: SharedModelSpec,
+  weights: Float32Array,
+  thresholds?: Thresholds,
+  publicColumns?: readonly string[],
+): string {
+  return `${JSON.stringify({ thresholds, public: publicColumns, ...spec, weights: toHex(bytesOf(weights)) }, null, 2)}\n`;
 }
 
 interface ModelFile {
   readonly spec: SharedModelSpec;
   /** Each member may choose others, so they stay out of a genesis document. */
   readonly thresholds: Thresholds | undefined;
+  /** The columns whose texts the user has agreed to publish. */
+  readonly publicColumns: readonly unknown[];
 }
 
 /** Checks the content of a learned model's file. Throws `APP_STATE_INVALID`, `THRESHOLDS_INVALID`. */
 export function parseModelFile(content: unknown): ModelFile {
-  const { thresholds, ...spec } = (content ?? {}) as Readonly<Record<string, unknown>>;
+  const { thresholds, public: named, ...spec } = (content ?? {}) as Readonly<Record<string, unknown>>;
   return {
     spec: parseSpecs({ models: [spec] })[0]!,
     thresholds: thresholds === undefined ? undefined : parseThresholds(thresholds, '"thresholds" of the model'),
+    publicColumns: Array.isArray(named) ? named : [],
   };
 }
 

@@ -27,6 +27,8 @@ import { duration, orAll } from '../../../validator/setting-values.ts';
 import { CONSENSUS_OPTION } from '../../consensus-option.ts';
 import { readText } from '../../files.ts';
 import { POOLED_OPTION } from '../../kind-options.ts';
+import { publicValuesOf, requirePublic } from '../../learning/public-values.ts';
+import { printRemarks } from '../../model/output.ts';
 import { readGenesis } from '../../network.ts';
 import { readEntry } from '../../operator/entry.ts';
 import { keptText } from '../../operator/terms-text.ts';
@@ -137,9 +139,15 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   );
 }
 
-/** Throws `MODEL_SHARED` for a file that `pq learn --out` has not written, and the errors of reading it. */
+/** Prints the texts that the model publishes. Throws `MODEL_SHARED`, `MODEL_VALUES`, and the errors of reading the file. */
 export async function readSharedModel(file: string): Promise<ReturnType<typeof parseModelFile>> {
-  const text = await readText(file, MAX_MODEL_BYTES);
+  const model = sharedModelIn(await readText(file, MAX_MODEL_BYTES), file);
+  requirePublic(model.spec, model.publicColumns, file);
+  printRemarks(publicValuesOf(model.spec));
+  return model;
+}
+
+function sharedModelIn(text: string, file: string): ReturnType<typeof parseModelFile> {
   try {
     return parseModelFile(parseUserJson(text));
   } catch (error) {

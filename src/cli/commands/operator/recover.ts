@@ -7,7 +7,7 @@ import { isPqError, UsageError } from '../../../common/errors.ts';
 import { harmless, shellWord } from '../../../common/format.ts';
 import { verify } from '../../../crypto/verify.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
-import { requireOutput } from '../../../disk/output-file.ts';
+import { requireOutput, requireWritable } from '../../../disk/output-file.ts';
 import { replaceFile } from '../../../disk/replace-file.ts';
 import { readGenesis, readHomeKeys } from '../../../home/home.ts';
 import { markAgreed, wholeNextKeys } from '../../../home/next-keys.ts';
@@ -51,7 +51,7 @@ import { readSignedRecord } from '../../../store/signed-record.ts';
 import { SnapshotFiles } from '../../../store/snapshot-files.ts';
 import { openStore } from '../../../store/store.ts';
 import { openIdentity } from '../../../validator/signer.ts';
-import { filesOfNode, readText } from '../../files.ts';
+import { readText } from '../../files.ts';
 import { entryOfHome } from '../../operator/entry.ts';
 import { settingsOfHome, unlock } from '../../operator/password.ts';
 import { collect } from '../../options.ts';
@@ -117,7 +117,8 @@ export function addRecoverCommand(program: Command): void {
 }
 
 async function report({ home, out, epochsOut }: ReportOptions): Promise<void> {
-  for (const file of [out, epochsOut]) requireOutput(file, filesOfNode({ home }));
+  requireOutput(out, 'report of a recovery');
+  requireOutput(epochsOut, 'chain of epochs');
   requireUnsigned(home);
   const { made, links } = await withData(home, undefined, async (survivor) => {
     if (survivor === undefined) throw noData('it has no last-signed record');
@@ -140,7 +141,7 @@ async function markHome(home: string, isInRecovery: boolean): Promise<void> {
 }
 
 async function plan(files: readonly string[], { home, out, rotate, leave }: PlanOptions): Promise<void> {
-  requireOutput(out);
+  requireWritable(out);
   if (existsSync(out)) throw new UsageError('FILE_EXISTS', `${out} exists: choose another name.`, { file: out });
   requireUnsigned(home);
   const reports = await Promise.all(
@@ -193,7 +194,7 @@ async function sign(file: string, { home, id, passwordFile, unchecked }: SignOpt
     const message = `${file} is not the plan ${id}. Look at it with pq recover show FILE --home HOME, and ask the other operators.`;
     throw new UsageError('RECOVERY_OTHER_PLAN', message, { file });
   }
-  requireOutput(file);
+  requireWritable(file);
   const publicKey = await keyOf(home, checked.committee);
   await withData(home, checked, async (survivor) => {
     const member = await checkSigning(checked, { publicKey, survivor, isUnchecked: unchecked });
