@@ -56,11 +56,14 @@ test('a few lists among texts stay texts', async () => {
 
 const OTHER_SPELLINGS = ['[tv, book]', '[1 900]', "['a' 'b']", '[np.float64(1.0)]', '(1, 2)', '{a,b}'];
 
-test.each(OTHER_SPELLINGS)('%s stays text if nothing reads it, and a note says so', async (cell) => {
-  const table = await read(csv(cell, cell));
-  expect(legsIn(table)).toEqual([cell, cell]);
-  expect(table.notes).toEqual([expect.stringContaining('The column legs is read as text')]);
-});
+test.each(OTHER_SPELLINGS)(
+  '%s is a bad cell although no model or rule reads it, unless it is named as text',
+  async (cell) => {
+    const csv = `ref,legs\nA,"${cell}"\n`;
+    expect((await read(csv)).problems).toMatchObject([{ message: expect.stringContaining('give --text') }]);
+    expect((await read(csv, { text: ['legs'] })).data).toEqual([{ ref: 'A', legs: cell }]);
+  },
+);
 
 test.each(OTHER_SPELLINGS)('%s costs its row if a model or a rule reads it, until --text is given', async (cell) => {
   for (const path of ['legs', 'legs.1']) {

@@ -37,7 +37,6 @@ import { decide } from '../rehearsal/count.ts';
 import { MembersView } from '../rehearsal/members-view.ts';
 import { ask } from '../rehearsal/network.ts';
 import type { TablePolicy } from '../rehearsal/policy.ts';
-import type { WindowedRow } from '../windows/windowed-table.ts';
 
 /** The answer of one policy on one row. */
 export interface Result {
@@ -175,7 +174,7 @@ export class Side extends MembersView {
   }
 
   /** True if the policy reads a window of this row in which a rejected row counts. */
-  seesRejections({ values = [] }: WindowedRow): boolean {
+  seesRejections({ values = [] }: TableRow): boolean {
     return (this.set?.windows ?? []).some(
       (window, i) =>
         window.only === 'rejected' && this.#needs(window.name) && !Object.is(values[i], emptyValueOf(window)),

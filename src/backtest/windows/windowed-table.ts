@@ -1,7 +1,7 @@
 /** A table with one more column for each window. Its rows are counted in the order of time, and come out in the order of the file. */
 
 import { UsageError } from '../../common/errors.ts';
-import { DEFAULT_RECORDS } from '../../home/new-genesis.ts';
+import { NEW_NETWORK_KEEP_MS } from '../../home/new-genesis.ts';
 import type { FlatBlock, FlatRow } from '../../records/flat-fields.ts';
 import type { RecordReader } from '../../records/reader.ts';
 import { type Vector, vectorOf } from '../../records/vector.ts';
@@ -28,8 +28,6 @@ import { type SendingOrder, sendingOrder, Turns } from './sending-order.ts';
 import { openSources } from './sources.ts';
 import { type Sorting, TableWindows } from './table-windows.ts';
 import { WindowColumns } from './window-columns.ts';
-
-export type WindowedRow = TableRow;
 
 /** A row whose windows are all known. They enter its data only when somebody reads that. */
 export class CountedRow implements TableRow {
@@ -184,7 +182,7 @@ async function openCounted(
   const set = { ...written, time };
   const table = await openSources(path, set, options);
   const notes = [...table.notes, ...delayNotes(set, options.labelDelay)];
-  const long = windowBeyond([set], options.keepMs ?? DEFAULT_RECORDS.keepBodiesMs);
+  const long = windowBeyond([set], options.keepMs ?? NEW_NETWORK_KEEP_MS);
   if (long !== undefined)
     notes.push(
       `The window ${long.name} needs a network with --keep-records ${long.days}d or more, from pq genesis create or from an amendment.`,
