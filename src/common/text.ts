@@ -89,8 +89,9 @@ function otherEncodingText(name: string, { encoding, encodingSetting }: Decoding
     : '';
   const inExcel = encodingSetting === undefined ? '' : ' ("CSV UTF-8" in Excel)';
   const unnamed = encoding === undefined ? '' : ' and name no encoding';
-  const other = encodingSetting
-    ? `, or name its encoding with ${encodingSetting}, such as windows-1252 (Western Europe), windows-1250 (Central Europe), utf-16le or utf-16be`
-    : '';
+  const other =
+    encodingSetting && rare === ''
+      ? `, or name its encoding with ${encodingSetting}, such as windows-1252 (Western Europe), windows-1250 (Central Europe), utf-16le or utf-16be`
+      : '';
   return `${name} is not ${encoding ?? 'UTF-8'} text${rare}. Save it as UTF-8${inExcel}${unnamed}${other}.`;
 }

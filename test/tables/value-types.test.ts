@@ -23,6 +23,19 @@ test("an INT96 stays a local time if Arrow's note gives it no zone", async () =>
   expect(data).toEqual([{ tags: ['a'], local: '2026-01-15T23:30:00', utc: '2026-01-15T23:30:00.000Z' }]);
 });
 
+test("an INT96 stays a local time if only pandas' note gives it no zone", async () => {
+  expect((await readTypes('pandas-int96')).data).toEqual([{ local: '2026-01-15T23:30:00' }]);
+});
+
+test("DuckDB's endless times and its times of day keep their meaning", async () => {
+  const { data } = await readTypes('duckdb');
+  expect(data).toEqual([{ day: 'infinity', time: '-infinity', utc: '11:05:00Z', local: '13:05:00' }]);
+});
+
+test('a file with an Int128 is refused for its type, and not as damaged', async () => {
+  await expect(readTypes('int128')).rejects.toMatchObject({ code: 'FILE_FORMAT' });
+});
+
 test.for([
   [{ type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' }, 'parquet-mr', true],
   [{ type: 'INT64', converted_type: 'TIMESTAMP_MICROS' }, 'parquet-mr', true],
