@@ -12,6 +12,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'cli/',
     'client/http/http-node.ts',
     'devnet/',
+    'disk/output-file.ts',
     'signer/pkcs11/',
     'tables/',
     'validator/given-settings.ts',
