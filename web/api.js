@@ -7,7 +7,7 @@ import { html, put } from './markup.js';
 const RETRY_MS = 1000;
 /** Refusals that end by themselves, or with a new token. Null stands for no answer. */
 const PASSING = [null, 'NODE_STARTING', 'NODE_STOPPED', 'NODE_BUSY', 'API_TOKEN'];
-const NO_ANSWER = 'The node does not answer.';
+export const NO_ANSWER = 'The node does not answer.';
 
 /** The number of questions that wait for the node. */
 let waiting = 0;
@@ -21,6 +21,7 @@ let waiting = 0;
  * @property {boolean} accepted
  * @property {string} [decision]
  * @property {string} [reason]
+ * @property {number} [confidence]
  * @property {number} [recordConfidence]
  * @property {string} [execution]
  * @property {string} [winner]
@@ -89,6 +90,23 @@ export async function fromNode(url, init) {
     message.replace(/^[A-Z_]+: /, ''),
     response.headers.get('pq-code') ?? (response.status < 500 ? '' : null),
   );
+}
+
+/**
+ * Calls `/v1/session`. `status` is 0 if nobody answers. `hasSession`: the node knows the cookie, even if its token has ended.
+ * `client` is empty for a token without a name.
+ * @param {RequestInit} [init]
+ */
+export async function askSession(init) {
+  const response = await fetch('v1/session', { cache: 'no-store', ...init }).catch(() => undefined);
+  const { message = '' } = (await (response && jsonOf(response).catch(() => undefined))) ?? {};
+  return {
+    status: response?.status ?? 0,
+    code: response?.headers.get('pq-code'),
+    message: String(message).replace(/^[A-Z_]+: /, ''),
+    hasSession: response?.headers.has('pq-signed-in') === true,
+    client: response?.headers.get('pq-client') ?? '',
+  };
 }
 
 /**

@@ -1,58 +1,65 @@
 // Receives the messages of the node. After a lost connection, the browser connects again by itself. All other errors are handled here.
+import { askSession } from './api.js';
 import { parseJson } from './json.js';
 
 const RETRY_MS = 1000;
 
-const sessionStatus = (init) =>
-  fetch('v1/session', init).then(
-    (response) => response.status,
-    () => 0,
-  );
-
 export class Connection {
-  /** `onHello` gets the first message of each new start, `onMessage` the others. `onRefused` gets the HTTP status, or 0 if nobody answers. */
-  constructor({ onHello, onMessage, onRefused }) {
-    this.handlers = { onHello, onMessage, onRefused };
-    this.open();
+  #source;
+  /** All tabs of a browser share one cookie, so each tells the others when it has changed that. */
+  #tabs = new BroadcastChannel('session');
+
+  /** `onHello` gets the first message of each new start, `onMessage` the others. `onRefused` gets the answer of `askSession`. */
+  constructor({ onOpen, onHello, onMessage, onRefused, onSignIn }) {
+    this.handlers = { onOpen, onHello, onMessage, onRefused, onSignIn };
+    this.#tabs.addEventListener('message', ({ data }) => (data === 'in' ? this.#enter() : location.reload()));
+    this.#open();
   }
 
-  open() {
+  /** Replaces the stream, because two would tell each decision twice. */
+  #open() {
     const { onHello, onMessage } = this.handlers;
+    this.#source?.close();
     const source = new EventSource('v1/view');
+    this.#source = source;
+    source.addEventListener('open', () => this.handlers.onOpen());
     source.addEventListener('hello', ({ data }) => onHello(parseJson(data)));
     source.addEventListener('message', ({ data }) => onMessage(parseJson(data)));
     source.addEventListener('error', () => {
-      if (source.readyState === EventSource.CLOSED) this.#askWhy();
+      if (source.readyState === EventSource.CLOSED) this.#askWhy(source);
     });
   }
 
   /** Asks the node why there are no events, because the browser does not say it. */
-  async #askWhy() {
-    const status = await sessionStatus();
-    if (status === 204) return this.open();
-    this.handlers.onRefused(status);
+  async #askWhy(source) {
+    const session = await askSession();
+    if (source !== this.#source) return;
+    if (session.status === 204) return this.#open();
+    this.handlers.onRefused(session);
     // The node wants a token, so it would refuse every new try.
-    if (status !== 401) setTimeout(() => this.#askWhy(), RETRY_MS);
+    if (session.status !== 401) setTimeout(() => this.#askWhy(source), RETRY_MS);
   }
 
-  /** Exchanges the token for a cookie, because browsers can send only cookies with a stream of events. Returns the status, or 0 if nobody answers. */
+  #enter() {
+    this.handlers.onSignIn();
+    this.#open();
+  }
+
+  /** Exchanges the token for a cookie, because browsers can send only cookies with a stream of events. Returns as `askSession`. */
   async signIn(token) {
     const headers = { authorization: `Bearer ${encodeURI(token)}`, 'content-type': 'application/json' };
-    const status = await sessionStatus({ method: 'POST', headers });
-    if (status === 204) this.open();
-    return status;
+    const session = await askSession({ method: 'POST', headers });
+    if (session.status !== 204) return session;
+    this.#tabs.postMessage('in');
+    this.#enter();
+    return session;
   }
 
-  /** Deletes the cookie, and then everything that the page knows. Returns false if the node does not answer. */
+  /** Ends the session, and deletes everything that its tabs know. Returns false if the node does not answer. */
   async signOut() {
-    const isDone = (await sessionStatus({ method: 'DELETE' })) === 204;
-    if (isDone) location.reload();
-    return isDone;
-  }
-
-  /** True if the page has got in with a cookie. */
-  async isSignedIn() {
-    const response = await fetch('v1/session').catch(() => undefined);
-    return response?.headers.has('pq-signed-in') === true;
+    if ((await askSession({ method: 'DELETE' })).status !== 204) return false;
+    this.#tabs.postMessage('out');
+    location.reload();
+    return true;
   }
 }

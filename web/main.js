@@ -1,8 +1,9 @@
 // The page of a node: messages come in, and every panel draws what has changed.
 
-import { jsonOf } from './api.js';
+import { askSession, jsonOf, NO_ANSWER } from './api.js';
 import { Connection } from './connection.js';
 import { Minute } from './drawn/minute.js';
+import { loadEarlier } from './known/earlier.js';
 import { Network } from './known/network.js';
 import { overviewOf, SILENT_MS } from './known/status.js';
 import { byId, html, put } from './markup.js';
@@ -43,6 +44,8 @@ let drawnMs = 0;
 let counting;
 /** True from a sign-in until the node's next `hello`. The new token may have other roles. */
 let isNewReader = false;
+/** The reason why the node has refused the page since its last `hello`. */
+let refusal;
 
 const proofs = new Proofs();
 const redraw = () => {
@@ -81,17 +84,32 @@ function begin(hello) {
   minute.resize();
   if (seen !== seenBefore || isNewReader) navigate();
   isNewReader = false;
-  void connection.isSignedIn().then((is) => byId('sign-out').toggleAttribute('hidden', !is));
+  refusal = undefined;
   counting?.abort();
   counting = new AbortController();
   void countCases(network, () => !document.hidden && !byId('live').hidden, counting.signal);
-  if (hello.reader !== undefined) return;
+  if (hello.reader !== undefined) return void loadEarlier(network, drawSoon);
   // Learning is slow, so the messages of the last minute do not contain its history.
   const asked = network;
   fetch('v1/learned').then(
     async (response) => response.ok && asked.learn(await jsonOf(response)),
     () => {},
   );
+}
+
+function showReader({ hasSession, client }) {
+  byId('sign-out').hidden = !hasSession;
+  put(byId('reader'), html`${hasSession && (client === '' ? 'Signed in with all roles' : `Signed in as ${client}`)}`);
+}
+
+/** Says why the node refuses the page. */
+function refusalText({ status, message, hasSession }) {
+  if (status !== 401)
+    return (
+      { 0: NO_ANSWER, 503: 'The node is starting.' }[status] ?? (message || `The node refuses this page (${status}).`)
+    );
+  const ended = hasSession ? 'Your token has ended. ' : network === null ? '' : 'Your session has ended. ';
+  return `${ended}This node asks for a token. Its operator makes one with: pq clients add NAME --role read --home HOME`;
 }
 
 /** Names the records that a client with a scope sees. */
@@ -138,22 +156,29 @@ function draw() {
 }
 
 const connection = new Connection({
+  // A stream may go on with another cookie, and without a new `hello`.
+  onOpen: () => askSession().then((session) => session.status === 204 && showReader(session)),
   onHello: begin,
   onMessage: (message) => {
     heardMs = performance.now();
     network.apply(message);
     drawSoon();
   },
-  onRefused: (status) => {
-    if (network !== null && status !== 401) return;
+  onRefused: (session) => {
+    const wantsToken = session.status === 401 || session.status === 403;
+    if (network !== null && !wantsToken) return;
+    // The records are hidden and not deleted, so that a reviewer's note outlasts a new sign-in.
+    document.body.classList.remove('open');
+    sheet.close();
+    showReader({ hasSession: false });
     byId('door').hidden = false;
-    byId('sign-in').hidden = status !== 401;
-    const text = {
-      0: 'The node does not answer.',
-      401: 'This node asks for a token. Its operator makes one with: pq clients add NAME --role read --home HOME',
-      503: 'The node is starting.',
-    }[status];
-    put(byId('door-text'), html`${text ?? `The node refuses this page (${status}).`}`);
+    byId('sign-in').hidden = !wantsToken;
+    // The question is repeated, and its answer must not replace that of a sign-in.
+    if (refusal !== refusalText(session)) put(byId('door-text'), html`${refusalText(session)}`);
+    refusal = refusalText(session);
+  },
+  onSignIn: () => {
+    isNewReader = true;
   },
 });
 
@@ -166,11 +191,14 @@ setInterval(() => {
 byId('sign-in').addEventListener('submit', async (event) => {
   event.preventDefault();
   const token = byId('token').value.trim();
-  const status = await connection.signIn(token);
-  const text = { 0: 'The node does not answer.', 204: 'Welcome.' }[status];
-  put(byId('door-text'), html`${text ?? 'This is no token of this node with the role read.'}`);
-  if (status !== 204) return;
-  isNewReader = true;
+  const button = event.target.querySelector('button');
+  button.disabled = true;
+  const session = await connection.signIn(token);
+  button.disabled = false;
+  const isWrong = session.code === 'API_TOKEN' || session.code === 'CLIENT_DENIED';
+  const problem = isWrong ? 'This is no token of this node with the role read.' : refusalText(session);
+  put(byId('door-text'), html`${session.status === 204 ? 'Welcome.' : problem}`);
+  if (session.status !== 204) return;
   useToken(token);
   event.target.reset();
 });
@@ -184,9 +212,10 @@ byId('sign-out').addEventListener('click', async () => {
 });
 
 document.addEventListener('click', ({ target }) => {
-  const data = target.closest('[data-explain],[data-proposal],[data-step],[data-replay]')?.dataset;
+  const data = target.closest('[data-explain],[data-proposal],[data-earlier],[data-step],[data-replay]')?.dataset;
   if (data === undefined || network === null) return;
   if (data.explain) return sheet.explain(data.explain, network);
+  if (data.earlier) return location.assign(`#/decisions/${data.earlier}`);
   if (data.step) return lens.phase(Number(data.step));
   const number = Number(data.proposal ?? data.replay);
   const proposal = network.proposals.get(number) ?? decisions.rows.find((row) => row.number === number);

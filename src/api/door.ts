@@ -4,11 +4,11 @@ import { VETOES_HEADER } from '../client/http/http-node.ts';
 import { PqError } from '../common/errors.ts';
 import { isLoopback } from '../common/plain-http.ts';
 import type { Access, Caller, Secret } from '../node/access/access.ts';
-import { cookieOf } from '../node/access/clients-file.ts';
 import { requireRole, suspendedToken, tokenAdvice } from '../node/access/rules.ts';
 import { isSameScope } from '../node/access/scope.ts';
 import { hostOf } from '../qzmq/endpoint.ts';
 import { ERROR_HEADERS } from './problems.ts';
+import { type Session, Sessions } from './sessions.ts';
 
 const PREFLIGHT_SECONDS = 7200;
 const EXPOSED_HEADERS = [...cors.exposedHeaders, ...ERROR_HEADERS, VETOES_HEADER].join(', ');
@@ -45,6 +45,7 @@ export class Door {
   readonly #access: Access;
   readonly #origins: readonly string[];
   readonly #scheme: string;
+  readonly #sessions = new Sessions();
 
   constructor({ host, access, origins = [], scheme, plainHttp }: DoorOptions) {
     checkDoor({ host, access, origins, scheme, plainHttp });
@@ -78,6 +79,8 @@ export class Door {
       answerPreflight(headers, response);
       return null;
     }
+    // A refusal with this header shows the page that its token has ended, and not its session.
+    if (this.#sessionOf(request) !== undefined) response.setHeader('pq-signed-in', 'true');
     const caller = this.#callerOf(request);
     // Other pages can send forms and plain text without a preflight request, but not JSON or gRPC.
     if (method === 'POST' && !/^application\/(?!x-www-form)/.test(headers['content-type'] ?? '')) {
@@ -86,7 +89,7 @@ export class Door {
     return caller;
   }
 
-  /** Throws `CLIENT_DENIED` unless `caller` may make this call. Cuts the response off if the caller loses this right, or if its scope changes. */
+  /** Throws `CLIENT_DENIED` unless `caller` may make this call. Cuts the response off if the caller loses this right or its session, or if its scope changes. */
   guard(call: string, caller: Caller, request: IncomingMessage, response: ServerResponse): void {
     requireRole(caller, call);
     const unwatch = this.#access.onChange(() => {
@@ -98,28 +101,41 @@ export class Door {
         response.destroy();
       }
     });
-    response.once('close', unwatch);
+    const responses = this.#sessionOf(request)?.responses.add(response);
+    response.once('close', () => {
+      unwatch();
+      responses?.delete(response);
+    });
   }
 
   /**
-   * Gives the page of this node the cookie of the request's token. The page needs it, because browsers send no token with event streams.
-   * The cookie admits only GET requests, and ends with its token.
+   * Gives the page of this node the cookie of a new session, in place of its earlier one. The page needs it, because browsers send no token with event streams.
+   * The cookie admits only GET requests, and ends with the request's token.
    */
   giveSession(request: IncomingMessage, response: ServerResponse): void {
     const token = this.#access.isApiClosed ? tokenOf(request) : undefined;
     if (token === undefined) return void response.writeHead(204).end();
+    this.#sessions.end(sessionIdOf(request));
     const isSecure = this.#scheme === 'https' || request.headers.origin?.startsWith('https:') === true;
-    const cookie = `${sessionNameOf(request)}=${cookieOf(token)}; Path=/; HttpOnly; SameSite=Strict`;
+    const cookie = `${sessionNameOf(request)}=${this.#sessions.open(token)}; Path=/; HttpOnly; SameSite=Strict`;
     response.writeHead(204, { 'set-cookie': isSecure ? `${cookie}; Secure` : cookie }).end();
   }
 
-  /** Deletes the page's cookie, which its scripts cannot do. It needs no token, and other pages cannot send its method. */
+  /** Ends the session, also for copies of its cookie. It needs no token, and other pages cannot send its method. */
   endSession(request: IncomingMessage, response: ServerResponse): void {
+    this.#sessions.end(sessionIdOf(request));
     response.writeHead(204, { 'set-cookie': `${sessionNameOf(request)}=; Path=/; Max-Age=0` }).end();
   }
 
+  #sessionOf(request: IncomingMessage): Session | undefined {
+    return request.method === 'GET' ? this.#sessions.get(sessionIdOf(request)) : undefined;
+  }
+
   #callerOf(request: IncomingMessage): Caller {
-    const caller = this.#access.atApi(hostOf(request.socket.remoteAddress ?? ''), secretsOf(request));
+    const token = tokenOf(request);
+    const cookie = this.#sessionOf(request)?.cookie;
+    const secrets: Secret[] = [...(token ? [{ token }] : []), ...(cookie ? [{ cookie }] : [])];
+    const caller = this.#access.atApi(hostOf(request.socket.remoteAddress ?? ''), secrets);
     if (caller?.isSuspended) throw suspendedToken();
     if (caller !== undefined) return caller;
     const roles = request.url?.startsWith('/metrics') ? 'metrics' : 'propose,read';
@@ -133,20 +149,14 @@ export class Door {
   }
 }
 
-export const hasSession = (request: IncomingMessage): boolean =>
-  secretsOf(request).some((secret) => 'cookie' in secret);
-
 function tokenOf({ headers }: IncomingMessage): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];
 }
 
-function secretsOf(request: IncomingMessage): Secret[] {
-  const token = tokenOf(request);
-  const secrets = token === undefined ? [] : [{ token }];
-  if (request.method !== 'GET') return secrets;
+function sessionIdOf(request: IncomingMessage): string | undefined {
   const start = `${sessionNameOf(request)}=`;
   const cookie = request.headers.cookie?.split(/; */).find((each) => each.startsWith(start));
-  return cookie === undefined ? secrets : [...secrets, { cookie: cookie.slice(start.length) }];
+  return cookie?.slice(start.length);
 }
 
 /**

@@ -117,6 +117,15 @@ test.each([
   expect(reader.missing(item({ origin: 'a.b' }))).toEqual([]);
 });
 
+test('the author of a record with a mistyped kind is told the kinds, although a model judges every kind', () => {
+  const agent = new Agent();
+  agent.addModel(SimpleModel.of({ kind: '*', input: ['risk'], weights: [1], bias: 0 }));
+  const record = item({ amount: 5 });
+  expect(agent.unjudged(record)).toMatch(/^The model of this validator needs risk/);
+  agent.addModel(SimpleModel.of({ kind: 'loans', input: ['amount'], weights: [1], bias: 0 }));
+  expect(agent.unjudged(record)).toMatch(/^Check the kind loan: this validator knows loans\. .* needs risk/);
+});
+
 test('the author of a record and the operator are told that an amount is text', async () => {
   const model = SimpleModel.of({ kind: 'loan', input: ['log1p(amount)', 'risk'], weights: [1, 1], bias: 0 });
   const agent = new Agent();

@@ -10,11 +10,20 @@ export const SOON = { timeout: 60_000 };
 /** A folder for screenshots. */
 export const SHOTS = process.env.PQ_SCREENSHOTS;
 
+export const hasChromium = CHROMIUM !== undefined;
+export const launch = () => chromium.launch({ executablePath: CHROMIUM, args: ARGS });
+
 export async function browse(skip) {
   if (CHROMIUM === undefined) skip('No Chromium was found: set CHROMIUM to its path.');
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ARGS });
+  const browser = await launch();
   onTestFinished(() => browser.close());
   return browser.newPage({ viewport: { width: 1280, height: 900 } });
+}
+
+export async function signIn(page, token) {
+  await page.fill('#token', token);
+  await page.press('#token', 'Enter');
+  await page.waitForSelector('#door', { state: 'hidden' });
 }
 
 export const reads = (page, selector, text) =>

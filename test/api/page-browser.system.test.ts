@@ -5,6 +5,7 @@ import { networkWith } from '../../src/cli/network.ts';
 import { connectQzmq } from '../../src/client.ts';
 import { SAMPLES } from '../../src/devnet/records.ts';
 import { TransferDesk } from '../../src/devnet/transfers.ts';
+import { Agent } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { filesOf } from '../compatibility/release.ts';
 import { verifyWithGenesis } from '../support/verify-file.ts';
@@ -39,7 +40,12 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
   beforeAll(async () => {
     const judge = ({ data }: { readonly data: unknown }) => (data as { verdict: 'approve' | 'reject' }).verdict;
     const rules = { card: [{ when: 'amount > 100', verdict: 'review', reason: 'A <b>large</b> sum.' }] } as const;
-    network = await startTestNetwork({ consensus: 3, api: true, judge, rules });
+    const agent = () => {
+      const made = new Agent();
+      made.addModule('judge', (record) => ({ verdict: judge(record), weight: 1 }), ['*']);
+      return made;
+    };
+    network = await startTestNetwork({ consensus: 3, api: true, agent, rules });
     browser = await chromium.launch({ executablePath: CHROMIUM!, args: ARGS });
   });
   // An open page goes on drawing, and slows the later tests down.
@@ -204,7 +210,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await page.getByRole('link', { name: 'note <i>\\u202e, verdict approve' }).click();
     await expect
       .poll(() => text(page, '#route'), SOON)
-      .toContain(`Confidence\n${Math.round(100 * recordConfidence)} %`);
+      .toContain(`Confidence in this record\n${Math.round(100 * recordConfidence)} %`);
   });
 
   it('tries a record, and says what is wrong with a bad one', async () => {
@@ -213,7 +219,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await page.getByLabel('Kind').fill('order');
     for (const [data, shown] of [
       ['{"verdict": ', 'The data is no JSON'],
-      ['[1]', 'is a JSON object'],
+      ['[1]', 'The data of a record is a JSON object'],
       ['{"verdict": "approve"}', '✓ Approved'],
     ]) {
       await page.getByLabel('Data').fill(data);

@@ -8,7 +8,7 @@ import { startTestNetwork } from '../../src/testing.ts';
 import { freeRange } from '../cli/free-range.ts';
 import { runPq, startMembers } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { browse, fits, reads, SOON } from './browser.ts';
+import { browse, fits, reads, SOON, signIn } from './browser.ts';
 
 /** It approves an amount of 10, and is in doubt about 1000. */
 const MODEL = { input: ['log1p(amount)'], weights: [1], bias: -7 };
@@ -146,21 +146,19 @@ test('on a real home with tokens, a note outlasts a restart and a new token, and
   await expect
     .poll(() => fetch(`${members.apiOf('alice')}/v1/session`).then(({ status }) => status, String), SOON)
     .toBe(401);
-  const signIn = async (token) => {
-    await page.fill('#token', token);
-    await page.press('#token', 'Enter');
-    await page.waitForSelector('#door', { state: 'hidden' });
-  };
   await page.goto(`${members.apiOf('alice')}/#/decisions/${id}`);
-  await signIn(first);
+  await signIn(page, first);
   await page.fill(NOTE, '"Payslip" checked');
 
   await members.stop('alice');
   await reads(page, '#trouble', 'The node does not answer');
   await page.click('button[value="APPROVE"]');
-  await reads(page, '#route [role="alert"]', 'Perhaps not saved');
+  await reads(page, '#route [role="alert"]', 'Not saved. The node does not answer.');
   await fits(page, 'restart');
   members.start('alice');
+  await reads(page, '#door', 'Your session has ended.');
+  await signIn(page, first);
+  await reads(page, '.finding', 'none yet');
   await expect.poll(() => page.innerText('#trouble'), SOON).toBe('');
   expect(await page.inputValue(NOTE)).toBe('"Payslip" checked');
 
@@ -169,7 +167,7 @@ test('on a real home with tokens, a note outlasts a restart and a new token, and
   await reads(page, '#trouble', 'Sign in again');
   await page.waitForSelector('#token');
   await fits(page, 'new-token');
-  await signIn(second);
+  await signIn(page, second);
   await reads(page, '.finding', 'none yet');
   expect(await page.inputValue(NOTE)).toBe('"Payslip" checked');
   await page.click('button[value="APPROVE"]');
@@ -289,6 +287,26 @@ test('without a quorum, a record names the missing members, and a silent node ma
   await network.stop(0);
   await reads(page, '#f-here', '3 of 4, old figure');
   await fits(page, 'old');
+});
+
+test('a record that waits for a quorum is found by its key, and after its time names the members that cast no vote', async ({
+  skip,
+}) => {
+  const page = await open(skip);
+  const network = await start();
+  await network.propose(loan('L-1', 10));
+  await network.stop(2);
+  await network.stop(3);
+  const expiryMs = Date.now() + 15_000;
+  const request = { record: loan('L-2', 10), expireTime: new Date(expiryMs).toISOString() };
+  await new HttpNode(network.urls[0]).call('Propose', request, SOON.timeout);
+  await page.goto(`${network.urls[0]}/#/decisions?key=L-2`);
+  await reads(page, '.waiting', 'L-2 of kind loan waits for its decision');
+  await page.click('.waiting a');
+  await expect.poll(Date.now, SOON).toBeGreaterThan(expiryMs + 1000);
+  await network.restart(2);
+  await network.restart(3);
+  await reads(page, '.head', 'No vote of node-3 and node-4 was counted.');
 });
 
 test('the search finds keys with and without a blank, Back keeps the rows, and a reload keeps the theme', async ({

@@ -42,6 +42,7 @@ test('an undecided record is found in the queue with its reasons, answered at th
     await page.click('button[value="APPROVE"]');
     await reads(page, '.findings', '“<i>Payslip checked”');
     if (i < 2) await reads(page, '.finding', 'Approve by a person');
+    if (i < 2) await reads(page, '.answered', `Known to have answered: ${i + 1} of the 4 members`);
     if (i === 0) await fits(page, 'case');
   }
   await reads(page, '[data-section="review"]', 'Your browser has checked the ruling');
@@ -74,9 +75,20 @@ test('an undecided record is found in the queue with its reasons, answered at th
     .poll(ends, SOON)
     .toEqual([
       ...['✕ Rejected in review', 'No', '… In review', 'Not yet', '✓ Approved in review', 'Yes'],
-      ...['⇄ Copy', 'No', '✓ Approved', 'Yes'],
+      ...['✓ Approved', 'Yes'],
     ]);
   await fits(page, 'table');
+  const senders = () => page.locator('.rows td:nth-child(5)').allInnerTexts();
+  expect(await senders()).toEqual(Array(4).fill('node-1'));
+  for (const [filter, keys] of [
+    ['decision=expired', ['loan-9']],
+    ['decision=rejected', ['loan-8']],
+    ['proposer=node-1&key=%3Cb%3Eloan-7', ['<b>loan-7']],
+  ]) {
+    await page.goto(`${network.urls[2]}/#/decisions?${filter}`);
+    await expect.poll(() => page.locator('.rows a').allInnerTexts(), SOON).toEqual(keys);
+  }
+  expect(await ends()).toEqual(['✓ Approved in review', 'Yes']);
   await page.goto(network.urls[2]);
   const counts = () => page.locator('#split button').evaluateAll((bars) => bars.map(({ title }) => title));
   await expect.poll(counts, SOON).toEqual(['Approved: 2', 'Undecided by the vote: 3']);
@@ -122,9 +134,10 @@ test('a finding needs the token of a reviewer: the cookie of the page gives none
     await reads(page, '[data-section="review"]', 'The case is open');
   };
   await signIn(reader);
-  expect(
-    await page.locator('[data-section="review"] form, [data-section="reasons"]').filter({ visible: true }).count(),
-  ).toBe(0);
+  await reads(page, '.finding', 'you need the role review');
+  expect(await page.isVisible('[data-section="review"] form')).toBe(false);
+  await reads(page, '[data-section="reasons"]', 'The reasons need the role review');
+  expect(await page.locator('[data-section="reasons"] table').count()).toBe(0);
   await page.click('nav a[href="#/reviews"]');
   await reads(page, '#route', 'role review');
   const refusal = page.waitForResponse(/ListReviews.*after%22%3A%22999/);

@@ -25,7 +25,7 @@ import { drawReview } from './review.js';
  * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.
  * @typedef {object} Shown
  * @property {import('../api.js').Proposal} answer
- * @property {{ commit: { index: number, epoch: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], signedVotes?: { validator: string, late?: true }[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
+ * @property {{ epoch: number, commit: { index: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], signedVotes?: { validator: string, late?: true }[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
  * @property {AbortSignal} signal
  * @property {import('./routes.js').Visit['networkNow']} networkNow
  */
@@ -139,7 +139,7 @@ function whyText({ answer, proof, networkNow }) {
   if (answer.commit === undefined)
     return `It expired before the network had ordered it. ${network.hasAll ? '' : `Now: ${network.status}`}`;
   // The page knows only the members of the present epoch. A node may have deleted the votes.
-  const isKnown = votes.length > 0 && !(proof instanceof Error) && proof.commit.epoch === network.epoch;
+  const isKnown = votes.length > 0 && !(proof instanceof Error) && proof.epoch === network.epoch;
   const silent = network.names.filter((name) => !votes.some(({ validator }) => validator === name));
   const missing = isKnown && silent.length > 0 && `No vote of ${listed(silent)} was counted.`;
   return html`${why} ${missing}`;
@@ -148,7 +148,7 @@ function whyText({ answer, proof, networkNow }) {
 /** @param {Shown} shown */
 function headOf(shown) {
   const { answer, proof } = shown;
-  const { id, kind, execution = 'OK', winner, copyOf, decideTime, proposer, client, review } = answer;
+  const { id, kind, execution = 'OK', winner, copyOf, decideTime, proposer, client, review, recordConfidence } = answer;
   /** @param {string} field */
   const isOpen = (field) => (proof instanceof Error ? field === 'act' : proof.unchecked.includes(field));
   /** @param {string} field @param {unknown} value */
@@ -156,7 +156,7 @@ function headOf(shown) {
   // A key that no proof shows must not name the page.
   const key = isOpen('key') ? undefined : answer.key;
   const plainKey = isOpen('plainKey') ? undefined : answer.plainKey;
-  const isClaim = answer.accepted && review?.state === 'RULED';
+  const isJudged = kind !== RULING_KIND && !(answer.accepted && review?.state === 'RULED');
   const isMoved = review?.state === 'RULED' && copyOf !== undefined;
   const tag = isMoved ? html`<span class="tag v-C">⇄ Approved under a new id</span>` : decisionTag(answer);
   const title = kind === RULING_KIND || key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(plainKey ?? key);
@@ -165,10 +165,7 @@ function headOf(shown) {
       'Act on it',
       kind !== RULING_KIND && marked('act', html`<b>${isMoved ? 'Only under the new id' : actText(answer)}</b>`),
     ],
-    [
-      'Confidence',
-      answer.recordConfidence !== undefined && !isClaim && kind !== RULING_KIND && percent(answer.recordConfidence),
-    ],
+    ['Confidence in this record', isJudged && recordConfidence !== undefined && percent(recordConfidence)],
     ['Kind', marked('kind', kind)],
     ['Key at other members', plainKey && key],
     ['Decided', decideTime && `${timeText(decideTime)} UTC`],
@@ -273,6 +270,9 @@ function drawProof(body, { answer, proof, signal }) {
     ${answer.plain && html`<p><b>The file has the hidden values.</b> Remove <code>plain</code> and <code>plainKey</code> before you give it to another member.</p>`}`;
   if (proof instanceof Error) return put(body, html`<p><b>Not checked.</b> ${proof.message}</p>${download}`);
   const { commit, signers, chainId, unchecked } = proof;
+  const certified =
+    answer.confidence !== undefined &&
+    html`<p>Certified confidence: ${Math.round(1000 * answer.confidence) / 10} %. <code>pq verify</code> prints this figure. When a quorum decides, it is a mean over all records of the block.</p>`;
   const words = unchecked
     .filter((field) => field !== 'cursor')
     .map((field) => field.replace('votes.', "each vote's ").replace('review.', "the review's "))
@@ -281,6 +281,6 @@ function drawProof(body, { answer, proof, signal }) {
     body,
     html`<p><b>${proof.verified && '✓ '}Your browser has checked the decision${answer.record && ', the record'} and the time.</b></p>
     <p>Commit ${commit.index} is signed by ${signers.map(({ name }) => name).join(', ')}, in the network ${chainId.slice(0, 8)}…
-    ${words.length > 0 && `The proof does not cover: ${words.join(', ')}.`}</p>${download}`,
+    ${words.length > 0 && `The proof does not cover: ${words.join(', ')}.`}</p>${certified}${download}`,
   );
 }

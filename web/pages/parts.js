@@ -7,6 +7,9 @@ import { tag } from '../words.js';
 export const RULING_KIND = 'pq.ruling';
 const LABELS_KIND = 'pq.labels';
 
+/** The advice for a reader who may not review. Its token needs the role `read` too, for the page. */
+export const REVIEWER_ADVICE = html`Sign out, and sign in with a reviewer's token. The node's operator makes one with: <code>pq clients add NAME --role read,review --home HOME</code>`;
+
 /** An element that must be there. @param {ParentNode} root @param {string} selector */
 export const one = (root, selector) => /** @type {HTMLElement} */ (root.querySelector(selector));
 

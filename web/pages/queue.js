@@ -3,7 +3,7 @@
 import { ask, pause } from '../api.js';
 import { html, put } from '../markup.js';
 import { recordLink } from './names.js';
-import { timeText, visible } from './parts.js';
+import { REVIEWER_ADVICE, timeText, visible } from './parts.js';
 import { causeList, findingText } from './review.js';
 
 /**
@@ -46,13 +46,16 @@ export async function countCases(network, isShown, signal) {
 export async function drawQueue({ root, query, signal }) {
   const unanswered = !query.has('all');
   while (!signal.aborted) {
-    await ask('ListReviews', { unanswered, limit: PAGE_ROWS, after: query.get('after') ?? '' }, signal).then(
-      (queue) => put(root, queueOf(queue, unanswered)),
-      (error) => {
-        if (error.refusal === 'CLIENT_DENIED') throw error;
-        put(root, html`<p class="card empty" role="alert">${error.message}</p>`);
-      },
-    );
+    try {
+      const request = { unanswered, limit: PAGE_ROWS, after: query.get('after') ?? '' };
+      put(root, queueOf(await ask('ListReviews', request, signal), unanswered));
+    } catch (error) {
+      const { refusal, message } = /** @type {import('../api.js').NodeError} */ (error);
+      const isDenied = refusal === 'CLIENT_DENIED';
+      const text = isDenied ? html`The queue needs the role review. ${REVIEWER_ADVICE}` : message;
+      put(root, html`<p class="card empty" role="alert">${text}</p>`);
+      if (isDenied) return;
+    }
     await pause(POLL_MS);
   }
 }

@@ -2,7 +2,7 @@
 // The section of a decision's page with this validator's reasons. Only reviewers get them.
 import { html, put } from '../markup.js';
 import { VERDICTS } from '../words.js';
-import { rulingIn, timeText, verdictLetter, visible } from './parts.js';
+import { REVIEWER_ADVICE, rulingIn, timeText, verdictLetter, visible } from './parts.js';
 import { askAsReviewer } from './review.js';
 
 /**
@@ -36,9 +36,10 @@ export async function drawReasons(body, { answer, signal }) {
   const { id, record, accepted, review } = answer;
   // No model has judged a ruling, or the id that a ruling has approved.
   if (rulingIn(answer) !== undefined || (accepted && review?.state === 'RULED')) return;
+  if (record === undefined) return;
   /** @type {Reasons | undefined} */
-  const reasons = record && (await askAsReviewer('Explain', id, signal));
-  if (reasons === undefined) return;
+  const reasons = await askAsReviewer('Explain', id, signal);
+  if (reasons === undefined) return put(body, html`<p>The reasons need the role review. ${REVIEWER_ADVICE}</p>`);
   const { p, approveBelow, rejectAbove, changed, policy, forests } = reasons;
   const { models = [], modules = [], contributions = [], windows = [], notes = [] } = reasons;
   const rows = [

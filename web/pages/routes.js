@@ -14,6 +14,7 @@ import { drawTry } from './try.js';
  * @property {boolean} hasQuorum
  * @property {boolean} hasAll True if every member is connected.
  * @property {string[]} names
+ * @property {string} self The name of this node.
  * @property {number} epoch
  * @property {string} [problem] The code of this node's problem.
  * @property {string} status The sentences of the headline.

@@ -5,6 +5,7 @@ import { html, put } from '../markup.js';
 import { DECISION_NAMES, DECISIONS } from '../words.js';
 import { recordLink, summariesOf } from './names.js';
 import { actText, decisionTag, filledIn, one, timeText } from './parts.js';
+import { ANY_KIND } from './try.js';
 
 /** @typedef {import('../api.js').Proposal} Proposal */
 
@@ -20,7 +21,8 @@ const LEARNING = 'learning of ';
 const SAMPLE_LABELS = 'devnet.samples';
 /** On a narrower screen, the filters are folded until the reader opens them. */
 const WIDE = '(min-width: 701px)';
-const EXACT_KEY = 'A key must match exactly, and an id needs all its 64 digits.';
+const EXACT_KEY =
+  'A key must match exactly, and an id needs all its 64 digits. For a record that still waits, give its kind too.';
 
 /** @param {import('./routes.js').Visit} visit */
 export async function drawTable({ root, query, signal }) {
@@ -28,7 +30,7 @@ export async function drawTable({ root, query, signal }) {
   put(
     root,
     html`<header class="head"><h1>Decisions</h1><p>The final decisions that this node keeps and you may see, without steps of learning. Open one, and your browser checks its proof.</p></header>
-    <section class="card">${filters(query, kinds)}
+    <section class="card">${filters(query, kinds)}<div class="waiting"></div>
       <table class="rows decided" hidden><thead><tr><th>Time (UTC)</th><th>Record</th><th>Kind</th><th>Decision</th><th>Proposer</th><th>Act on it</th></tr></thead><tbody></tbody></table>
       <footer class="actions"><p role="status"></p><button type="button" hidden></button></footer>
     </section>`,
@@ -53,7 +55,10 @@ export async function drawTable({ root, query, signal }) {
     const { proposals = [], nextPageToken = '' } = page;
     warning = page.warning ?? '';
     const summaries = await summariesOf(proposals, signal);
-    for (const proposal of proposals) {
+    for (const proposal of await Promise.all(
+      proposals.map((/** @type {Proposal} */ each) => lastAnswerOf(each, proposals, signal)),
+    )) {
+      if (!fitsFilter(proposal, query)) continue;
       const summary = summaries[proposal.id];
       if (summary?.startsWith(LEARNING) || proposal.kind === SAMPLE_LABELS) continue;
       rows.set(proposal.cursor, rowOf(proposal, summary));
@@ -64,11 +69,20 @@ export async function drawTable({ root, query, signal }) {
     return nextPageToken;
   };
   let pageToken = '';
+  let waits = false;
   const load = async (wanted = rows.size + PAGE_ROWS) => {
     more.hidden = true;
     status.textContent = 'Searching…';
     try {
       const filter = filterOf(query);
+      if (query.get('key') && pageToken === '') {
+        const waiting = await waitingUnder(query, kinds, signal);
+        const lines = waiting.map(
+          (each) => html`<p>${recordLink(each)} of kind ${each.kind} waits for its decision.</p>`,
+        );
+        put(one(root, '.waiting'), html`${lines}`);
+        waits = waiting.length > 0;
+      }
       // Only kind and key together have an index. It gives the likely rows at once, while the search of all kinds goes on.
       if (query.get('key') && !query.get('kind') && pageToken === '') {
         for (const kind of kinds) await addPage({ ...filter, kind });
@@ -78,12 +92,12 @@ export async function drawTable({ root, query, signal }) {
       while (pageToken !== '' && rows.size < wanted && ++calls < MAX_CALLS);
       const key = query.get('key') ?? '';
       // A key may end with a blank, but mostly the blank was copied by mistake.
-      if (rows.size === 0 && pageToken === '' && key !== key.trim())
+      if (rows.size === 0 && !waits && pageToken === '' && key !== key.trim())
         return location.replace(
           `#/decisions?${new URLSearchParams({ ...Object.fromEntries(query), key: key.trim() })}`,
         );
       const count = countText(rows.size, pageToken === '', query.size > 0);
-      const note = warning || (rows.size === 0 && query.get('key') ? EXACT_KEY : '');
+      const note = warning || (rows.size === 0 && !waits && query.get('key') ? EXACT_KEY : '');
       status.textContent = note === '' ? count : `${count.replace(/\.$/, '')}. ${note}`;
       more.textContent = rows.size < wanted ? 'Search older decisions' : 'Show older decisions';
       more.hidden = pageToken === '';
@@ -99,6 +113,44 @@ export async function drawTable({ root, query, signal }) {
   const left = history.state;
   await load(Math.max(left?.rows ?? 0, PAGE_ROWS));
   if (left !== null && !signal.aborted) scrollTo(0, left.scrollY);
+}
+
+/**
+ * A review approves a record with a key under a new id, which any member proposes. Both ids get the same row: the new id, with the member
+ * that sent the record. If the node has deleted the other id, the row stays as it is.
+ * @param {Proposal} proposal @param {Proposal[]} page @param {AbortSignal} signal @returns {Promise<Proposal>}
+ */
+async function lastAnswerOf(proposal, page, signal) {
+  if (proposal.review?.state !== 'RULED') return proposal;
+  /** @param {string | undefined} id @returns {Promise<Proposal | undefined>} */
+  const find = async (id) =>
+    id === undefined
+      ? undefined
+      : (page.find((each) => each.id === id) ?? ask('Get', { id, votes: true }, signal).catch(() => undefined));
+  const last = (await find(proposal.copyOf)) ?? proposal;
+  const proposer = last.accepted && (await find(last.review?.case))?.proposer;
+  return proposer ? { ...last, proposer } : last;
+}
+
+/** The node filters by the vote and the proposer of an id, and a review changes both. @param {Proposal} proposal @param {URLSearchParams} query */
+function fitsFilter({ review, proposer }, query) {
+  if (review?.state !== 'RULED') return true;
+  return query.get('decision')?.toUpperCase() !== 'EXPIRED' && (query.get('proposer') || proposer) === proposer;
+}
+
+/**
+ * The records under the key of an address that are not final yet. The node finds them only by kind and key. Without a kind, this tries
+ * those that the models name, and those of the newest decisions.
+ * @param {URLSearchParams} query @param {string[]} named @param {AbortSignal} signal @returns {Promise<Proposal[]>}
+ */
+async function waitingUnder(query, named, signal) {
+  const { key, kind } = Object.fromEntries(query);
+  /** @type {{ proposals?: Proposal[] }} */
+  const { proposals = [] } = kind ? {} : await ask('List', { pageSize: PAGE_ROWS }).catch(() => ({}));
+  const kinds = new Set(kind ? [kind] : [...named, ANY_KIND, ...proposals.flatMap((each) => each.kind ?? [])]);
+  signal.throwIfAborted();
+  const found = await Promise.all([...kinds].map((each) => ask('Get', { kind: each, key }).catch(() => undefined)));
+  return found.filter((each) => each !== undefined && each.state !== 'FINAL');
 }
 
 /** @param {URLSearchParams} query @param {string[]} kinds */

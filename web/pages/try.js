@@ -7,7 +7,7 @@ import { filledIn, one } from './parts.js';
 import { sendForm, TOKEN_FIELD } from './token-form.js';
 
 /** The kind that is offered if the node names none. */
-const ANY_KIND = 'order';
+export const ANY_KIND = 'order';
 
 /** @param {import('./routes.js').Visit} visit */
 export async function drawTry({ root, signal, networkNow }) {
@@ -47,7 +47,9 @@ export async function drawTry({ root, signal, networkNow }) {
     const { kind, key = '', data = '' } = filledIn(form);
     button.disabled = true;
     try {
-      parseJson(data);
+      const value = parseJson(data);
+      if (typeof value !== 'object' || value === null || Array.isArray(value))
+        throw new Error('The data of a record is a JSON object, such as {"amount": 5000}. Send one record at a time.');
       // The text is sent as it is, so that the node refuses a field that is there twice.
       const body = `{"record":{"kind":${JSON.stringify(kind)},"key":${JSON.stringify(key)},"data":${data}}}`;
       const { id } = await sendForm(form, { method: 'Propose', role: 'propose', body });

@@ -1,5 +1,6 @@
 // The decisions that this page knows of: their numbers, and a list that shows some of them, slowly enough to read.
 import { byId, html, isInUse, put } from '../markup.js';
+import { visible } from '../pages/parts.js';
 import { DECISION_COLOURS, DECISIONS, shortSentence, VERDICTS } from '../words.js';
 
 /** At most two new rows a second. */
@@ -44,8 +45,10 @@ export class Decisions {
       this.shownMs = network.now;
     }
     // A review approves a record under a new id, whose row replaces that of the case.
-    const ids = new Set(this.rows.map(({ id }) => id));
-    const rows = this.rows
+    const earlier = (network.earlier ?? []).filter(({ id }) => !this.rows.some((row) => row.id === id));
+    const shown = [...this.rows, ...earlier].slice(0, room);
+    const ids = new Set(shown.map(({ id }) => id));
+    const rows = shown
       .filter((proposal) => !ids.has(this.endings.answerOf(proposal)?.copyOf))
       .map((proposal) => rowOf(network, proposal, this.titles.of(proposal), this.endings.tagOf(proposal)));
     put(this.list, rows.length === 0 ? html`<li class="none">The next decisions appear here.</li>` : html`${rows}`);
@@ -75,9 +78,10 @@ function rarest(proposals) {
   return proposals.findLast(({ decision }) => decision.decision === 'C') ?? proposals.at(-1);
 }
 
-function rowOf(network, { number, summary, votes }, title, tag) {
-  const text = title ?? shortSentence(summary);
-  return html`<li><button type="button" data-proposal="${number}">${tag}<span class="what">${text}</span><span class="marks">${marksOf(network, votes)}</span></button></li>`;
+function rowOf(network, { id, number, summary, votes }, title, tag) {
+  const text = title ?? visible(shortSentence(summary));
+  const target = number === undefined ? html`data-earlier="${id}"` : html`data-proposal="${number}"`;
+  return html`<li><button type="button" ${target}>${tag}<span class="what">${text}</span><span class="marks">${marksOf(network, votes)}</span></button></li>`;
 }
 
 /** One mark for the vote of each validator, or the number of votes of each kind in a large committee. */

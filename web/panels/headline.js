@@ -1,6 +1,7 @@
 // The head of the page: the state of the network, one sentence about its work, and three figures.
 import { SILENT_MS, statusOf } from '../known/status.js';
 import { byId, html, put } from '../markup.js';
+import { visible } from '../pages/parts.js';
 import { duration, numberWord } from '../words.js';
 
 export function drawHeadline(network, silentMs) {
@@ -11,7 +12,7 @@ export function drawHeadline(network, silentMs) {
   const cases = openCases > 0 && html`<a href="#/reviews">${waits} for a ruling.</a>`;
   put(
     byId('status'),
-    html`<span class="dot" aria-hidden="true">${sign}</span><span><b>${word}</b> ${cases} ${text}</span>`,
+    html`<span class="dot" aria-hidden="true">${sign}</span><span><b>${word}</b> ${cases} ${visible(text)}</span>`,
   );
   put(byId('claim'), claimOf(network));
   const { perSecond } = network.slots.recent(5);

@@ -2,6 +2,7 @@
 import { Graph } from '../drawn/graph.js';
 import { SHOWN_MS, TOTAL_MS, tell } from '../known/story.js';
 import { byId, html, put } from '../markup.js';
+import { visible } from '../pages/parts.js';
 import { duration, percent, sentence, VERDICTS } from '../words.js';
 
 const HOLD_MS = 3000;
@@ -131,7 +132,7 @@ export class Lens {
       byId('lens-what'),
       html`${isLast ? 'The last decision' : 'One decision'}${times > 1 && `, slowed down ${times} times`}`,
     );
-    const text = this.titles.of(proposal) ?? sentence(proposal.summary);
+    const text = this.titles.of(proposal) ?? visible(sentence(proposal.summary));
     put(byId('subject-text'), html`${text}`);
     byId('subject-text').title = text;
     this.#outcome(this.#drawn.phase);
@@ -203,9 +204,17 @@ function ballot(vote) {
 }
 
 /** The page lacks the blocks of decisions from before a restart or a new committee, and cannot draw those that took many rounds. */
-function nothingText({ hello, decided, isDevelopment }) {
-  const isUnused = hello.decidedBefore === 0 && Object.values(decided).every((count) => count === 0);
-  const title = isUnused ? 'Nothing has been proposed yet' : 'No recent decision to show';
+function nothingText({ hello, decided, earlier, isDevelopment }) {
+  const wasUnused = hello.reader === undefined ? hello.decidedBefore === 0 : earlier?.length === 0;
+  const isUnused = wasUnused && Object.values(decided).every((count) => count === 0);
+  const title =
+    hello.reader === undefined
+      ? isUnused
+        ? 'Nothing has been proposed yet'
+        : 'No recent decision to show'
+      : isUnused
+        ? 'You may see no decision yet'
+        : 'Waiting for a new decision';
   const how = isDevelopment ? html`<a href="#/try">Try a record</a>` : html`Send records with <code>pq propose</code>`;
   return html`<b>${title}</b><p>${how}, and see the five phases here.</p>`;
 }

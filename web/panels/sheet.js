@@ -5,6 +5,7 @@ import { tell } from '../known/story.js';
 import { byId, html, put } from '../markup.js';
 import { foldedText } from '../pages/folded.js';
 import { isMasked, readableOf } from '../pages/masks.js';
+import { keyText, visible } from '../pages/parts.js';
 import { capitalised, duration, percent, REASONS, sentence, VERDICTS } from '../words.js';
 import { EXPLANATIONS } from './explain.js';
 import { provedText, refusedText } from './proof.js';
@@ -41,7 +42,7 @@ export class Sheet {
     ];
     const canReplay = tell(network, proposal) !== null;
     this.#open(
-      sentence(summary),
+      visible(sentence(summary)),
       html`<p>${this.endings.tagOf(proposal)} ${capitalised(REASONS[decision.reason])}. <span id="confidence"></span></p><table>${voteRows}</table>
       <table>${facts.filter(Boolean).map(([name, value]) => html`<tr><th>${name}</th><td>${value}</td></tr>`)}</table>
       <div id="record"></div>
@@ -54,7 +55,7 @@ export class Sheet {
       (shown) => {
         put(proved, provedText(shown));
         if (shown.recordConfidence !== undefined)
-          put(confidence, html`Confidence: ${percent(shown.recordConfidence)}.`);
+          put(confidence, html`Confidence in this record: ${percent(shown.recordConfidence)}.`);
         if (shown.record === undefined) return;
         const isHidden = isMasked(shown.record) && shown.plain === undefined;
         put(held, html`${recordText(readableOf(shown))}${isHidden && html`<p>Its other fields are hidden.</p>`}`);
@@ -78,7 +79,7 @@ export class Sheet {
       `Block of ${names[author]} in round ${round}`,
       html`<p>One signed message: proposals, votes on those of others, and links to the blocks before it.</p>
       <table><tr><th>Builds on</th><td>${builds.join(', ')}</td></tr>
-      <tr><th>Proposals in it</th><td>${held.length === 0 ? 'none' : held.map(({ summary }) => html`<div>${sentence(summary)}</div>`)}</td></tr>
+      <tr><th>Proposals in it</th><td>${held.length === 0 ? 'none' : held.map(({ summary }) => html`<div>${visible(sentence(summary))}</div>`)}</td></tr>
       <tr><th>Leader</th><td>${order}</td></tr></table>`,
     );
   }
@@ -110,7 +111,7 @@ export class Sheet {
 }
 
 const recordText = ({ kind, key, data }) =>
-  html`<h4>Record of kind ${kind}${key && html`, key <b>${key}</b>`}</h4><pre>${foldedText(JSON.stringify(data, null, 2))}</pre>`;
+  html`<h4>Record of kind ${kind}${key && html`, key <b><bdi>${keyText(key)}</bdi></b>`}</h4><pre>${foldedText(JSON.stringify(data, null, 2).split('\n').map(visible).join('\n'))}</pre>`;
 
 function voteText(vote) {
   if (!vote) return 'no vote in time';

@@ -14,7 +14,6 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { RECONNECT_MS } from '../../client/limits.ts';
 import { hasKind } from '../../node/access/scope.ts';
-import { hasSession } from '../door.ts';
 import type { PageContext } from '../pages.ts';
 import { View, viewOf } from './view.ts';
 
@@ -23,10 +22,10 @@ const MAX_SUMMARIES = 50;
 
 export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => void | Promise<void>>> = {
   '/v1/view': serveView,
-  /** Shows the page why it may not read the view. An event stream does not tell the reason. */
-  '/v1/session': ({ serviceNow, request, response }) => {
+  /** Shows the page who is signed in, or why it may not read the view. An event stream does not tell the reason. */
+  '/v1/session': ({ serviceNow, caller, response }) => {
     serviceNow();
-    response.writeHead(204, hasSession(request) ? { 'pq-signed-in': 'true' } : {}).end();
+    response.writeHead(204, caller.client === undefined ? {} : { 'pq-client': caller.client }).end();
   },
   '/v1/genesis': ({ serviceNow, response }) => sendJson(response, serviceNow().genesis),
   '/v1/kinds': ({ serviceNow, caller, request, response }) => {
