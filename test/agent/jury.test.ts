@@ -16,7 +16,7 @@ test('a shared model for every kind votes where it helps, but not on a kind with
   jury.add(model('unsure', '*', () => 0.5));
   jury.add(model('loans', 'loan', () => 0.25));
   jury.share(model('shared', '*', ({ data }) => Number(data.isBad)));
-  const scoreOf = async (kind: string) => (await jury.assess([item(kind, true)], budgetOf()))![0].score;
+  const scoreOf = async (kind: string) => (await jury.assess([item(kind, true)], budgetOf()))!.scores[0];
   expect(await scoreOf('order')).toBe(0.5);
   for (let i = 0; i < 60; i++) jury.learn({ item: item('order', i % 2 === 0), reject: i % 2 === 0, isHeldOut: true });
   await expect.poll(() => scoreOf('order')).toBeGreaterThan(0.9);

@@ -74,7 +74,7 @@ async function start(
     jury,
     learner,
     report,
-    stopsFraud: async () => (await jury.assess([itemOf(LABELS[0].proposal)], budgetOf()))[0].score > 0.8,
+    stopsFraud: async () => (await jury.assess([itemOf(LABELS[0].proposal)], budgetOf())).scores[0] > 0.8,
     untaught: labeller.untaught,
     problems: () => labeller.problems().map(({ code }) => code),
     heldOut: () =>
@@ -158,7 +158,7 @@ test('an own model that fails at the start gives a problem until the labels are 
   expect(member.problems()).toEqual(['MODEL_LABELS_LOST']);
   p = 0.4;
   const meanwhile = await member.jury.assess([itemOf(LABELS[0].proposal), itemOf(LABELS[1].proposal)], budgetOf());
-  expect(meanwhile.map(({ gap }) => gap)).toEqual([GAP.FAILED, GAP.NONE]);
+  expect(meanwhile.gaps).toEqual([GAP.FAILED, GAP.NONE]);
   await member.report();
   expect(await member.stopsFraud()).toBe(true);
   expect(member.problems()).toEqual([]);

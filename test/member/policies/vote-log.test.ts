@@ -23,7 +23,11 @@ function expectVotesOn(disk) {
 
 test('the log of votes gives back known, missing and unknown windows', () => {
   const disk = new SimArchiveDisk();
-  new VoteLog(disk, () => 1).add(POLICY, VOTES, 5);
+  new VoteLog(disk, () => 1).add(
+    POLICY,
+    VOTES.map(({ id, ...vote }) => ({ ...vote, ids: id, idAt: 0 })),
+    5,
+  );
   expectVotesOn(disk);
 });
 
