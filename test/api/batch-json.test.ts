@@ -37,12 +37,14 @@ const objectOf = (members) => members.map((list) => `{${list.map(([name, text]) 
 const data = objectOf(fc.array(fc.tuple(fc.constantFrom(...'abcdefghij:'), value), { maxLength: 3 }));
 const withOthers = (usual, others) =>
   objectOf(fc.tuple(usual, fc.oneof(fc.constant([]), fc.array(others, { maxLength: 1 }))).map((all) => all.flat()));
+// The library takes an empty key for none.
+const filled = value.filter((text) => text !== '""' && text !== 'null');
 const record = withOthers(
   data.map((text) => [
     ['kind', '"loan"'],
     ['data', text],
   ]),
-  fc.tuple(fc.constantFrom('key', 'key', 'kind', 'other'), fc.oneof(fc.constant('"k"'), value)),
+  fc.tuple(fc.constantFrom('key', 'key', 'kind', 'other'), fc.oneof(fc.constant('"k"'), filled)),
 );
 const request = withOthers(
   fc.array(record, { maxLength: 2 }).map((list) => [['records', `[${list}]`]]),

@@ -51,7 +51,7 @@ export async function drawTry({ root, signal, networkNow }) {
       if (typeof value !== 'object' || value === null || Array.isArray(value))
         throw new Error('The data of a record is a JSON object, such as {"amount": 5000}. Send one record at a time.');
       // The text is sent as it is, so that the node refuses a field that is there twice.
-      const body = `{"record":{"kind":${JSON.stringify(kind)},"key":${JSON.stringify(key)},"data":${data}}}`;
+      const body = `{"record":{"kind":${JSON.stringify(kind)},${key && `"key":${JSON.stringify(key)},`}"data":${data}}}`;
       const { id } = await sendForm(form, { method: 'Propose', role: 'propose', body });
       if (!signal.aborted) location.hash = `#/decisions/${id}`;
     } catch (error) {
