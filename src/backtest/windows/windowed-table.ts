@@ -126,7 +126,7 @@ export async function openWindowed(
   path: string | Source,
   options: TableOptions & WindowFlags,
   receiver?: Receiver,
-): Promise<Table> {
+): Promise<Table & { readonly set?: WindowSet }> {
   if (options.windows === undefined) {
     if ((options.labelDelay ?? options.history) === undefined) return openTable(path, options);
     const flag = options.history === undefined ? '--label-delay' : '--history';
@@ -136,8 +136,8 @@ export async function openWindowed(
   const table = await (set.windows.length > 0
     ? openCounted(path, set, options, receiver)
     : openUncounted(path, set, options));
-  if (set.fields === undefined) return table;
-  return withComputedColumns(table, set, receiver?.reader ?? readerFor(table, set), receiver?.remark);
+  if (set.fields === undefined) return { ...table, set };
+  return { ...withComputedColumns(table, set, receiver?.reader ?? readerFor(table, set), receiver?.remark), set };
 }
 
 async function readSet(file: string, { rules, listener }: WindowFlags): Promise<WindowSet> {

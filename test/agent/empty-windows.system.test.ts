@@ -1,0 +1,48 @@
+/** An account's first record has no value for `since`. That is no gap, but a record without its account has one. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { TreeModel } from '../../src/index.ts';
+import { recordData } from '../../src/node/drive/described.ts';
+import { runPq } from '../cli/members.ts';
+import { folderWith } from '../cli/plugins/files.ts';
+
+const TREES = join(import.meta.dirname, 'fixtures/trees/000-lightgbm-plain/model.txt');
+const LOAN = { 'Loan Amount': 236.91, country: 'C34', shop: 7995, grade: 'b' };
+const SINCE = { by: 'account', over: '1h', value: 'since' };
+const SETS = {
+  window: { windows: { days: SINCE } },
+  'computed field': { windows: { last: SINCE }, fields: { days: 'has(last) ? last / 86400.0 : null' } },
+};
+const ACCOUNTS = [
+  ['A-1', 'approve'],
+  ['A-1', 'approve'],
+  ['A-2', 'approve'],
+  ['', 'stop'],
+  ['\u200b', 'stop'],
+];
+
+async function sampleWithoutGaps() {
+  const data = { ...LOAN, days: 0 };
+  const [p] = await (await TreeModel.open(TREES)).score([recordData({ kind: 'loan', data })], 30_000);
+  return { 'model.txt.sample.csv': `${Object.keys(data)},python_p\n${Object.values(data)},${p}\n` };
+}
+
+test.for([
+  ['window', false],
+  ['window', true],
+  ['computed field', false],
+])('trees approve an empty %s, unless its field is left out (sample: %s)', async ([name, hasSample]) => {
+  const rows = ACCOUNTS.map(([account, end], i) => `2026-03-02T09:0${i}:00Z,${account},${Object.values(LOAN)},${end}`);
+  const folder = folderWith({
+    'model.txt': readFileSync(TREES, 'utf8'),
+    'model.txt.json': '{"kind": "loan", "thresholds": {"approveBelow": 0.999, "rejectAbove": 0.9999}}',
+    ...(hasSample && (await sampleWithoutGaps())),
+    'windows.json': JSON.stringify({ kind: 'loan', time: 'time', ...SETS[name] }),
+    'tests.csv': [`time,account,${Object.keys(LOAN)},expect`, ...rows, ''].join('\n'),
+    'config.yaml': 'models: [home:model.txt]\nwindows: [home:windows.json]\ntests: {loan: home:tests.csv}\n',
+  });
+  expect((await runPq(folder, ['policy', 'test', '.'])).stdout).toMatch(/^5 of 5 tests have passed/);
+  const { stdout } = await runPq(folder, ['model', 'score', 'model.txt', 'tests.csv', '--windows', 'windows.json']);
+  expect(stdout.match(/APPROVE|ABSTAIN/g)).toEqual(['APPROVE', 'APPROVE', 'APPROVE', 'ABSTAIN', 'ABSTAIN']);
+});
