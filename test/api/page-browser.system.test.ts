@@ -5,7 +5,6 @@ import { networkWith } from '../../src/cli/network.ts';
 import { connectQzmq } from '../../src/client.ts';
 import { SAMPLES } from '../../src/devnet/records.ts';
 import { TransferDesk } from '../../src/devnet/transfers.ts';
-import { Agent } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { filesOf } from '../compatibility/release.ts';
 import { verifyWithGenesis } from '../support/verify-file.ts';
@@ -40,12 +39,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
   beforeAll(async () => {
     const judge = ({ data }: { readonly data: unknown }) => (data as { verdict: 'approve' | 'reject' }).verdict;
     const rules = { card: [{ when: 'amount > 100', verdict: 'review', reason: 'A <b>large</b> sum.' }] } as const;
-    const agent = () => {
-      const made = new Agent();
-      made.addModule('judge', (record) => ({ verdict: judge(record), weight: 1 }), ['*']);
-      return made;
-    };
-    network = await startTestNetwork({ consensus: 3, api: true, agent, rules });
+    network = await startTestNetwork({ consensus: 3, api: true, judge, rules });
     browser = await chromium.launch({ executablePath: CHROMIUM!, args: ARGS });
   });
   // An open page goes on drawing, and slows the later tests down.

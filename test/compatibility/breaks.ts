@@ -9,6 +9,8 @@ interface Break {
   readonly defaults?: readonly string[];
 }
 
-export const BREAKS: readonly Break[] = [];
+export const BREAKS: readonly Break[] = [
+  { step: '`pq genesis create`', defaults: ['pq genesis create/chainId', 'pq genesis create/sha256'] },
+];
 
 export const isBroken = (line: string): boolean => BREAKS.some(({ lines }) => lines?.test(line));
