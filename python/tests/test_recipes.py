@@ -162,7 +162,8 @@ def compare(table, tmp_path, validator_scores, recwarn):
     def run(model, X, p, gives_scores=False):
         recwarn.clear()
         scores = p[:cut] if gives_scores else None
-        save_model(model, tmp_path / "model", kind="loan", records=raw[:cut], features=X[:cut], scores=scores)
+        given = {"scores": scores} if gives_scores else {"reject": 1}
+        save_model(model, tmp_path / "model", kind="loan", records=raw[:cut], features=X[:cut], **given)
         assert [str(warning.message) for warning in recwarn] == []
         np.testing.assert_allclose(validator_scores("model", raw[cut:]), p[cut:], atol=1e-5, rtol=0)
 

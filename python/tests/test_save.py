@@ -109,7 +109,7 @@ def test_a_model_abstains_where_the_rows_do_not_show_what_python_does(table, sav
     X = pd.get_dummies(raw[["job", "marital"]].fillna("student"))
     X = X.assign(housing=raw.housing == "yes", duration=np.log1p(raw.duration))
     save(LogisticRegression().fit(X, y), raw, X)
-    changes = [{}, {"job": "unknown"}, {"marital": None}, {"marital": "Single"}, {"housing": "Yes"}, {"duration": -5}]
+    changes = [{}, {"job": "unknown"}, {"marital": None}, {"job": "Student"}, {"housing": "Yes"}, {"duration": -5}]
     scores = validator_scores("model", pd.concat([raw[:1].assign(**change) for change in changes]))
     assert np.isnan(scores).tolist() == [False, True, True, True, True, True]
 
@@ -211,7 +211,7 @@ def test_bins_of_pandas_hold_up_to_edges_that_no_row_shows(table, save, validato
     raw.iloc[:4, 0] = [100.24, 100.25, 100.26, -5]
     X = pd.get_dummies(raw.assign(duration=pd.cut(raw.duration, [0, 100.25, 300, np.inf])))
     model = LogisticRegression().fit(X, y)
-    save(model, raw[4:], X[4:])
+    save(model, raw[4:], X[4:], reject=1)
     np.testing.assert_allclose(validator_scores("model", raw[:4]), model.predict_proba(X[:4])[:, 1], atol=1e-5)
 
 

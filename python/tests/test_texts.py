@@ -37,7 +37,7 @@ def trained(*steps):
 )
 def test_a_validator_gives_the_scores_of_the_whole_pipeline(steps, tmp_path, validator_scores):
     model = trained(*steps)
-    save_model(model, tmp_path / "model.onnx", kind="payment", records=RAW, features=RAW)
+    save_model(model, tmp_path / "model.onnx", kind="payment", records=RAW, features=RAW, reject=True)
     later = RAW.assign(note=RAW.note + " unseen rent", memo="wire " + RAW.memo)
     np.testing.assert_allclose(validator_scores("model.onnx", later), model.predict_proba(later)[:, 1], atol=1e-5)
 

@@ -3,7 +3,6 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listExtractor } from '../../src/agent/features/list.ts';
-import { refusingUnknown } from '../../src/agent/onnx/encoded-features.ts';
 import { firstWeights } from '../../src/app/learning/model-spec.ts';
 import { specOf } from '../../src/backtest/learning/columns.ts';
 import { Agent, NeuralModel, SimpleModel, TreeModel } from '../../src/index.ts';
@@ -11,11 +10,13 @@ import { loadKernels } from '../../src/kernels/load.ts';
 import { LearnedModel, modelFile } from '../../src/member/learning/learned-model.ts';
 import { SharedVoter } from '../../src/member/learning/shared-voter.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { FieldReader } from '../../src/records/fields.ts';
+import { withWindows } from '../../src/records/windows/window-values.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const TREES = join(import.meta.dirname, 'fixtures/trees/000-lightgbm-plain/model.txt');
 const LOAN = { 'Loan Amount': 236.91, country: 'C34', days: 0, shop: 7995, grade: 'b' };
-const SPELLINGS = ['xk', ' XK', 'XK\u00a0', 'X\u200bK', 'ＸＫ'];
+const SPELLINGS = ['xk', ' XK', 'XK\u00a0', 'X\u200bK', 'ＸＫ', 'X-K', 'X.K.'];
 const LENIENT = { approveBelow: 0.999, rejectAbove: 0.9999 };
 const loan = (data) => ({ kind: 'loan', data });
 
@@ -42,7 +43,7 @@ test.for([undefined, null, ''])('trees without a sample can reject the gap %j, b
   expect(await voteOf(trees, { ...LOAN, days })).toBe('abstain');
   expect(await voteOf(trees, { ...LOAN, days }, { approveBelow: 1e-9, rejectAbove: 1e-8 })).toBe('reject');
   const { notes } = await agentOf(trees).explain(loan({ ...LOAN, days }));
-  expect(notes).toContainEqual(expect.stringContaining('trained on records without a known value of days'));
+  expect(notes).toContainEqual(expect.stringContaining('trained on records without days'));
 });
 
 test('trees approve a gap that their sample or their card has', async () => {
@@ -55,22 +56,50 @@ test('trees approve a gap that their sample or their card has', async () => {
   expect(await voteOf(await treesWith({ '.json': JSON.stringify({ input }) }), data)).toBe('approve');
 });
 
-test.for([{ country: 'Nigeria' }, { grade: 'z' }])(
-  'trees can reject the new category %j, but not approve it',
-  async (change) => {
-    const trees = await treesWith();
-    expect(await voteOf(trees, { ...LOAN, ...change })).toBe('abstain');
+test.for([{ country: 'Nigeria' }, { grade: 'z' }])('LightGBM scores the new category %j', async (change) => {
+  const [p] = await (await treesWith()).score([recordData(loan(LOAN))], 30_000);
+  const sample = `${Object.keys(LOAN)},python_p\n${Object.values(LOAN)},${p}\n`;
+  for (const trees of [await treesWith(), await treesWith({ '.sample.csv': sample })]) {
+    expect(await voteOf(trees, { ...LOAN, ...change })).toBe('approve');
     expect(await voteOf(trees, { ...LOAN, ...change }, { approveBelow: 1e-9, rejectAbove: 1e-8 })).toBe('reject');
-  },
-);
+  }
+});
 
-test('trees with a sample approve a new category only where a row of the sample has a gap', async () => {
-  const { grade: _, ...data } = LOAN;
-  const [p] = await (await treesWith()).score([recordData(loan(data))], 30_000);
-  const sample = `${Object.keys(LOAN)},python_p\n${Object.values({ ...LOAN, grade: '' })},${p}\n`;
-  const trees = await treesWith({ '.sample.csv': sample });
-  expect(await voteOf(trees, { ...LOAN, grade: 'z' })).toBe('approve');
-  expect(await voteOf(trees, { ...LOAN, country: 'Nigeria' })).toBe('abstain');
+test('default(x, nan) allows a gap in a column of texts, and in no other column', async () => {
+  const input = (await treesWith()).input.map((name) =>
+    name === 'grade' ? 'default(grade, nan)' : name.replace('_', ' '),
+  );
+  const trees = await treesWith({ '.json': JSON.stringify({ input }) });
+  expect(await voteOf(trees, LOAN)).toBe('approve');
+  expect(await voteOf(trees, { ...LOAN, grade: null })).toBe('approve');
+  expect(await voteOf(trees, { ...LOAN, grade: null }, { approveBelow: 1e-9, rejectAbove: 1e-8 })).toBe('reject');
+  expect(await voteOf(trees, { ...LOAN, country: null })).toBe('abstain');
+});
+
+test('an empty window is a gap only if the record lacks its field', async () => {
+  const trees = await treesWith();
+  const set = { kind: 'loan', windows: [{ name: 'days', by: ['account'], overMs: 3_600_000, measure: 'since' }] };
+  const gapsOf = (data) => trees.absentIn(withWindows(agentOf(trees).readers.one(recordData(loan(data))), set, [null]));
+  expect(gapsOf({ ...LOAN, account: 'A-1' })).toEqual([]);
+  expect(gapsOf(LOAN)).toEqual(['days']);
+});
+
+const scoreOf = async (model, data) => (await model.score([recordData(loan(data))], 30_000))[0];
+
+test('trees give a respelt category the worse of both scores, explain that one, and compare the other with Python', async () => {
+  const trees = await treesWith();
+  const asNew = await scoreOf(trees, { ...LOAN, country: 'Nigeria' });
+  const worse = new Set();
+  for (const country of trees.reader.fields.find(({ path }) => path === 'country').categories) {
+    const asKnown = await scoreOf(trees, { ...LOAN, country });
+    const respelt = { ...LOAN, country: `${country.toLowerCase()}.` };
+    expect(await scoreOf(trees, respelt)).toBe(Math.max(asKnown, asNew));
+    expect(await trees.verbatimScore(recordData(loan(respelt)))).toBe(asNew);
+    const counted = { ...LOAN, country: asKnown > asNew ? country : 'Nigeria' };
+    expect(trees.contributions(recordData(loan(respelt)))).toEqual(trees.contributions(recordData(loan(counted))));
+    worse.add(asKnown > asNew);
+  }
+  expect(worse.size).toBe(2);
 });
 
 /** Every second record of its table lacks `tip`. */
@@ -107,14 +136,38 @@ test('a comparison of an untrained model stays optional', () => {
 
 const compared = () => SimpleModel.of({ kind: 'loan', input: ["equal(country, 'XK')"], weights: [1], bias: 0 });
 
-test.for([learned, shared, compared])(
-  'a model takes a new category, but no other spelling of a known one: %#',
+const trusting = () => SimpleModel.of({ kind: 'loan', input: ["equal(country, 'XK')"], weights: [-1], bias: 0 });
+
+test.for([learned, shared, compared, trusting])(
+  'another spelling of a category gets the worse of its score and that of a new one: %#',
   async (open) => {
     const model = await open();
-    for (const country of ['XK', 'FR']) expect(await voteOf(model, { amount: 5, country })).toBe('approve');
-    for (const country of SPELLINGS) expect(await voteOf(model, { amount: 5, country })).toBe('abstain');
+    const scoreFor = (country) => scoreOf(model, { amount: 5, country });
+    const worse = Math.max(await scoreFor('XK'), await scoreFor('FR'));
+    for (const country of SPELLINGS) {
+      expect(await scoreFor(country)).toBe(worse);
+      expect(await voteOf(model, { amount: 5, country })).toBe('approve');
+    }
   },
 );
+
+test('each mixture of readings counts, and a record with too many gets no score', async () => {
+  const names = [...'abcdefg'];
+  const weights = [1, -1, 1, -1, 1, -1, 1];
+  const model = SimpleModel.of({ kind: 'loan', input: names.map((name) => `equal(${name}, 'XK')`), weights, bias: 0 });
+  const recordOf = (textAt) => Object.fromEntries(names.map((name, i) => [name, textAt(i)]));
+  const worst = await scoreOf(
+    model,
+    recordOf((i) => (weights[i] > 0 ? 'XK' : 'FR')),
+  );
+  const [six, seven] = [recordOf((i) => (i < 6 ? 'xk' : 'XK')), recordOf(() => 'xk')];
+  const scores = await model.score(
+    [seven, six, recordOf(() => 'FR')].map((data) => recordData(loan(data))),
+    30_000,
+  );
+  expect([...scores]).toEqual([Number.NaN, worst, 0.5]);
+  expect(model.reader.missing(recordData(loan(seven)))).toMatchObject([{ path: 'g' }]);
+});
 
 test('two known categories may differ only in capitals', async () => {
   const model = SimpleModel.of({
@@ -126,11 +179,9 @@ test('two known categories may differ only in capitals', async () => {
   for (const unit of ['m', 'M']) expect(await voteOf(model, { unit })).toBe('approve');
 });
 
-test('an encoder that ignores new categories refuses other spellings, also in an input with several columns', () => {
-  const plain = listExtractor(['shop', 'country'], [{ isText: true, width: 2 }]);
-  const { refusal } = refusingUnknown(plain, [
-    { feature: 'country', tensor: 0, column: 1, values: ['XK'], isClosed: false },
-  ]);
-  for (const country of ['XK', 'FR']) expect(refusal(['xk', country])).toBeNull();
-  for (const country of SPELLINGS) expect(refusal(['a', country])).toMatchObject({ path: 'country' });
+test('each column of a wide input has the readings of its own categories', () => {
+  const { fields } = listExtractor(['shop', 'country'], [{ isText: true, width: 2, categories: [undefined, ['XK']] }]);
+  const { readings } = new FieldReader(fields);
+  for (const country of ['XK', 'FR']) expect(readings.othersOf(['xk', country])).toBeUndefined();
+  for (const country of SPELLINGS) expect(readings.othersOf(['a', country])).toEqual([['a', 'XK']]);
 });

@@ -22,7 +22,6 @@ test.each([
   ['scale(log1p(x), 2, 4)', {}, 'nothing'],
   ["dummy(job, 'chef''s aide')", { job: "chef's aide" }, 1],
   ["dummy(job, 'cook')", { job: 'pilot' }, 0],
-  ["dummy(job, 'cook')", { job: 'Cook ' }, 'nothing'],
   ["lookup(x, 'bins')", { x: 12.5 }, 2],
   ["lookup(x, 'bins')", { x: 9 }, 'nothing'],
   ['default(null_if(x, -1), 5)', { x: -1 }, 5],

@@ -93,7 +93,7 @@ describe('a value that the record has is used, or the model says why it abstains
     ['x', true, ['False', 'True'], 'True'],
     ['x', 1.1, ['1.1', '1.10'], abstains('several categories')],
   ])('%s of %j for a text input with the categories %j', (feature, x, categories, wanted) => {
-    expect(cell(feature, { x }, { isText: true, categories })).toEqual(wanted);
+    expect(cell(feature, { x }, { isText: true, categories: [categories] })).toEqual(wanted);
   });
 
   test.each([

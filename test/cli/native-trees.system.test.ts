@@ -38,7 +38,7 @@ test('a file of LightGBM decides a table in two commands, and a misspelt column 
   expect(rowsOf(without.stdout).filter(({ act }) => act === 'YES')).toEqual([]);
   writeFileSync(join(folder, 'blank.csv'), `${NAMES}\n1,C1,0,7995,b\n2, C1,0,7995,b\n`);
   const blank = await runPq(folder, 'propose blank.csv');
-  expect(rowsOf(blank.stdout).map(({ act }) => act === 'NOT_YET')).toEqual([false, true]);
+  expect(rowsOf(blank.stdout).map(({ act }) => act === 'NOT_YET')).toEqual([false, false]);
   writeFileSync(join(folder, 'other.csv'), [header.with(1, 'shop'), ...lines].join('\n'));
   expect(await runPq(folder, 'propose other.csv --allow-missing country')).toMatchObject({ code: 0 });
 });

@@ -1,6 +1,7 @@
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { policySteps } from '../../src/cli/operator/policy-steps.ts';
-import { Agent, SimpleModel } from '../../src/index.ts';
+import { Agent, SimpleModel, TreeModel } from '../../src/index.ts';
 import { folderWith } from './plugins/files.ts';
 
 const APPROVE = { verdict: 'approve', weight: 1 };
@@ -28,4 +29,9 @@ test.for([
   ['without kinds', {}, (agent) => [agent.addModule('all', APPROVE), agent.addCheck('any', () => true, ['order'])]],
 ])('the doctor names only the step "%s" for its set-up', ([words, ...setUp]) => {
   expect(stepsFor(...setUp)).toEqual([expect.stringContaining(words)]);
+});
+
+test('the doctor says that LightGBM now approves new categories', async () => {
+  const trees = await TreeModel.open(join(import.meta.dirname, '../agent/fixtures/trees/000-lightgbm-plain/model.txt'));
+  expect(stepsFor({}, (agent) => agent.addModel(trees))).toEqual([expect.stringContaining('new category')]);
 });

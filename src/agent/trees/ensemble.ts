@@ -51,7 +51,7 @@ export function unsupported(what: string, remedy: string): PqError {
 }
 
 /** The newest releases that `scripts/compare-trees.ts` has compared. */
-export const TESTED = { LightGBM: [4, 7], XGBoost: [3, 4] } as const;
+export const TESTED = { LightGBM: [4, 7], XGBoost: [3, 5] } as const;
 const MAX_QUOTED_LENGTH = 120;
 
 /** The error for a part of a file that no tested release writes. */

@@ -98,6 +98,9 @@ function columnsOf({ columns }: TrainedTrees, card: Card): TreeColumn[] {
   return names.map((name, i) => {
     const key = keyOf(i);
     const categories = key === undefined ? columns[i]!.categories : categoriesIn(given.get(key));
+    const withGaps = card.input && /^default\(([^()`]+), *nan\)$/.exec(name)?.[1];
+    if (withGaps && categories?.some((each) => typeof each === 'string'))
+      return { name: withGaps.trim(), isFeature: false, categories, takesGaps: true };
     // A column of the file may have any name. In a card, a name with brackets is a function or a mistake.
     return { name, isFeature: isTransformation(name, card.input === undefined), categories };
   });

@@ -1,4 +1,4 @@
-/** Every key that `SaveModel` of XGBoost 1.0 to 3.4 writes for a binary classifier. Any other key might change the scores. */
+/** Every key that `SaveModel` of XGBoost 1.0 to 3.5 writes for a binary classifier. Any other key might change the scores. */
 import { isJsonObject } from '../../common/json.ts';
 import { damaged, unknownPart } from './ensemble.ts';
 
@@ -47,8 +47,8 @@ const MODEL: Shape = {
   iteration_indptr: isList,
   weight_drop: isList,
   cats: {
-    // The types are those of `CatIndexType`, from float32 to uint64.
-    enc: [{ offsets: isList, values: isList, type: oneOf(7, 8, 9, 10, 11, 12, 13, 14, 15, 16) }],
+    // The types are those of `CatIndexType`, from float32 to uint64. Since 3.5, texts are in `utf8_bytes`.
+    enc: [{ offsets: isList, values: isList, utf8_bytes: isList, type: oneOf(7, 8, 9, 10, 11, 12, 13, 14, 15, 16) }],
     // An index for searching in `enc`.
     feature_segments: isList,
     sorted_idx: isList,

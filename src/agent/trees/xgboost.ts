@@ -210,7 +210,8 @@ function below(condition: number): number {
 function categoriesOf(encoding: unknown, isCategorical: boolean, isBefore: IsBefore): Omit<TrainedColumn, 'name'> {
   if (encoding === undefined && isCategorical && isBefore(3, 1))
     return { doubt: 'XGBoost stores them only since 3.1, and saving the model again does not add them' };
-  const [values, offsets] = [listAt(encoding, 'values'), listAt(encoding, 'offsets')];
+  const values = listAt(encoding, at(encoding, 'utf8_bytes') === undefined ? 'values' : 'utf8_bytes');
+  const offsets = listAt(encoding, 'offsets');
   if (values.length + offsets.length === 0) return {};
   requireAtMost(offsets.length || values.length, MAX_CATEGORIES, 'categories in a column');
   if (!values.every(Number.isFinite)) throw damaged('its categories are no numbers');

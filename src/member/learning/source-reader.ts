@@ -52,7 +52,7 @@ export class SourceReader {
       'centres' in spec && !spec.flagsMissing && spec.centres.some(Boolean);
     const usual = parts.filter(isUsual).flatMap(fieldsOf);
     this.reader = new FieldReader(fieldsOf(features), (values) => this.#lacking(values));
-    this.absentIn = this.reader.gapsIn(new Map(usual.map(({ path }) => [path, null])));
+    this.absentIn = this.reader.gapsIn(usual.map(({ path }) => path));
   }
 
   /** The values that the model reads of an item; null if it abstains. */

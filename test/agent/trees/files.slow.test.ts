@@ -115,14 +115,18 @@ test.each([LIGHTGBM, XGBOOST])('trees in UTF-16 get the advice to save them as U
   await expect(opened(file, (text) => Buffer.from(`\ufeff${text}`, 'utf16le'))).rejects.toThrow('Save it as UTF-8');
 });
 
+test('a category without the stray blank that it had in training gets the worse reading', async () => {
+  const model = await opened(LIGHTGBM, (text) => text.replace('"C34"', '" C34"'));
+  const known = await scoreOf(await openModel(LIGHTGBM));
+  expect(await scoreOf(model, { ...RECORD, country: ' C34' })).toBe(known);
+  expect(await scoreOf(model)).toBe(Math.max(known, await scoreOf(model, { ...RECORD, country: 'XX' })));
+});
+
 describe('a model abstains and says why', () => {
   test.each([
     [LIGHTGBM, { 'Loan Amount': '5' }, /is text/],
     [LIGHTGBM, { country: ['C1'] }, /is a list/],
-    [LIGHTGBM, { country: ' C1' }, /capitals, blanks/],
-    [LIGHTGBM, { country: 'c1' }, /capitals, blanks/],
-    [LIGHTGBM, { country: 'C1\u200b' }, /capitals, blanks/],
-    [XGBOOST, { country: 'C1 ' }, /capitals, blanks/],
+    [XGBOOST, { country: 'C1 ' }, /not trained on/],
     [XGBOOST, { country: 'XX' }, /not trained on/],
     [XGBOOST, { 'Loan Amount': 1e39 }, /too large/],
   ])('%#: on %s with %j', async (file, change, problem) => {
@@ -130,12 +134,6 @@ describe('a model abstains and says why', () => {
     expect(await scoreOf(model, data)).toBeNaN();
     expect(model.reader.missing(item(data))[0].problem).toMatch(problem);
     expect(model.contributions(item(data))).toBeNull();
-  });
-
-  test('on a category without the stray blank that it had in training', async () => {
-    const model = await opened(LIGHTGBM, (text) => text.replace('"C34"', '" C34"'));
-    expect(await scoreOf(model)).toBeNaN();
-    expect(await scoreOf(model, { ...RECORD, country: ' C34' })).toBe(await scoreOf(await openModel(LIGHTGBM)));
   });
 
   test('on a record without any of its fields', async () => {

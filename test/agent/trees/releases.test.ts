@@ -72,7 +72,7 @@ test.each([
 );
 
 test.each([
-  [XGBOOST, '"version":[3,4', '"version":[3,5', '--expect'],
+  [XGBOOST, '"version":[3,4', '"version":[3,6', '--expect'],
   [XGBOOST, '"version":[3,4', '"version":[4,0', '--expect'],
   [LIGHTGBM, 'version=v3', 'version=v5', '--expect'],
   [LIGHTGBM, '[boosting:', '[novelty: 1]\n[boosting:', '--expect'],
@@ -212,12 +212,14 @@ test('a category of blanks is not the empty one, unless all categories are fille
 });
 
 test.each([[[]], [['employer']]])(
-  'a cell of blanks is not the empty category, with absentAsEmpty %j',
+  'a cell of blanks is another spelling of the empty category, with absentAsEmpty %j',
   async (absentAsEmpty) => {
     const model = await opened(bytesOf('empty.txt'), { absentAsEmpty });
     const { expects } = readingFor(model.reader.fields);
     const table = await openTable(fileOf('rows.csv', Buffer.from('note,employer\na, \n')), { expects });
     const [{ data }] = await Array.fromAsync(table.rows());
-    expect([data.employer, await scoreOf(model, data)]).toEqual([' ', Number.NaN]);
+    const readings = await Promise.all(['', 'new'].map((employer) => scoreOf(model, { ...data, employer })));
+    expect(data.employer).toBe(' ');
+    expect(await scoreOf(model, data)).toBe(Math.max(...readings));
   },
 );

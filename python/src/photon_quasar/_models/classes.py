@@ -8,6 +8,18 @@ REJECT = {"1", "1.0", "true", "yes", "reject", "rejected", "bad", "fraud", "spam
 APPROVE = {"0", "0.0", "false", "no", "approve", "approved", "good", "ok", "legit", "ham", "normal"}
 
 
+def require_minority(classes: list[Any], rejected: int, scores: Any) -> None:
+    """For an assumed class. A label such as 1 may as well mean "approved", and most records are usually good."""
+    share = float((scores > 0.5).mean())
+    if share > 0.5 and str(classes[rejected]).strip().lower() in ("1", "1.0", "true", "yes"):
+        raise PqError(
+            "MODEL_CLASSES",
+            f"If class {classes[rejected]!r} meant reject, a validator would reject {share:.0%} of these rows. "
+            f"If it marks the good records, give reject={classes[1 - rejected]!r}. "
+            f"If it marks the bad ones, give reject={classes[rejected]!r}.",
+        )
+
+
 def rejected_class(classes: list[Any], reject: Any, scored: int | None, card: dict[str, Any]) -> tuple[int, Any]:
     """Its place, and the remark `_classes` for the card. `scored`: the class of the user's scores.
 

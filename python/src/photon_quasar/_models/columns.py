@@ -9,7 +9,7 @@ import numpy as np
 
 from .dummies import dummy, dummy_table, is_one_hot
 from .features import Array, Column, Feature, Field, same
-from .lookups import bins_or_lookup, lookup
+from .lookups import bins_or_lookup, closed_lookup, lookup
 from .scaling import numeric_feature
 
 
@@ -111,7 +111,8 @@ def _candidates(column: Column, fields: list[Field], last: Field | None) -> Iter
                 if field.was_text and (finder is not _as_it_is or column.categories):
                     continue
                 values = column.values[field.first_rows]
-                feature = finder(column, field, values[: len(field.keys)])
+                chosen = closed_lookup if field.is_closed and not field.is_text else finder
+                feature = chosen(column, field, values[: len(field.keys)])
                 if feature and field.gaps.any():
                     feature = _with_gap(feature, values[-1])
                 if feature:

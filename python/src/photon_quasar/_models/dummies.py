@@ -70,7 +70,7 @@ def dummy_table(field: Field, features: list[Feature | None], columns: list[Colu
     own = [feature for feature in features if feature and feature.field is field]
     # If a dummy marks the gaps, an unknown word may be a gap that only `read_csv` has recognised.
     is_open = UNKNOWN in field.keys or not any(field.gaps.any() and each.gap > each.values.min() for each in own)
-    is_open = is_open and is_one_hot(field, features, columns)
+    is_open = is_open and not field.is_closed and is_one_hot(field, features, columns)
     seen = set() if is_open and len(field.keys) > len(own) + MAX_TEXT_KEYS else set(field.keys) - {UNKNOWN}
     keys = sorted(seen | {feature.key for feature in own if feature.key})
     return {f"dummies of {field.name}": {"keys": keys, **({"otherwise": 0} if is_open else {})}}

@@ -42,6 +42,8 @@ class Field:
         _, self.first_rows, counts = np.unique(self.places, return_index=True, return_counts=True)
         self.counts: Array = counts[: len(keys)]
         self.path = f"`{name}`" if re.search(r"""[,'"()]""", name) else name
+        # True if the model raises an error on a value that it was not trained on.
+        self.is_closed = False
         # The same column as `number(x)` reads it, if the card may use that.
         self.amounts: Field | None = None
         # The rows whose number a record can hold only as text.

@@ -77,7 +77,11 @@ def replace_files(files: dict[str, bytes]) -> None:
     Path(next(iter(files))).parent.mkdir(parents=True, exist_ok=True)
     try:
         for name, data in files.items():
-            Path(f"{name}.new").write_bytes(data)
+            new = Path(f"{name}.new")
+            new.unlink(missing_ok=True)
+            # A sample has rows of customers.
+            new.touch(0o600 if name.endswith(".sample.csv") else 0o666, exist_ok=False)
+            new.write_bytes(data)
         for name in files:
             Path(f"{name}.new").replace(name)
     finally:

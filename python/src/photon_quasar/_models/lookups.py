@@ -46,6 +46,11 @@ def lookup(column: Column, field: Field, wanted: Array) -> Feature | None:
     )
 
 
+def closed_lookup(column: Column, field: Field, wanted: Array) -> Feature | None:
+    """For numbers that an encoder takes as categories. No formula would abstain on a new one."""
+    return _with_table(column, field, wanted, {"keys": field.keys.tolist(), "values": list(map(_json, wanted))})
+
+
 def has_dates(field: Field) -> bool:
     """True for dates in any notation. A text such as 1-5 could be a date, but it is more often a range."""
     keys = [key for key in field.keys[:MAX_TEXT_KEYS] if key != UNKNOWN] if field.is_text else []

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import suppress
 from copy import copy
+from numbers import Real
 from typing import Any
 
 import pandas as pd
@@ -74,6 +75,27 @@ def parts(model: Any) -> Iterator[Any]:
             yield from parts(inner)
         for inner in getattr(step, "named_estimators_", {}).values():
             yield from parts(inner)
+
+
+def closed_columns(model: Any, features: Any) -> set[str]:
+    """The columns in which an encoder raises an error on a new category."""
+    known = [set(each) for part in parts(model) for each in getattr(part, "categories_", [])]
+    closed = set()
+    for name, cells in features.items() if known and isinstance(features, pd.DataFrame) else []:
+        seen = (
+            set(cells.dropna().unique()) if cells.dtype != object or cells.map(pd.api.types.is_scalar).all() else set()
+        )
+        if not seen or not any(seen <= each for each in known):
+            continue
+        is_text = any(isinstance(key, str) for key in seen)
+        numbers = [key for each in known if seen <= each for key in each if isinstance(key, Real) and key == key]
+        if not is_text and not numbers:
+            continue
+        try:
+            model.predict_proba(features.iloc[[0]].assign(**{str(name): [UNKNOWN if is_text else max(numbers) + 1]}))
+        except ValueError, KeyError:
+            closed.add(str(name).strip())
+    return closed
 
 
 def with_all_categories(model: Any, records: pd.DataFrame, features: Any) -> tuple[pd.DataFrame, Any]:

@@ -14,13 +14,13 @@ import pandas as pd
 from .._errors import PqError
 from .amounts import AMOUNT, with_amounts
 from .calibration import calibration_of, for_other_class, rounding_errors, uncalibrated
-from .classes import rejected_class
+from .classes import rejected_class, require_minority
 from .conversion import CLOSE, EXACT, Conversion, convert
 from .export import TREE_LIBRARIES, library_of
 from .features import Array, Field, list_columns
 from .files import earlier_card, sample_of, write_files
 from .lookups import MAX_NOVELTY, MAX_NUMBER_KEYS, has_dates
-from .pipelines import final_step, splits, unwrapped, with_all_categories
+from .pipelines import closed_columns, final_step, splits, unwrapped, with_all_categories
 from .retraining import is_same_model, stale_entries, stale_warning
 from .trees import booster_of, booster_scores
 
@@ -53,7 +53,8 @@ def save_model(
             plain `predict`. Give them if you score with `iteration_range`, or with `missing` in a DMatrix.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). If the earlier card has some, a
             changed model needs new ones, or "keep".
-        reject: The class that means "reject". Default: your earlier choice, or else 1 or a name such as "fraud".
+        reject: The class that means "reject". Default: your earlier choice, or else a name such as "fraud",
+            or 1 unless that rejects most rows.
         each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
             are single items. Default: the earlier card's.
 
@@ -79,6 +80,8 @@ def save_model(
     card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
     read = _read_fields(found)
     p = p if rejected == found.scored_class else 1 - p
+    if scores is None and "inferred" in card["_classes"]:
+        require_minority(classes, rejected, p)
     stale = stale_entries(is_same_model(path, found.export.content, earlier, card), earlier, thresholds)
     # The remark tells a calibration that Python's model had from one that was added to the card.
     was_own = card.pop("_calibration", None) == "from Python"
@@ -91,7 +94,9 @@ def save_model(
         errors = errors if found.library == "lightgbm" else rounding_errors(calibration, p)
     if errors.max() > CLOSE:
         notes.append(f"At the steps of its calibration, the saved model may differ from Python by {errors.max():.1g}.")
-    sample = sample_of(read, p, found.library in TREE_LIBRARIES, errors <= EXACT)
+    sample = sample_of(
+        read, p, found.library in TREE_LIBRARIES, (errors <= EXACT) & _is_spelt_in_tables(found)[: len(p)]
+    )
     write_files(path, found.export.content, card, sample)
     for warning in dict.fromkeys([*notes, *_warnings(found)]):
         warnings.warn(warning, stacklevel=2)
@@ -132,9 +137,12 @@ def _saved(
         message = f"records has {len(records)} rows, and features has {features.shape[0]}."
         raise PqError("MODEL_ARGUMENT", f"{message} Give the same rows, such as records=raw.loc[X.index].")
     p = _scores(model, features, scores)
+    closed = closed_columns(model, features)
     records, features = with_all_categories(model, records, features)
     # A card would look up the text of a list, and a validator abstains on a list in that place.
     fields = list(_fields(records.drop(columns=list_columns(records), errors="ignore")))
+    for field in fields:
+        field.is_closed = field.name in closed
     return with_amounts(lambda tried: _converted(model, features, tried, p, path.suffix), fields, p, has_each), p
 
 
@@ -154,6 +162,19 @@ def _read_fields(found: Conversion) -> list[Field]:
                 f'its expression under "fields" in the file of windows. If not, drop {feature.partner} from records.',
             )
     return list({feature.field.name: feature.field for feature in found.read}.values())
+
+
+def _is_spelt_in_tables(found: Conversion) -> Array:
+    """False for a row with a text that a validator would trim in the sample, because the card lacks that category."""
+    known: dict[Field, set[Any]] = {}
+    for feature in found.read:
+        for keys in [feature.categories, *(table["keys"] for table in (feature.table or {}).values())]:
+            if keys and feature.field.is_text:
+                known.setdefault(feature.field, set()).update(keys)
+    is_kept = np.ones(len(found.read[0].field.places), bool)
+    for field, keys in known.items():
+        is_kept &= np.array([*(key in keys or key == key.strip() for key in field.keys), True])[field.places]
+    return is_kept
 
 
 def _each(given: Any, kind: str) -> dict[str, Any]:

@@ -33,13 +33,15 @@ def trained_categories(model: Any) -> list[list[Any]]:
     if library_of(model) == "lightgbm":
         return list(booster.pandas_categorical or [])
     lists = []
-    for stored in _xgboost_trees(json.loads(booster.save_raw("json"))).get("cats", {}).get("enc", []):
-        letters = bytes(value % 256 for value in stored["values"]) if stored.get("offsets") else b""
+    document = json.loads(booster.save_raw("json"))
+    for stored in _xgboost_trees(document).get("cats", {}).get("enc", []):
+        values = stored.get("utf8_bytes", stored.get("values"))
+        letters = bytes(value % 256 for value in values) if stored.get("offsets") else b""
         # XGBoost before 3.4 damages other letters.
-        if not letters.isascii():
+        if not letters.isascii() and document["version"] < [3, 4]:
             return []
         texts = [letters[start:end].decode() for start, end in pairwise(stored.get("offsets", []))]
-        lists.append(texts or stored["values"])
+        lists.append(texts or values)
     return [each for each in lists if each]
 
 
