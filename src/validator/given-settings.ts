@@ -99,7 +99,7 @@ function givenInPolicy(folder: string, read: typeof readTextSync, home: string |
   if (!existsSync(homePaths(folder).config)) {
     const id = home && policyNoteOf(home)?.id;
     refuse(
-      `has no config.yaml: correct its name, or put it back${id ? `. If the home remembers it and should not, ${replaceAdvice(id)}` : ''}`,
+      `has no config.yaml: correct its name, or put it back${id ? `. To go on without its models, rules and checks, ${replaceAdvice(id)}` : ''}`,
     );
   }
   const given = givenInFolder(folder, read);
@@ -127,7 +127,9 @@ function policyFolderOf(home: string | undefined, given: readonly Given[], chose
   const isReplaced = parseSettings(given.filter(({ name }) => name === 'replacePolicy')).replacePolicy === note?.id;
   const isAsNoted =
     paths.length === 0 || (note?.configured !== undefined && pathOf(note.configured) === resolve(paths[0]!));
-  const folder = chosen ?? (isAsNoted && !isReplaced ? note?.folder : undefined);
+  // The option also answers other refusals, so it must not drop a folder that exists.
+  const isDropped = isReplaced && note?.folder !== undefined && !existsSync(homePaths(pathOf(note.folder)).config);
+  const folder = chosen ?? (isAsNoted && !isDropped ? note?.folder : undefined);
   if (folder === undefined || (paths.length > 0 && pathOf(folder) === resolve(paths[0]!))) return named.at(-1);
   return { name: 'policy', values: [pathOf(folder)], source: homePaths(home).policyNote, insteadOf: paths[0] };
 }

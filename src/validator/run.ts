@@ -99,6 +99,7 @@ export function runValidator(
       try {
         if (!result.isReplaced) {
           files.refused(stamps);
+          if (result.awaitsRestart && folder !== undefined) onPolicy?.(folder);
           noteId(home, config.agent.policy.id);
           return result;
         }
@@ -111,7 +112,7 @@ export function runValidator(
       }
     });
     reloading = turn;
-    const { isReplaced, ...result } = await turn;
+    const { isReplaced, awaitsRestart: _, ...result } = await turn;
     await validator.node.service.reasons.settled();
     log({ level: result.code === 'MODEL_RELOADED' ? 'info' : 'error', ...result });
     const advice = isReplaced ? policyAdvice(config.agent.readers.policy) : [];

@@ -1,4 +1,5 @@
 /** Models as people export them: each one scores as it does in Python, or says why not. */
+
 import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toBinary } from '@bufbuild/protobuf';
@@ -15,6 +16,7 @@ import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { checkModelFile } from '../../src/cli/model/check.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { Columns } from '../../src/records/vector.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { printed } from '../support/printed.ts';
 
@@ -377,7 +379,7 @@ describe('the tokens of a text', () => {
     const inputs = ['attention_mask', 'input_ids'].map((name) => ({ name, type: 'int64', dims: [null, width] }));
     const { tensors, extract } = tokensExtractor(files, given, inputs);
     const arrays = tensors.map((tensor) => new Int32Array(tensor.width));
-    expect(extract([text], 0, arrays)).toBe(true);
+    expect([...extract(Columns.of([[text]]), arrays)]).toEqual([0]);
     const [mask, ids] = arrays.map((array) => [...array].filter((id) => id >= 0));
     return { mask, ids };
   }

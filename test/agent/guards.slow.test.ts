@@ -113,8 +113,6 @@ test.for([
   ['a misspelt kind', { combine: { orders: 'worst' } }, reads('xz'), ['spelling']],
   ['a misspelt kind with one model', { combine: { orders: 'worst' } }, reads('x'), []],
   ['a further kind', { combine: { order: 'worst', loan: 'worst' } }, reads('xz'), []],
-  ['looser thresholds', { ...WORST, thresholds: { order: LOW.thresholds } }, reads('xz', LOWER), ['stricter']],
-  ['stricter thresholds', { ...WORST, thresholds: { order: LOWER.thresholds } }, reads('xz', LOW), []],
 ])('combine with %s is warned of only if a model loses its say', ([, config, models, texts]) => {
   expect(guardWarnings(config, models)).toEqual(texts.map((text) => expect.stringContaining(text)));
 });

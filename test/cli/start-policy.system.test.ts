@@ -116,7 +116,7 @@ test('neither a forgotten flag nor old thresholds pass a start, and the advice o
     const refused = launch('');
     expect(await refused.code()).toBe(2);
     expect(refused.output).toContain(code);
-    return `--policy v1 ${/--replace-policy \w+/.exec(refused.output.replace(/\s+/g, ' '))[0]}`;
+    return /--replace-policy \w+/.exec(refused.output.replace(/\s+/g, ' '))[0];
   };
   await (await start('--policy v1 --rules rules.yaml')).stop();
   const withoutRules = await start(await adviceOn('POLICY_PART_GONE'));
@@ -169,4 +169,26 @@ test('commands with --home trust the certificate of the home, whatever its names
   const running = JSON.parse(readFileSync(file, 'utf8'));
   folderWith({ 'alice/data/api.json': JSON.stringify({ ...running, apiCert: issue('other').cert }) }, folder);
   expect((await pq('decisions --home alice')).code).not.toBe(0);
+});
+
+test('a folder with other plugins takes effect whole at the next start, also on the way back', PATIENCE, async () => {
+  const approve = { otherwise: 'approve' };
+  const { pq, start, actOn } = await memberWith({
+    'v1/config.yaml': { rules: { order: [{ when: "payee == 'X'", verdict: 'reject' }, approve] } },
+    'v2/config.yaml': { plugins: ['home:check.mjs'], rules: { order: [approve] } },
+    'v2/check.mjs': "export default ({ agent }) => agent.addCheck('payee', ({ data }) => data.payee < 'X', ['order']);",
+  });
+  let running = await start('--policy v1');
+  for (const [folder, before, after] of [
+    ['v2', 'YES', 'NO'],
+    ['v1', 'NO', 'YES'],
+  ]) {
+    expect((await pq(`model reload --policy ${folder} --home alice`)).stderr).toContain('plugins have changed');
+    expect(await actOn({ payee: 'X' })).toBe('NO');
+    expect(await actOn({ payee: 'Y' })).toBe(before);
+    await running.stop();
+    running = await start('--policy v1');
+    expect(await actOn({ payee: 'X' })).toBe('NO');
+    expect(await actOn({ payee: 'Y' })).toBe(after);
+  }
 });

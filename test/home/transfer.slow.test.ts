@@ -14,6 +14,7 @@ import {
   refuseRetired,
 } from '../../src/home/hand-over/previous-home.ts';
 import { HOME_PARTS } from '../../src/home/manifest.ts';
+import { keepPolicyNote, policyNoteOf } from '../../src/home/policy-note.ts';
 import { backUp } from '../../src/home/transfer.ts';
 import { Reports } from '../../src/member/learning/reports.ts';
 import { FindingLog } from '../../src/member/review/finding-log.ts';
@@ -54,7 +55,17 @@ async function backupOf(home, options = {}, out = join(temporaryDirectory(), 'ba
 
 test('these tests have data for every part that a start takes over', () => {
   const handed = HOME_PARTS.filter((part) => carriersOf(part).some(({ takeOver }) => takeOver));
-  expect(handed.map(({ name }) => name).sort()).toEqual(PARTS.toSorted());
+  expect(handed.map(({ name }) => name).sort()).toEqual([...PARTS, 'settings'].sort());
+});
+
+test('a new home takes the folder of the policy that a later reload has chosen in the old one', async () => {
+  const { folder, a } = await oldHome(['clients']);
+  keepPolicyNote(a, { id: '', folder: 'home:v1', parts: [] });
+  const a2 = await rotate(a, folder, 'a2');
+  expect(policyNoteOf(a2).folder).toBe('home:v1');
+  keepPolicyNote(a, { id: '', folder: 'home:v2', parts: [] });
+  await start(a2);
+  expect(policyNoteOf(a2).folder).toBe('home:v2');
 });
 
 test('every part arrives by a backup of a running home, and by new keys for that backup', async () => {

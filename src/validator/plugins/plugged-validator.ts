@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import type { Model } from '../../agent/model.ts';
 import type { Policy } from '../../agent/policy.ts';
+import { PqError } from '../../common/errors.ts';
 import { PLUGIN_DATA } from '../../disk/home-layout.ts';
 import { knownTerms } from '../../home/known-terms.ts';
 import type { Problem } from '../../node/problem.ts';
@@ -89,11 +90,21 @@ export class PluggedValidator {
     this.#hasChanged = this.#plugins.differFrom(this.#paths);
   }
 
-  async reload(readSettings: () => Settings, validator: Validator, mode: ReloadMode): Promise<ReloadResult> {
+  /** `awaitsRestart`: the settings name other plugins, which only a start can load. */
+  async reload(
+    readSettings: () => Settings,
+    validator: Validator,
+    mode: ReloadMode,
+  ): Promise<ReloadResult & { readonly awaitsRestart?: boolean }> {
     let paths = this.#paths;
+    let isRead = false;
     const read = (): Settings => {
       const settings = readSettings();
       paths = settings.plugins;
+      isRead = true;
+      // The other parts alone could lack a rule that has moved into a plugin.
+      if (!mode.isDry && this.#plugins.differFrom(paths))
+        throw new PqError('POLICY_CHANGED', `${CHANGED} That start takes the whole new policy.`);
       return settings;
     };
     const own = this.#models().difference(this.#ofSettings);
@@ -105,8 +116,7 @@ export class PluggedValidator {
     this.#paths = paths;
     this.#ofSettings = this.#models().difference(own);
     this.look();
-    if (result.isReplaced && this.#hasChanged)
-      return { ...result, code: 'MODEL_KEPT', message: `${CHANGED} ${result.message}` };
+    if (!result.isReplaced) return { ...result, awaitsRestart: isRead && this.#hasChanged };
     return own.size === 0 ? result : { ...result, message: `${result.message} ${NOT_REREAD}` };
   }
 

@@ -1,3 +1,4 @@
+import { renameSync } from 'node:fs';
 /** The sources of a policy add up, or they are refused. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -82,7 +83,7 @@ test('the file of --rules may be edited, and the parts of flags may move into a 
   expect(start({ policy: at('v1') }).rules).toEqual({ order: [BLOCK] });
 });
 
-test('the folder of a reload lasts until a start names a third one, or replaces the policy', () => {
+test('the folder of a reload lasts until a start names a third one, or until it is gone and the policy is replaced', () => {
   const { at, start, reload } = homeWith({ 'v1/config.yaml': {}, 'v2/config.yaml': {}, 'v3/config.yaml': {} });
   const first = { policy: at('v1') };
   start(first);
@@ -91,6 +92,10 @@ test('the folder of a reload lasts until a start names a third one, or replaces 
   for (const flags of [first, {}, first]) expect(start(flags).policy).toBe(at('v2'));
   expect(start({ policy: at('v3') }).policy).toBe(at('v3'));
   expect(start(first).policy).toBe(at('v1'));
+  reload(first, at('v2'));
+  for (const flags of [first, {}]) expect(start({ ...flags, replacePolicy: ID }).policy).toBe(at('v2'));
+  renameSync(at('v2'), at('gone'));
+  expect(() => start({})).toThrow('without its models, rules and checks');
   expect(start({ replacePolicy: ID }).policy).toBeUndefined();
   expect(start({}).policy).toBeUndefined();
 });
