@@ -3,13 +3,16 @@ import { Payload } from '../../src/protocol/blocks/payload.ts';
 import { ProposalList } from '../../src/protocol/blocks/proposal-list.ts';
 import { keysOfEach } from '../../src/protocol/conflict-keys.ts';
 
-export const listOf = (proposals) => ProposalList.of(loadKernels(), proposals);
+/** Each call of `loadKernels` makes a new instance, which takes a millisecond. */
+const kernels = loadKernels();
+
+export const listOf = (proposals) => ProposalList.of(kernels, proposals);
 
 /** A list of proposals that have no ids yet. */
-export const listOfNew = (proposals) => ProposalList.in(Payload.encode(loadKernels(), proposals));
+export const listOfNew = (proposals) => ProposalList.in(Payload.encode(kernels, proposals));
 
 /** The payload and the position of one proposal. */
-export const placeOf = (proposal) => [Payload.of(loadKernels(), [proposal]), 0] as const;
+export const placeOf = (proposal) => [Payload.of(kernels, [proposal]), 0] as const;
 
 export const scanOne = (reading, proposal) => reading.scanAll(listOfNew([proposal]))[0];
 
