@@ -1,10 +1,10 @@
 /**
  * The quality of a shared model and of forests on labelled tables, beside LightGBM, as medians of several splits:
- * `npm run bench:quality -- [FOLDER] [--lightgbm PYTHON] [--json F] [--filter TEXT] [--splits N] [--quick]`.
+ * `npm run bench:quality -- [FOLDER] [--lightgbm PYTHON] [--python PYTHON [--against PQ]] [--json F] [--filter TEXT] [--splits N] [--quick]`.
  * The members run the learning code of real nodes, without a network between them. All draws are seeded.
  */
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { quantile } from '../src/backtest/statistics.ts';
@@ -15,6 +15,7 @@ import { isPqError } from '../src/common/errors.ts';
 import { harmless } from '../src/common/format.ts';
 import { generatedRecords } from './quality/generated.ts';
 import { leakOf } from './quality/leak.ts';
+import { LIBRARIES, ownCategories, SPLITTING_COLUMNS } from './quality/own-categories.ts';
 import { privateCopyMeasurements } from './quality/private-copy.ts';
 import { type Figures, measurementsOf, Split } from './quality/split.ts';
 import { accountRecords } from './robust/data.ts';
@@ -28,6 +29,10 @@ const { values: options, positionals } = parseArgs({
     filter: { type: 'string', multiple: true, default: [''] },
     /** A Python that has the package `lightgbm`. Without it, the rows with trees are left out. */
     lightgbm: { type: 'string' },
+    /** A Python with this project's package and its test libraries. It adds the rows `own categories`. */
+    python: { type: 'string' },
+    /** The `pq.js` of another build, which rehearses those rows too. */
+    against: { type: 'string' },
     splits: { type: 'string', default: '5' },
     quick: { type: 'boolean', default: false },
   },
@@ -56,6 +61,14 @@ for (const file of files)
   await measureTable(file.replace(TABLE_ENDING, ''), () => readSplits(join(folder, file))).catch((error: unknown) =>
     skip(file, error),
   );
+for (const [file, column] of Object.entries(SPLITTING_COLUMNS))
+  for (const library of options.python !== undefined && files.includes(file) ? LIBRARIES : []) {
+    const against = options.against && resolve(options.against);
+    const trial = { python: options.python!, table: resolve(folder, file), column, library, against };
+    await measure(`${file.replace(TABLE_ENDING, '')} own categories, ${library}`, async (seed) =>
+      ownCategories(trial, seed),
+    );
+  }
 const made =
   positionals.length === 0 ? { accounts: accountRecords(), generated: generatedRecords(GENERATED_ROWS, 0) } : {};
 for (const [title, items] of Object.entries(made)) {

@@ -93,6 +93,8 @@ async function proposeUntilDone(
     let cause: string;
     try {
       const outcome = await network.propose(record);
+      // A vetoed record never comes with the stream of decisions.
+      if (outcome.decision === 'REFUSED') throw new PqError('RECORD_VETOED', outcome.cause!.message!);
       retryMs = outcome.review?.retryMs;
       if (outcome.state === 'FINAL' && !isUnjudged(outcome) && retryMs === undefined) return;
       cause = outcome.problem ?? outcome.review?.state ?? outcome.reason ?? outcome.state;

@@ -15,7 +15,7 @@ import pytest
 from conftest import ROOT
 from validator import Validator, free_address
 
-from photon_quasar import PqError, Verifier, connect
+from photon_quasar import Cause, PqError, Verifier, connect
 from photon_quasar._http import HttpNode, is_this_machine
 
 GOOD = 1
@@ -163,6 +163,16 @@ def test_the_answer_after_a_review_is_proved(network, node, has_key, finding, ac
         rows.append(row)
     assert all(each.verified and each.record == record for each in rows)
     assert [each.id for each in rows if each.act == act] == [answer.id]
+
+
+def test_an_answer_without_yes_has_its_cause(node):
+    with connect(node.url, token=node.token, genesis=node.genesis) as network:
+        good, bad, vetoed = network.propose_many([order(None), order(None, BAD), order("vetoed", 666_666)])
+        assert network.propose(order(None, 666_666)).cause == vetoed.cause
+    assert good.cause is None
+    assert (bad.act, bad.verified, bad.cause) == ("NO", True, Cause("MODEL_REJECTS", model="order.json"))
+    assert (vetoed.act, vetoed.verified, vetoed.decision, vetoed.key) == ("NO", False, "REFUSED", "vetoed")
+    assert (vetoed.cause.code, vetoed.cause.rule) == ("VETO", "limit")
 
 
 @pytest.mark.parametrize("key", ["lost", None])

@@ -44,7 +44,9 @@ class Validator:
 
     def start(self):
         line = f"start --home alice --genesis genesis.json --model order.json --model pool.json --api {self.api}"
-        self.process = subprocess.Popen([*PQ, *line.split(), "--review", "{order: {within: 1h}}"], **self.options)
+        rules = "{order: [{name: limit, when: 'has(amount) && amount == 666666', verdict: veto}]}"
+        flags = ["--review", "{order: {within: 1h}}", "--rules", rules]
+        self.process = subprocess.Popen([*PQ, *line.split(), *flags], **self.options)
 
     def kill(self):
         self.process.kill()

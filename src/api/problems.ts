@@ -12,7 +12,7 @@ const GRPC_TYPE = /^application\/grpc(?:\+|$)/i;
 const RETRY_SECONDS = '1';
 
 /** The headers that an error may have. A page of another origin can read only those that are listed here. */
-export const ERROR_HEADERS = ['pq-code', 'pq-oldest', 'pq-winner', 'retry-after'] as const;
+export const ERROR_HEADERS = ['pq-code', 'pq-oldest', 'pq-rule', 'pq-winner', 'retry-after'] as const;
 type ErrorHeaders = Partial<Record<(typeof ERROR_HEADERS)[number], string>>;
 
 /**
@@ -32,6 +32,7 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
   if (code === Code.ResourceExhausted) headers['retry-after'] = RETRY_SECONDS;
   if (name === 'CURSOR_PRUNED') headers['pq-oldest'] = String(data.oldest);
   if (typeof data.winner === 'string') headers['pq-winner'] = data.winner;
+  if (name === 'RECORD_VETOED' && typeof data.rule === 'string') headers['pq-rule'] = encodeURI(data.rule);
   return new ConnectError(`${name}: ${escapeControls(clientMessageOf(problem))}`, code, headers);
 }
 
@@ -64,7 +65,9 @@ export function refuse(request: IncomingMessage, response: ServerResponse, error
   }
   const headers = { ...Object.fromEntries(error.metadata), 'content-type': 'application/json' };
   response.writeHead(httpStatusOf(name, error.code), headers);
-  const end = (): void => void response.end(`${JSON.stringify(errorToJson(error, undefined))}\n`);
+  const rule = error.metadata.get('pq-rule');
+  const body = { ...errorToJson(error, undefined), ...(rule && { rule: decodeURI(rule) }) };
+  const end = (): void => void response.end(`${JSON.stringify(body)}\n`);
   if (request.readableEnded) return end();
   // A connection that closes while the client still sends would take the answer with it.
   request.once('end', end).resume();

@@ -2,6 +2,7 @@
 
 import type { Plain } from '../app/masked-format.ts';
 import type { JsonRecord } from '../app/record-format.ts';
+import type { Cause } from '../common/cause.ts';
 import type { ReasonName } from '../protocol/types.ts';
 import type { NodeProblem } from './messages.ts';
 import type { Review, RulingEvidence } from './review.ts';
@@ -40,7 +41,7 @@ export interface OutcomeVote {
 
 /** The result for one proposal, as far as the network has come with it. */
 export interface Outcome {
-  /** 64 hex digits. */
+  /** 64 hex digits. Empty if a veto has refused the record, which then is no proposal. */
   readonly id: string;
   readonly state: OutcomeState;
   /** The one field to test: whether the client may act on the record under this id. It takes rulings and rivals into account. */
@@ -49,8 +50,10 @@ export interface Outcome {
   readonly accepted: boolean;
   /** While the state is `PENDING`: why no decision can be made now, such as `NODE_NO_QUORUM`. Absent if one can. */
   readonly problem?: NodeProblem;
-  /** This field and those up to `commit` are there once the proposal is decided. */
-  readonly decision?: OutcomeDecision;
+  /** From `propose` and `get`, at the member that took the record: why it has no `YES`. No proof covers it. */
+  readonly cause?: Cause;
+  /** This field and those up to `commit` are there once the proposal is decided. After a veto, there is only this one, as `REFUSED`. */
+  readonly decision?: OutcomeDecision | 'REFUSED';
   /**
    * The rule that decided. `QUORUM`: the votes of a quorum. `POOLED`: the pooled score of all votes. `CLAIMED`: another proposal has the key.
    * `MALFORMED`: the application cannot read the proposal. `TIMEOUT`, `SPLIT` and `EPOCH`: it expired because too few voted in time, because

@@ -88,7 +88,7 @@ export function createFeatures(core: FeatureHost): Features {
   const learning: NodeLearning = createLearning(core, { forests, publisher, policies, windows, asJudged, isWithheld });
   const screening = new Screening({
     maskRefusalOf: (mask) => masks.refusalOf(mask),
-    onVetoed: (vetoed) => policies?.rules?.vetoed(vetoed),
+    onVetoed: (vetoed) => policies?.noteVeto(vetoed),
     plainKinds: core.parts.plainKinds,
     clock: core.parts.clock,
     readers: () => core.parts.agent.readers,

@@ -7,10 +7,12 @@ import { commonCodeOf } from '../client/node-problems.ts';
 import type { Details, Evidence, Outcome } from '../client/outcome.ts';
 import type { Review, RulingEvidence } from '../client/review.ts';
 import { toHex } from '../common/bytes.ts';
+import type { Cause } from '../common/cause.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { NodeParts } from '../member/host.ts';
 import type { Owners } from '../member/owners/owners.ts';
 import type { Visibility } from '../member/owners/visibility.ts';
+import type { Policies } from '../member/policies/policies.ts';
 import { idOf, isUndecided } from '../member/review/rulings.ts';
 import type { Standing, Standings } from '../member/review/standing.ts';
 import type { ArchivedDecision } from '../node/archive/archived-decision.ts';
@@ -23,6 +25,7 @@ import type { Found } from './lookup.ts';
 
 export interface OutcomeParts extends Pick<NodeParts, 'agent'> {
   readonly kernels: Kernels;
+  readonly policies: Pick<Policies, 'causeOf'> | undefined;
   readonly proofs: Proofs;
   readonly archivist: Archivist;
   readonly standings: Pick<Standings, 'of' | 'whileOpen'>;
@@ -32,6 +35,8 @@ export interface OutcomeParts extends Pick<NodeParts, 'agent'> {
 }
 
 export interface OutcomeDetails extends Details {
+  /** Adds the cause of a record without `YES`. Lists leave it out, so that all members list the same. */
+  readonly showsCause?: boolean;
   /** Prefers the archive proof. */
   readonly sealed?: boolean | undefined;
   /** The caller has named the record's key, so the proofs must show it even if the record is deleted. */
@@ -81,19 +86,26 @@ export class Outcomes {
     if (archived === undefined) {
       if (commit > 0 && votes) archivist.reader.requireSettled();
       if (commit > 0) archivist.reader.requireCommit(commit);
-      return outcome;
+      return commit === 0 && details.showsCause ? { ...outcome, cause: { code: 'TIMEOUT' } } : outcome;
     }
     const standing = details.isBeforeRuling ? standings.whileOpen(archived) : standings.of(archived);
     const { act, winner, review } = standing;
+    const cause = details.showsCause && act !== 'YES' ? this.#causeOf(archived, standing) : undefined;
     const whole = Object.assign(
       outcome,
-      { act },
+      cause ? { act, cause } : { act },
       winner && { winner: toHex(winner.id), ...(winner.isCopy && { copyOf: toHex(winner.id) }) },
       review && { review },
       this.#archivedFields(archived, votes, standing.isClaim === true, knownKey),
       proof && isFinal && this.#proofsOf(archived, standing, details),
     );
     return details.visibility?.shown(whole) ?? whole;
+  }
+
+  #causeOf(archived: ArchivedDecision, { review, winner }: Standing): Cause | undefined {
+    const cause = archived.isCarriedOut ? undefined : this.#parts.policies?.causeOf(archived);
+    if (cause && review?.answer === 'REJECT') return { code: 'REVIEW_REJECTS' };
+    return cause && winner ? { code: 'KEY_TAKEN' } : cause;
   }
 
   /** An outcome with archive proofs, whose proofs now lead to the checkpoint of a range. */

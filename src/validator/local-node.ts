@@ -41,6 +41,7 @@ import type {
   ReviewCase,
   ReviewPage,
 } from '../client/review.ts';
+import { vetoedOutcome } from '../client/vetoed.ts';
 import { fromHex } from '../common/bytes.ts';
 import { PqError } from '../common/errors.ts';
 import { loadKernels } from '../kernels/load.ts';
@@ -95,7 +96,7 @@ export class LocalNode implements OwnNode {
     requireExpiry(options.expiryMs);
     return despiteOverload(requireTimeout(timeout), options.signal, (leftMs) =>
       this.#service.records.propose(record, { ...options, timeout: leftMs }),
-    );
+    ).catch((error: unknown) => vetoedOutcome(error, record));
   }
 
   async get(id: string | RecordName, options: GetOptions = {}): Promise<Outcome> {

@@ -32,7 +32,11 @@ beforeAll(async () => {
   const ids = [];
   for (const record of [loan('a', 'reject'), loan('a'), loan('b', 'reject'), loan(ODD_KEY)])
     ids.push((await network.propose(record)).id);
-  for (const id of ids) first.push(await network.get(id));
+  for (const id of ids) {
+    // Lists have no causes.
+    const { cause: _, ...listed } = await network.get(id);
+    first.push(listed);
+  }
   for (const index of [1, 2, 3]) await network.node(index).get(first[3].id, { timeout: 30_000 });
 });
 afterAll(() => network?.stop());
@@ -51,7 +55,8 @@ describe('finding decisions', () => {
       id: first[1].id,
       accepted: true,
     });
-    expect(await network.get({ kind: 'loan', key: 'b' })).toEqual(first[2]);
+    const cause = { code: 'RULE_REJECTS', rule: 'judge' };
+    expect(await network.get({ kind: 'loan', key: 'b' })).toEqual({ ...first[2], cause });
     const codeOf = async (request) => (await call(at(1), 'Get', request)).headers['pq-code'];
     expect(await codeOf({ kind: 'order', key: 'a' })).toBe('PROPOSAL_UNKNOWN');
     expect(await codeOf({ key: 'a' })).toBe('RECORD_KIND');

@@ -25,7 +25,8 @@ test('a repeated call gets the first result at any node, also at one that was do
   const rejected = await first!.records.propose(loan('reject', 'bad'), SOON);
   expect(rejected).toMatchObject({ state: 'FINAL', decision: 'REJECTED' });
   await second!.records.get(rejected.id, SOON);
-  expect(await second!.records.propose(loan('reject', 'bad'), SOON)).toEqual(rejected);
+  // Only the member that took the record knows its cause.
+  expect(await second!.records.propose(loan('reject', 'bad'), SOON)).toEqual({ ...rejected, cause: undefined });
   const api = await testApi();
   api.attach(second!);
   const client = await connect(api.url, { genesis: network.genesis });

@@ -75,7 +75,7 @@ test('wrong clocks cost no window, no reasons and no case, and pq clock confirm 
   writeFileSync(join(folder, 'loans.csv'), 'ref,customer,score\nfifth,ann,-5\n');
   await pq('propose loans.csv --key ref --home a --out out.csv');
   expect(members.table('out.csv')).toMatchObject([{ act: 'YES', verified: 'true' }]);
-  await expect(b.propose(loan('sixth'))).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  await expect(b.propose(loan('sixth'))).resolves.toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
   expect(await b.propose(loan('other', 'eve'))).toMatchObject({ act: 'YES' });
   expect(await call('b', 'Explain', { id: first.id })).toMatchObject({ windows: [{ value: 1 }] });
   for (const member of [a, b]) await member.answerReview(open.id, 'APPROVE');

@@ -105,7 +105,7 @@ ${name === 'alice' ? `metricsListen: ${metricsPort}` : ''}`,
 
   writeFileSync(join(files, 'blocked.csv'), 'purpose\ndrugs\nivory\n');
   expect(await pq('model reload --home alice')).toMatchObject({ code: 2, stderr: saying('TESTS_FAILED') });
-  await expect(decide({ ...USUAL, purpose: 'weapons' })).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  await expect(decide({ ...USUAL, purpose: 'weapons' })).resolves.toBe('REFUSED');
   await expect.poll(() => status('alice'), SOON).toContain('can only stop records');
   expect(await metrics()).toMatch(/^pq_problems\{code="TESTS_FAILED",about="tests".*\} 1$/m);
   const doctor = async () => {
@@ -113,7 +113,7 @@ ${name === 'alice' ? `metricsListen: ${metricsPort}` : ''}`,
     return { code, ...JSON.parse(stdout).find(({ about }) => about === 'tests') };
   };
   await restart('alice');
-  await expect(decide({ ...USUAL, purpose: 'weapons' })).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  await expect(decide({ ...USUAL, purpose: 'weapons' })).resolves.toBe('REFUSED');
   expect(await status('alice')).toContain('can only stop records');
 
   appendFileSync(join(files, 'blocked.csv'), 'weapons\n');

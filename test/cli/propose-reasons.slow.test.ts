@@ -66,8 +66,10 @@ test.for([false, true])('an output without the column recordConfidence is contin
   const propose = proposer();
   const { rows } = await propose({ api: [node.api], reasons });
   expect(Number(rows[0].recordConfidence)).toBeCloseTo(0.993, 2);
-  const continued = await propose({ api: [node.api] }, (text) => text.replace(/,[^,\r\n]*$/gm, ''));
-  expect(continued.rows).toEqual(rows);
+  for (const lastColumns of [/,[^,\r\n]*$/gm, /(?:,[^,\r\n]*){2}$/gm]) {
+    const continued = await propose({ api: [node.api] }, (text) => text.replace(lastColumns, ''));
+    expect(continued.rows).toEqual(rows);
+  }
 });
 
 test('a validator that approved a rejected row gives no reasons for it, and the next one is asked', async () => {

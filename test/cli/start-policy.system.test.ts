@@ -150,10 +150,10 @@ test("startNode adds its options to the home's rules, and to a folder with its p
   await node.ready();
   const actOn = (payee) =>
     node.propose({ kind: 'order', key: payee, data: { risk: 0, payee } }).then(
-      ({ act }) => act,
+      ({ act, cause }) => (cause?.code === 'VETO' ? 'VETO' : act),
       ({ code }) => code,
     );
-  for (const payee of ['B-1', 'X', 'Z']) expect(await actOn(payee), payee).toBe('RECORD_VETOED');
+  for (const payee of ['B-1', 'X', 'Z']) expect(await actOn(payee), payee).toBe('VETO');
   expect(await actOn('Y')).toBe('NO');
   expect(await actOn('A')).toBe('YES');
 });

@@ -44,7 +44,7 @@ test(
     await members.ready('alice');
     const alice = await members.client('alice');
     const lend = (amount) => alice.propose({ kind: 'loan', data: { customer: 'c', amount } });
-    await expect.poll(() => lend(101).catch(({ code }) => code), SOON).toBe('RECORD_VETOED');
+    await expect.poll(() => lend(101).catch(({ code }) => code), SOON).toMatchObject({ cause: { code: 'VETO' } });
     expect(await lend(100)).toMatchObject({ accepted: true });
 
     // A longer window needs these very rows again, and not others of the same times.
@@ -58,6 +58,6 @@ test(
     const { code, stdout, stderr } = await pq('model reload');
     expect(code, stderr).toBe(0);
     expect(stdout + stderr).not.toContain('too little');
-    await expect(lend(1)).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+    await expect(lend(1)).resolves.toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
   },
 );

@@ -69,7 +69,7 @@ test('members change their keys in place, also if they are down during the decis
   await restart('a');
   await members.ready('a');
   expect(keyOf('a')).toBe(newKey);
-  await expect(a.propose(loan('busy'))).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  await expect(a.propose(loan('busy'))).resolves.toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
   expect((await a.getReview(id)).finding).toMatchObject({ source: 'PERSON' });
   const hasFindings = (home) => readStoreOf(join(folder, home), ({ store }) => new FindingLog(store).hasAllOf(oldKey));
   expect(await hasFindings('a')).toBe(true);

@@ -65,8 +65,7 @@ async function startValidator(folder, flags = []) {
     );
   await expect.poll(isReady, SOON).toBe(true);
   const client = await connect(url);
-  const refused = (error) => (error.code === 'RECORD_VETOED' ? { decision: 'REFUSED' } : Promise.reject(error));
-  const decide = (kind, all) => Promise.all(all.map((data) => client.propose({ kind, data }).catch(refused)));
+  const decide = (kind, all) => Promise.all(all.map((data) => client.propose({ kind, data })));
   return { node, decide, explain: ({ id }) => new HttpNode(url).call('Explain', { id }, 60_000) };
 }
 

@@ -65,10 +65,10 @@ function agentOf({ kind, models, code }) {
 
 async function wordFor(node, record) {
   try {
-    const { id } = await node.propose(record);
+    const { id, decision } = await node.propose(record);
+    if (decision === 'REFUSED') return 'veto';
     return WORDS[(await node.get(id, { votes: true })).votes[0].verdict];
   } catch (error) {
-    if (error.code === 'RECORD_VETOED') return 'veto';
     if (error.code === 'RECORD_SCHEMA') return 'invalid';
     throw error;
   }

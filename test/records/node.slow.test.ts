@@ -223,8 +223,8 @@ describe('a veto', () => {
       card: [{ when: 'payee in blocked', verdict: 'veto', reason: 'Sanctioned.' }, { otherwise: 'approve' }],
     };
     const { node, act, seen } = await policyNode({ rules, lists: { blocked: ['X', '4916'] } });
-    const refusal = { code: 'RECORD_VETOED', message: expect.stringContaining('Sanctioned.') };
-    await expect(node.propose({ kind: 'card', key: 'k', data: { payee: 'X ' } })).rejects.toMatchObject(refusal);
+    const cause = { code: 'VETO', message: expect.stringContaining('Sanctioned.') };
+    await expect(node.propose({ kind: 'card', key: 'k', data: { payee: 'X ' } })).resolves.toMatchObject({ cause });
     expect([await act({}), await act({ Payee: 'X' }), seen]).toEqual(['VETO_UNKNOWN', 'VETO_UNKNOWN', []]);
     expect(await act({ payee: '+4916' })).toBe('RECORD_VETOED');
     expect(await act({ payee: 'Y' }, 'k')).toBe('YES');

@@ -33,7 +33,7 @@ export async function policyNode({ models = [], windows = [], schemas, kernels =
   /** The answer on a record of the kind `card`, or the code of its refusal. */
   const act = (data, key?) =>
     node.propose({ kind: 'card', data, ...(key && { key }) }).then(
-      (answer) => answer.act,
+      ({ act, cause }) => (cause?.code === 'VETO' ? 'RECORD_VETOED' : act),
       ({ code }) => code,
     );
   /** The number of records that the kernel has read. */

@@ -15,6 +15,7 @@ import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile, minutesAgo } from './policy-node.ts';
 
 const SET = { kind: 'card', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
+const REFUSED = { act: 'NO', cause: { code: 'VETO' } };
 const VETOED = { code: 'RECORD_VETOED' };
 const card = (key, data) => ({ kind: 'card', key, data: { card: 'A', amount: 900, ...data } });
 const vetoOn = (when) => Rulebook.of([{ kind: 'card', name: 'mine', when, verdict: 'veto' }], new Map());
@@ -143,11 +144,11 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
 
   const outvoted = await other.propose(card('other'));
   expect((await own.get(outvoted.id, { timeout: 30_000 })).act).toBe('YES');
-  await expect(own.propose(card('other'))).rejects.toMatchObject(VETOED);
+  await expect(own.propose(card('other'))).resolves.toMatchObject(REFUSED);
   const keyless = { kind: 'card', data: { card: 'A' } };
   const { id: copied, salt, expiryMs } = await other.propose(keyless);
   await own.get(copied, { timeout: 30_000 });
-  await expect(beforeVeto.propose(keyless, { salt, expiryMs })).rejects.toMatchObject(VETOED);
+  await expect(beforeVeto.propose(keyless, { salt, expiryMs })).resolves.toMatchObject(REFUSED);
   expect((await own.propose(card('before'))).act).toBe('YES');
 
   const folder = temporaryDirectory();
@@ -297,7 +298,7 @@ test('a veto on a window counts the records that were taken before a restart', a
   expect(codes).toEqual(Array(4).fill('RECORD_VETOED'));
   // The connection was made while the first member was down, and returns to it.
   agents[1].use({ rulebook: Rulebook.EMPTY });
-  await expect(whileDown.propose(card('late', { amount: 5000 }))).rejects.toMatchObject(VETOED);
+  await expect(whileDown.propose(card('late', { amount: 5000 }))).resolves.toMatchObject(REFUSED);
 });
 
 test('a member that has been away checks its vetoes only after it has caught up', async () => {
@@ -319,12 +320,12 @@ test('a member that has been away checks its vetoes only after it has caught up'
   await expect(own.answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
   const endOf = (name) =>
     own.propose(card(`back ${name}`, { card: name })).then(
-      ({ act }) => act,
+      ({ act, cause }) => cause?.code ?? act,
       ({ code }) => code !== 'NODE_STARTING' && code,
     );
   const ends = ['A', 'B'].map((name) => vi.waitUntil(() => endOf(name), SOON));
   await Promise.all([restarted, network.restart(1), network.restart(2)]);
-  expect(await Promise.all(ends)).toEqual(['RECORD_VETOED', 'YES']);
+  expect(await Promise.all(ends)).toEqual(['VETO', 'YES']);
   await expect.poll(async () => (await own.getReview(id)).finding, SOON).toMatchObject({ answer: 'APPROVE' });
 });
 
@@ -361,7 +362,7 @@ test('a connection that has failed over learns of a later veto of its first node
   expect((await connection.propose(card('away'))).act).toBe('YES');
   await network.restart(0);
   agents[0].use({ rulebook: await vetoOn('card == "A"') });
-  await expect(connection.propose(card('back'))).rejects.toMatchObject(VETOED);
+  await expect(connection.propose(card('back'))).resolves.toMatchObject(REFUSED);
 });
 
 test('a connection does not fail over from a first node that waits to apply a new veto', async () => {
@@ -375,5 +376,5 @@ test('a connection does not fail over from a first node that waits to apply a ne
   for (const key of ['one', 'two'])
     await expect(network.node(0).submit(card(key, { card: key }))).rejects.toMatchObject({ code: 'NODE_STARTING' });
   await network.restart(2);
-  expect(await end).toMatchObject(VETOED);
+  expect(await end).toMatchObject(REFUSED);
 });

@@ -29,7 +29,10 @@ function workspace() {
     return {
       stop: validator.stop,
       windows: validator.node.service.windows,
-      pay: async (terminal) => (await node.propose({ kind: 'card', data: { terminal } })).act,
+      pay: async (terminal) => {
+        const { act, cause } = await node.propose({ kind: 'card', data: { terminal } });
+        return cause?.code === 'VETO' ? 'VETO' : act;
+      },
       reload: (changes = {}, isForced = false) =>
         reload(config, () => ({ ...settings, ...changes }), validator, { isForced, isDry: false }),
     };
@@ -125,7 +128,7 @@ test('a reload fills a changed window while payments go on, and is refused if th
   expect(await reloading).toMatchObject({ code: 'MODEL_RELOADED' });
   expect(node.windows.show('card', { terminal: 'T-1' }).values).toEqual([paid]);
   expect(node.windows.show('card', { terminal: 'T-2' }).values).toEqual([3001]);
-  await expect(node.pay('T-2')).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  await expect(node.pay('T-2')).resolves.toBe('VETO');
 
   rmSync(join(folder, 'home/data/window-rows'), { recursive: true });
   const refusal = { code: 'MODEL_KEPT', message: expect.stringMatching(/WINDOWS_UNFILLED.*pq windows import/) };

@@ -4,6 +4,8 @@ import { byId, html, put } from '../markup.js';
 import { visible } from '../pages/parts.js';
 import { duration, numberWord } from '../words.js';
 
+const SHOWN_CAUSES = 4;
+
 export function drawHeadline(network, silentMs) {
   const { state, sign, word, text } = statusOf(network, silentMs);
   byId('status').dataset.state = state;
@@ -13,6 +15,12 @@ export function drawHeadline(network, silentMs) {
   put(
     byId('status'),
     html`<span class="dot" aria-hidden="true">${sign}</span><span><b>${word}</b> ${cases} ${visible(text)}</span>`,
+  );
+  const causes = (network.latest.causes ?? []).toSorted(([, a], [, b]) => b - a).slice(0, SHOWN_CAUSES);
+  byId('causes').hidden = causes.length === 0;
+  put(
+    byId('causes'),
+    html`Own records without YES: ${visible(causes.map(([cause, count]) => `${count} ${cause}`).join(', '))}.`,
   );
   put(byId('claim'), claimOf(network));
   const { perSecond } = network.slots.recent(5);

@@ -3,13 +3,14 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from ._answers import Answer, Verifier
+from ._answers import Answer, Cause, Verifier
 from ._client import Connection, connect
 from ._errors import PqError
 from ._period import Period
 
 __all__ = [
     "Answer",
+    "Cause",
     "Connection",
     "Period",
     "PqError",

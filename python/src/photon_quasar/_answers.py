@@ -35,12 +35,24 @@ HEAD = struct.Struct("<BHQIII")
 
 
 @dataclass(frozen=True)
+class Cause:
+    """Why a record has no YES. It is the word of the member that took the record, and no proof covers it."""
+
+    code: str
+    field: str | None = None
+    rule: str | None = None
+    model: str | None = None
+    message: str | None = None
+
+
+@dataclass(frozen=True)
 class Answer:
     """The outcome of a proposal. Test `act`, which is YES, NO or NOT_YET.
 
     `verified` says that proofs show `act`. `raw` is the node's whole answer, also with fields that no proof covers.
     For a masked kind, `key` and `record` are masked. Their owner also gets `plain_key` and the record `plain`.
     `signed_votes` are those of an answer with `signedVotes`. `verified` is false if they lack needed approvals.
+    After a veto, `id` is empty and `decision` is REFUSED.
     """
 
     id: str
@@ -56,6 +68,7 @@ class Answer:
     plain_key: str | None = field(default=None, repr=False)
     plain: Json | None = field(default=None, repr=False)
     signed_votes: list[SignedVote] | None = field(default=None, repr=False)
+    cause: Cause | None = None
 
 
 def shown_in(raw: Json) -> Json:
@@ -64,8 +77,20 @@ def shown_in(raw: Json) -> Json:
     return {name: raw.get(name) for name in SHOWN} | {"plain": plain, "plain_key": plain_key}
 
 
+def cause_in(raw: Json) -> Cause | None:
+    said = raw.get("cause") if raw.get("act") != "YES" else None
+    return Cause(said["code"], *map(said.get, ("field", "rule", "model", "message"))) if said else None
+
+
+def vetoed(record: Json, rule: str | None, message: str) -> Answer:
+    """A veto is the member's own NO. The record is no proposal then."""
+    cause = {"code": "VETO", "rule": rule, "message": message}
+    raw = {"id": "", "state": "FINAL", "act": "NO", "decision": "REFUSED", "cause": cause}
+    return unverified(raw | {name: record[name] for name in ("kind", "key") if name in record})
+
+
 def unverified(raw: Json) -> Answer:
-    return Answer(raw["id"], raw["act"], verified=False, raw=raw, **shown_in(raw))
+    return Answer(raw["id"], raw["act"], verified=False, raw=raw, cause=cause_in(raw), **shown_in(raw))
 
 
 def match(holds: object, name: str) -> None:
@@ -190,7 +215,9 @@ class Verifier:
             votes, is_whole = signed_votes(self._chain, decision, b64decode(answer["signedVotes"], validate=True))
             match(agree(answer.get("votes") or [], votes), "votes")
         verified = act == proved and is_whole
-        return Answer(shown["id"], act, verified, raw=answer, signed_votes=votes, **shown_in(shown))
+        return Answer(
+            shown["id"], act, verified, raw=answer, signed_votes=votes, cause=cause_in(answer), **shown_in(shown)
+        )
 
     def verify_period(
         self,

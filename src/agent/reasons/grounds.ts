@@ -3,6 +3,7 @@
  * reference that they are measured against. Nothing here runs while a vote waits, except {@link Basis.detailsAt}.
  */
 
+import type { Cause } from '../../common/cause.ts';
 import { entryFor, type ProposalData } from '../../records/proposals.ts';
 import type { RuleOutcome } from '../../records/rules/rulebook.ts';
 import type { WindowValue } from '../../records/windows/window-values.ts';
@@ -16,6 +17,7 @@ import { modelsFor, type Policy, type PolicyModel } from '../policy.ts';
 import { type Thresholds, thresholdsInForce, tightened } from '../thresholds.ts';
 import type { Answers } from '../vote/answers.ts';
 import { type Ballots, ballotsOf } from '../vote/ballot.ts';
+import { causeAt } from '../vote/causes.ts';
 
 /** One model's part in a vote. */
 export interface Score {
@@ -96,6 +98,11 @@ export class Basis {
   /** The score of the models alone; NaN if there is none. */
   pAt(place: number): number {
     return this.ballots.by[place]?.score ?? this.#answers.scores[place]!;
+  }
+
+  /** Undefined for an approval. */
+  causeAt(place: number): Cause | undefined {
+    return causeAt(this.#answers, place, this.ballots.verdicts[place]!, this.policy);
   }
 
   /** Undefined unless a rule fired or failed. */

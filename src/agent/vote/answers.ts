@@ -3,11 +3,13 @@
  * (`../reasons/`) are pure functions of these, so they cannot disagree. This folder may import the rest of `agent`.
  */
 
+import type { Cause } from '../../common/cause.ts';
 import type { Budget } from '../../records/budget.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { askPanels, type ForestOpinion, type ForestPanel } from '../forest-panel.ts';
 import { type ModuleSet, type ModuleSum, NO_MODULES } from '../modules.ts';
 import type { Policy } from '../policy.ts';
+import { lackAt } from './causes.ts';
 import type { Jury, Scores } from './jury.ts';
 import { noScores } from './jury.ts';
 
@@ -23,11 +25,14 @@ export interface Answers extends Scores {
   /** The modules, checks and rules. */
   readonly sums: readonly ModuleSum[];
   readonly forests: readonly (ForestOpinion | undefined)[];
+  /** The cause of a missing opinion of the models or forests. */
+  readonly lacks: readonly (Cause | undefined)[];
 }
 
 /** The answers on records about which no judge has said anything. */
 export function noAnswers(count: number): Answers {
-  return { ...noScores(count), sums: new Array(count).fill(NO_MODULES), forests: new Array(count).fill(undefined) };
+  const none = new Array(count).fill(undefined);
+  return { ...noScores(count), sums: new Array(count).fill(NO_MODULES), forests: none, lacks: [...none] };
 }
 
 /** The answers of all parts, one after another. */
@@ -56,5 +61,9 @@ export async function answersOf(
     modules.ask(items, budget),
     askPanels(panels, items, budget),
   ]);
-  return scores && sums && { ...scores, sums, forests: items.map((_, i) => forests?.[i]) };
+  if (scores === null || sums === null) return null;
+  const lacks = new Array<Cause | undefined>(items.length).fill(undefined);
+  const answers = { ...scores, sums, forests: items.map((_, i) => forests?.[i]), lacks };
+  for (let i = 0; i < items.length; i++) lacks[i] = lackAt(answers, i, items[i]!, panels);
+  return answers;
 }

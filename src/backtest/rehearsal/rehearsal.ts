@@ -15,6 +15,7 @@ import type { Committee } from '../../protocol/committee/committee.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import { type Amounts, amountsOf } from './amounts.ts';
 import { type Judged, scoresOf } from './answers.ts';
+import { causesIn } from './causes.ts';
 import { decide, type Rule } from './count.ts';
 import { independentMembers } from './independence.ts';
 import type { Periods } from './periods.ts';
@@ -60,6 +61,8 @@ export interface Rehearsal {
   readonly members: readonly (Outcomes & { readonly name: string; readonly thresholds: Thresholds | null })[];
   /** The number of members with unrelated errors that these are worth, 1 … their number. Null if no member's errors vary. */
   readonly independentMembers: number | null;
+  /** The records without `YES`, by the cause that the first member gives. */
+  readonly causes: Readonly<Record<string, number>>;
   /** With `--rules`. */
   readonly rules?: readonly RuleFigures[];
   readonly quorum: RuleOutcomes;
@@ -104,6 +107,7 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
       ...measure(opinions[i]!.verdicts, judged),
     })),
     independentMembers: independentMembers(opinions, isBad),
+    causes: causesIn(judged, members[0]!, opinions[0]!.verdicts, decisions),
     quorum: ruleOutcomes('quorum', committee, opinions, judged),
     pooled: ruleOutcomes('pooled', committee, opinions, judged),
     unchanged: outcomesAt(null),

@@ -45,11 +45,13 @@ const FIRST_COLUMNS = [
 /** The columns of the releases up to 0.5.0. A new column comes last, because programs may read cells by their place. */
 export const ANSWER_COLUMNS = [...FIRST_COLUMNS, 'act', 'review', 'ruling', 'case', 'unchecked'] as const;
 const EXPLAINED_COLUMNS = [...ANSWER_COLUMNS, ...REASON_COLUMNS] as const;
-const COLUMNS = [...ANSWER_COLUMNS, 'recordConfidence'] as const;
-export const COLUMNS_WITH_REASONS = [...EXPLAINED_COLUMNS, 'recordConfidence'] as const;
-/** The columns of each header that an output may have. */
+const COLUMNS = [...ANSWER_COLUMNS, 'recordConfidence', 'cause'] as const;
+export const COLUMNS_WITH_REASONS = [...EXPLAINED_COLUMNS, 'recordConfidence', 'cause'] as const;
+/** The columns of each header that an output may have. Earlier releases lack the last ones. */
 const HEADERS: ReadonlyMap<string, readonly string[]> = new Map(
-  [FIRST_COLUMNS, ANSWER_COLUMNS, EXPLAINED_COLUMNS, COLUMNS, COLUMNS_WITH_REASONS].map((all) => [headerOf(all), all]),
+  [FIRST_COLUMNS, ...[COLUMNS, COLUMNS_WITH_REASONS].flatMap((all) => [all, all.slice(0, -1), all.slice(0, -2)])].map(
+    (all) => [headerOf(all), all],
+  ),
 );
 /** `--brief` shortens the output for up to this many rows. */
 export const MAX_SHOWN_ROWS = 20;

@@ -7,6 +7,7 @@ import type { Masked } from '../../client/http/mask-calls.ts';
 import type { Sent } from '../../client/http/record-sender.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import { fromHex, toHex } from '../../common/bytes.ts';
+import { causeText } from '../../common/cause.ts';
 import { answerCells } from '../answer-cells.ts';
 import type { Network } from '../network.ts';
 import { ANSWER_COLUMNS, type Cells } from './output.ts';
@@ -127,6 +128,7 @@ export class Row {
     const timeMs = verified === undefined ? undefined : outcome.decidedMs;
     // A row stands for its record. The no of this id is not that of the row, if the record may have its yes under another one.
     const isOpen = outcome.copyOf !== undefined || hasLostKey(outcome) || hasTimedOut(outcome);
+    const isOver = outcome.act === 'NO' && outcome.id === this.earlier?.id;
     const isRejected = !isOpen && outcome.act === 'NO' && review?.answer === 'REJECT';
     this.#result = {
       accepted: String(accepted),
@@ -136,6 +138,8 @@ export class Row {
       recordConfidence: String(outcome.recordConfidence ?? ''),
       time: timeMs === undefined ? '' : new Date(timeMs).toISOString(),
       winner,
+      // Another member knows no cause, so that of an earlier run stays.
+      cause: outcome.cause ? causeText(outcome.cause) : isOver ? (this.earlier?.cause ?? '') : '',
       ...answerCells(outcome, ANSWER_COLUMNS),
       ...(isOpen && { act: 'NOT_YET', verified: 'false' }),
       ...(isRejected && { decision: 'REJECTED', reason: 'RULING', confidence: '', recordConfidence: '' }),
@@ -146,7 +150,7 @@ export class Row {
   }
 
   /** The node has not taken the record, and would not take it later. */
-  refuse(code: string, message: string, winner = ''): void {
+  refuse(code: string, message: string, winner = '', rule = ''): void {
     this.step = 'ended';
     this.#proposal = undefined;
     const isTaken = code === 'KEY_TAKEN';
@@ -160,6 +164,7 @@ export class Row {
     this.#result = {
       decision: 'REFUSED',
       reason: code,
+      cause: code === 'RECORD_VETOED' ? causeText({ code: 'VETO', rule }) : isTaken ? code : '',
       winner,
       ...(((isTaken && winner !== '') || code === 'RECORD_VETOED') && { act: 'NO', unchecked: 'all' }),
     };

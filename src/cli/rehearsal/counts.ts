@@ -2,9 +2,11 @@
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
 import { voteOn } from '../../agent/vote/ballot.ts';
 import { type Judged, refusalsIn } from '../../backtest/rehearsal/answers.ts';
+import { causesIn } from '../../backtest/rehearsal/causes.ts';
 import { decide, type Rule } from '../../backtest/rehearsal/count.ts';
 import type { Plan } from '../../backtest/rehearsal/rehearsal.ts';
 import type { RuleFigures } from '../../backtest/rehearsal/rules.ts';
+import { causeCountsText } from '../../common/cause.ts';
 import { harmless, percent, plural } from '../../common/format.ts';
 import { ANY_KIND } from '../../records/proposals.ts';
 import type { Terminal } from '../ui/terminal.ts';
@@ -26,6 +28,8 @@ export interface Counts {
   readonly rule: Rule;
   readonly members: readonly (Verdicts & { readonly name: string })[];
   readonly network: Verdicts;
+  /** The records without `YES`, by the cause that the first member gives. */
+  readonly causes: Readonly<Record<string, number>>;
   readonly rules?: readonly RuleFigures[];
 }
 
@@ -55,11 +59,15 @@ export function countVotes(
     rule,
     members: members.map(({ name }, i) => ({ name, ...counted(opinions[i]!.verdicts) })),
     network: counted(decisions),
+    causes: causesIn(judged, members[0]!, opinions[0]!.verdicts, decisions),
   };
   return { figures, decisions };
 }
 
-export function showCounts(terminal: Terminal, { kind, records, refused, members, network, rules }: Counts): void {
+export function showCounts(
+  terminal: Terminal,
+  { kind, records, refused, members, network, rules, causes }: Counts,
+): void {
   const shareOf = (count: number): string => `${count} (${percent(count / records)})`;
   terminal.line(`${plural(records, 'record')}${kind === ANY_KIND ? '' : ` of kind ${kind}`}.\n`);
   if (rules !== undefined) showRules(terminal, rules, records);
@@ -69,4 +77,10 @@ export function showCounts(terminal: Terminal, { kind, records, refused, members
   ]);
   terminal.table(['judge', 'approved', 'rejected', 'undecided'], cells);
   if (refused > 0) terminal.line(`\nRefused by a veto, before any vote: ${shareOf(refused)}.`);
+  showCauses(terminal, causes);
+}
+
+export function showCauses(terminal: Terminal, causes: Counts['causes']): void {
+  const text = causeCountsText(Object.entries(causes));
+  if (text !== '') terminal.line(`Causes at the first member: ${harmless(text)}.`);
 }

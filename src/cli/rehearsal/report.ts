@@ -9,6 +9,7 @@ import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
 import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
 import { escaped } from '../ui/svg.ts';
 import type { Terminal } from '../ui/terminal.ts';
+import { showCauses } from './counts.ts';
 import { showRules } from './rule-table.ts';
 
 const RULE_NAMES = { quorum: 'quorum', pooled: 'pooled score' } as const;
@@ -62,6 +63,7 @@ export function showRehearsal(
   showOutcomes(terminal, 'judge', rowsOf(figures));
   showAmounts(terminal, 'amounts', rowsOf(figures));
   terminal.line();
+  showCauses(terminal, figures.causes);
   if (quorum.oneDown === null) terminal.line('With one member down, this network decides nothing.');
   if (members.length > 1)
     terminal.line(

@@ -42,7 +42,11 @@ function verdictText(terminal: Terminal, decision: DecidedProposal['decision'], 
 /** {@link verdictText} and {@link notesOf} of a final answer. */
 export function decisionText(terminal: Terminal, answer: Answer): string {
   const { decision = 'EXPIRED', reason = 'QUORUM', commit = NO_COMMIT, execution = 'OK' } = answer;
-  const verdict = verdictText(terminal, decision, answer.recordConfidence ?? answer.confidence);
+  const verdict = verdictText(
+    terminal,
+    decision === 'REFUSED' ? 'REJECTED' : decision,
+    answer.recordConfidence ?? answer.confidence,
+  );
   return `${verdict}  ${notesOf(terminal, harmless(reason), commit, harmless(execution))}`;
 }
 

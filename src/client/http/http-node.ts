@@ -140,7 +140,14 @@ export class HttpNode {
     const named = response.headers.get('pq-code') ?? code;
     const winner = response.headers.get('pq-winner');
     const oldest = response.headers.get('pq-oldest');
-    const data = { url: this.url, status: response.status, ...(winner && { winner }), ...(oldest && { oldest }) };
+    const rule = typeof body?.rule === 'string' ? body.rule : undefined;
+    const data = {
+      url: this.url,
+      status: response.status,
+      ...(rule && { rule }),
+      ...(winner && { winner }),
+      ...(oldest && { oldest }),
+    };
     if (named === 'API_PATH')
       throw new PqError(named, `${this.url} does not know this call: check the URL, or upgrade this node.`, data);
     if (named === 'API_TOKEN') throw new PqError(named, `${this.url}: ${message ?? String(body?.message)}`, data);
@@ -166,7 +173,7 @@ function remedyFor(url: string, code: string): string {
   return 'start this node and wait until it is ready, or check the address of its API';
 }
 
-function parse(text: string): { readonly message?: unknown } | undefined {
+function parse(text: string): { readonly message?: unknown; readonly rule?: unknown } | undefined {
   try {
     return parseJson(text) as { readonly message?: unknown };
   } catch {

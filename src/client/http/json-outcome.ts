@@ -57,6 +57,7 @@ export function outcomeOf(proposal: JsonProposal): Outcome {
       commit: Number(proposal.commit ?? 0),
     }),
     ...(typeof proposal.recordConfidence === 'number' && { recordConfidence: proposal.recordConfidence }),
+    ...(proposal.cause && !accepted && { cause: proposal.cause }),
     ...(proposal.execution && { execution: proposal.execution }),
     ...(proposal.winner && { winner: proposal.winner }),
     ...(proposal.copyOf && { copyOf: proposal.copyOf }),

@@ -168,6 +168,11 @@ export const METRICS = {
     undefined,
     ['client', 'code'],
   ),
+  causes_total: counter(
+    "Records of this member's clients that a decision or a veto has stopped. `name` is the field, rule or model of the cause.",
+    undefined,
+    ['kind', 'code', 'name'],
+  ),
   rules_fired_total: counter(
     'Records on which a rule or check has fired: at a vote, or as a veto that refused a record of a client.',
     undefined,

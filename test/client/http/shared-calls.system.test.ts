@@ -6,6 +6,7 @@ let network: TestNetwork;
 let slow = Promise.withResolvers<void>();
 const order = (key: string, amount = 1, kind = 'order') => ({ kind, key, data: { amount } });
 const STATUS_CALL = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
+const VETOED = { act: 'NO', cause: { code: 'VETO', rule: expect.any(String) } };
 const YES = { act: 'YES', verified: true };
 
 beforeAll(async () => {
@@ -51,7 +52,7 @@ test('records of one kind share a call, and get the outcomes and errors of singl
     connection.propose(record, { expiryMs }).catch(({ code, message, data }) => ({ code, message, data }));
   const alone = [];
   for (const record of records) alone.push(await endOf(record));
-  expect(alone).toMatchObject([YES, { act: 'NO' }, { code: 'RECORD_VETOED' }, { code: 'KEY_TAKEN' }, YES]);
+  expect(alone).toMatchObject([YES, { act: 'NO' }, VETOED, { code: 'KEY_TAKEN' }, YES]);
   expect(alone[0]).not.toHaveProperty('proof');
   expect(calls.splice(0).map(({ method }) => method)).toEqual(records.map(() => 'Propose'));
   expect(await Promise.all(records.map(endOf))).toEqual(alone);
@@ -123,7 +124,7 @@ test('a refused question about a taken record makes no second proposal', async (
   const ends = [5000, 7, 7, 5000].map((amount) =>
     connection.propose({ kind: 'order', data: { amount } }).catch(({ code }) => code),
   );
-  expect(await Promise.all(ends)).toMatchObject(['RECORD_VETOED', YES, YES, 'RECORD_VETOED']);
+  expect(await Promise.all(ends)).toMatchObject([VETOED, YES, YES, VETOED]);
   const proposals = calls.flatMap(({ salts, salt = [], expireTime }) =>
     [salts ?? salt].flat().map((each) => each + expireTime),
   );
@@ -233,7 +234,10 @@ test("a vetoed record outlasts nginx's rate limit, which answers a new client wi
     async (_, send, host) => (host === 'first.test' && failures-- > 0 ? page(503) : send()),
     { failover: undefined },
   );
-  await expect(connection.propose(order('behind 503', 5000))).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  await expect(connection.propose(order('behind 503', 5000))).resolves.toMatchObject({
+    act: 'NO',
+    cause: { code: 'VETO' },
+  });
   expect(new Set(calls.map(({ host }) => host))).toEqual(new Set(['first.test']));
 });
 
@@ -255,7 +259,7 @@ test('a kind stays at the first URL once any answer has shown that the vetoes ha
   const sent = connection.propose(order('after a reload', 5000));
   await vi.waitFor(() => expect(calls.filter(({ method }) => method === 'Propose').length).toBeGreaterThan(2), 10_000);
   state = 'reloaded';
-  await expect(sent).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+  await expect(sent).resolves.toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
   expect(new Set(calls.map(({ host }) => host))).toEqual(new Set(['first.test']));
 });
 

@@ -115,6 +115,7 @@ test.each([
     outvoted,
     votes: { reachedCommit: 0 },
     noteDecisions: (...commit) => outvoted.executed(...commit),
+    countCauses: () => undefined,
   };
   const feature = policiesFeature(policies, new Screening({ readers: () => agent.readers }), () => (commit += 5000));
   const id = randomBytes(32);
@@ -137,7 +138,12 @@ test.each([
   (_, reachedCommit, periods) => {
     const logged = [];
     const outvoted = new OutvotedRules({ clock: clockAtZero(), log: ({ message }) => logged.push(message) });
-    const policies = { outvoted, votes: { reachedCommit }, noteDecisions: () => undefined };
+    const policies = {
+      outvoted,
+      votes: { reachedCommit },
+      noteDecisions: () => undefined,
+      countCauses: () => undefined,
+    };
     const feature = policiesFeature(policies, { hasVetoes: true }, () => 10_000);
     feature.onEvent({ type: 'executed', commit: { index: 200, timestampMs: 0 }, replayed: false });
     feature.recovered('snapshot');

@@ -27,7 +27,7 @@ async function start(file, rules, { check, ...settings } = {}) {
     call,
     pay: (key, data, options?) =>
       node.propose({ kind: 'card', key, data: { card: 'C-1', ...data } }, options).then(
-        ({ act }) => act,
+        ({ act, cause }) => (cause?.code === 'VETO' ? 'RECORD_VETOED' : act),
         ({ code }) => code,
       ),
     spent: async (name) => (await call('ShowWindows', { data: { card: name } }).catch(() => ({}))).windows?.[0].value,

@@ -134,7 +134,7 @@ test('cases that are approved at once do not pass a veto on approved spending', 
     // The approved case counts once, so the rest of the limit is free.
     const rest = await pay(100);
     expect(rest.act).toBe('YES');
-    await expect(pay(1)).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+    await expect(pay(1)).resolves.toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
     await expect(node.report(rest.id, 1)).resolves.toBeDefined();
   }
 });

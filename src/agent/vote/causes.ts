@@ -1,0 +1,82 @@
+/** Names the cause of a vote that does not approve. An approved record costs nothing here. */
+import { basename } from 'node:path';
+import type { Cause } from '../../common/cause.ts';
+import type { ProposalData } from '../../records/proposals.ts';
+import { GAP } from '../assessment.ts';
+import type { Model } from '../model.ts';
+import { VERDICT } from '../opinion.ts';
+import type { Policy } from '../policy.ts';
+import type { Answers, Judges } from './answers.ts';
+import { gapOf } from './ballot.ts';
+
+const RULE_CODES = { veto: 'VETO', reject: 'RULE_REJECTS', review: 'RULE_ASKS' } as const;
+
+/** Says why an opinion of the models or forests on a record is missing, if one is. No threshold changes that. */
+export function lackAt(answers: Answers, i: number, item: ProposalData, panels: Judges['panels']): Cause | undefined {
+  const gap = gapOf(answers, i);
+  if (gap === GAP.NONE && !Number.isNaN(answers.scores[i])) return undefined;
+  const lacking = answers.guards[i]?.lacking ?? [];
+  let silent = lacking[0];
+  for (const { model, p } of answers.voices[i]!) {
+    const hasScore = !Number.isNaN(p[answers.voicedAt[i]!]);
+    // A model for every kind may leave a record to others.
+    if (!hasScore && lacking.length > 0 && !lacking.includes(model.name)) continue;
+    const unread = unreadBy(model, item);
+    if (unread !== undefined) return unread;
+    if (!hasScore) silent ??= model.name;
+  }
+  if (gap === GAP.NONE) return undefined;
+  const forest = answers.forests[i]?.gap ? { name: 'forest', reader: panels.get(item.kind)?.reader } : undefined;
+  const unread = forest?.reader && unreadBy({ name: forest.name, reader: forest.reader }, item);
+  if (unread !== undefined) return unread;
+  const name = silent ?? forest?.name;
+  if (name === undefined) return gap === GAP.FAILED ? { code: 'MODEL_FAILED' } : undefined;
+  return { code: gap === GAP.SILENT ? 'MODEL_UNSURE' : 'MODEL_FAILED', model: basename(name) };
+}
+
+function unreadBy(
+  model: Pick<Model, 'name' | 'reader' | 'absentIn' | 'isPartial'>,
+  item: ProposalData,
+): Cause | undefined {
+  const { name, reader } = model;
+  const [unread] = reader?.missing(item) ?? [];
+  const absent = unread ? undefined : model.absentIn?.(item)[0];
+  if (!unread && absent === undefined && model.isPartial?.(item) !== true) return undefined;
+  const paths = reader?.fields.flatMap(({ path, wants }) => (unread || wants === 'text' ? path : [])) ?? [];
+  // The text of a feature may have constants of the model, so the cause names only its field.
+  const named =
+    unread && (paths.find((path) => path === unread.path) ?? paths.find((path) => unread.path.includes(path)));
+  const field = absent ?? (unread ? named : paths[0]);
+  const isGap = unread ? (unread.problem?.startsWith('is missing') ?? true) : absent !== undefined;
+  return { code: isGap ? 'GAP' : 'FIELD_UNUSABLE', ...(field !== undefined && { field }), model: basename(name) };
+}
+
+/** The cause of a verdict on record `i`; undefined for an approval. */
+export function causeAt(
+  answers: Answers,
+  i: number,
+  verdict: number,
+  policy: Pick<Policy, 'rules'>,
+): Cause | undefined {
+  if (verdict === VERDICT.APPROVE) return undefined;
+  const { rules, failed, fired, weight, rejectWeight } = answers.sums[i]!;
+  const byRule = (code: Cause['code'], rule: string | undefined): Cause => ({ code, ...(rule && { rule }) });
+  if (rules?.verdict !== undefined && rules.verdict !== 'approve') {
+    const rule = policy.rules?.find((each) => each.verdict === rules.verdict && rules.fired.includes(each.name));
+    return byRule(RULE_CODES[rules.verdict], rule?.name ?? (rules.checks ?? rules.asking)?.[0]);
+  }
+  const [score, hasForest] = [answers.scores[i]!, answers.forests[i] !== undefined];
+  if (rejectWeight > 0 && verdict === VERDICT.REJECT && !(score >= 0.5))
+    return byRule('RULE_REJECTS', fired?.find((each) => each.verdict === 'reject')?.name);
+  if (verdict === VERDICT.ABSTAIN) {
+    if (rules?.breach !== undefined) return { code: 'SCHEMA' };
+    const broken = rules?.failed?.[0] ?? failed?.[0];
+    if (broken !== undefined) return byRule('RULE_FAILED', broken.name);
+    if (answers.lacks[i] !== undefined) return answers.lacks[i];
+    if (Number.isNaN(score) && !hasForest && weight === 0) return { code: 'UNJUDGED' };
+  }
+  const scored = answers.voices[i]!.filter(({ p }) => p[answers.voicedAt[i]!]! >= 0);
+  const [worst] = scored.sort((a, b) => b.p[answers.voicedAt[i]!]! - a.p[answers.voicedAt[i]!]!);
+  const model = worst && !hasForest && { model: basename(worst.model.name) };
+  return { code: verdict === VERDICT.REJECT ? 'MODEL_REJECTS' : 'MODEL_UNSURE', ...model };
+}

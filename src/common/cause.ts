@@ -1,0 +1,45 @@
+/** The cause for which a record has no `YES`, as the member that took it sees it. docs/reference/causes.md explains each code. */
+
+export type CauseCode =
+  | 'VETO'
+  | 'RULE_REJECTS'
+  | 'RULE_ASKS'
+  | 'RULE_FAILED'
+  | 'SCHEMA'
+  | 'FIELD_UNUSABLE'
+  | 'GAP'
+  | 'MODEL_UNSURE'
+  | 'MODEL_REJECTS'
+  | 'MODEL_FAILED'
+  | 'UNJUDGED'
+  | 'OUTVOTED'
+  | 'TIMEOUT'
+  | 'REVIEW_REJECTS'
+  | 'KEY_TAKEN'
+  | 'INVALID';
+
+/** It is only this member's word, which no proof covers. It has no score, and no value of a record or list. */
+export interface Cause {
+  readonly code: CauseCode;
+  /** The field or window. */
+  readonly field?: string;
+  /** The rule, check or module. */
+  readonly rule?: string;
+  /** The name of the model's file. */
+  readonly model?: string;
+  /** For a veto: a sentence with the rule's `reason`. */
+  readonly message?: string;
+}
+
+/** Such as `GAP amount`. Records are counted by this text. */
+export function causeText({ code, field, rule, model }: Cause): string {
+  return `${code} ${field ?? rule ?? model ?? ''}`.trimEnd();
+}
+
+/** Such as `9 GAP amount, 2 OUTVOTED`, the most frequent first. */
+export function causeCountsText(counts: Iterable<readonly [string, number]>): string {
+  return [...counts]
+    .sort(([, a], [, b]) => b - a)
+    .map(([text, count]) => `${count} ${text}`)
+    .join(', ');
+}

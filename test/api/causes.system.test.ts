@@ -1,0 +1,141 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { HttpNode } from '../../src/client/http/http-node.ts';
+import { connect } from '../../src/connect.ts';
+import { Agent, SimpleModel, startNode, TreeModel } from '../../src/index.ts';
+import { startTestNetwork } from '../../src/testing.ts';
+import { rowsOf, runPq, SOON } from '../cli/members.ts';
+import { folderWith } from '../cli/plugins/files.ts';
+
+const XGBOOST = join(import.meta.dirname, '../agent/fixtures/trees/001-xgboost-plain/model.json');
+const CARD = { kind: 'loan', input: ['risk'], weights: [1], bias: 0 };
+const RULES = {
+  loan: [
+    { name: 'über limit', when: 'amount > 1000', verdict: 'veto', reason: 'Too much.' },
+    { name: 'small', when: 'amount < 10', verdict: 'approve' },
+    { name: 'odd', when: 'amount == 7', verdict: 'reject' },
+    { name: 'ratio', when: '1 / amount > 100', verdict: 'reject' },
+  ],
+};
+const CASES = [
+  [{ risk: -5, amount: 50 }, 'YES', undefined],
+  [{ risk: 5, amount: 50 }, 'NO', { code: 'MODEL_REJECTS', model: 'model.json' }],
+  [{ risk: 0, amount: 50 }, 'NO', { code: 'MODEL_UNSURE', model: 'model.json' }],
+  [{ amount: 50 }, 'NO', { code: 'GAP', field: 'risk', model: 'model.json' }],
+  [{ risk: 'low', amount: 50 }, 'NO', { code: 'FIELD_UNUSABLE', field: 'risk', model: 'model.json' }],
+  [{ risk: -5, amount: 7 }, 'NO', { code: 'RULE_REJECTS', rule: 'odd' }],
+  [{ risk: -5, amount: 0 }, 'NO', { code: 'RULE_FAILED', rule: 'ratio' }],
+  [
+    { risk: -5, amount: 5000 },
+    'NO',
+    { code: 'VETO', rule: 'über limit', message: expect.stringContaining('Too much.') },
+  ],
+];
+const loan = (data) => ({ kind: 'loan', data });
+
+async function start(options = {}) {
+  const folder = folderWith({ 'model.json': JSON.stringify(CARD) });
+  const [agent, logs] = [new Agent(), []];
+  await agent.loadModel(join(folder, 'model.json'));
+  const node = await startNode({ agent, api: 0, rules: RULES, log: (entry) => logs.push(entry), ...options });
+  onTestFinished(() => node.stop());
+  return { node, agent, logs, folder };
+}
+
+test('each record without YES has its cause, in a program, in a checking client and in the metrics', async () => {
+  const { node } = await start();
+  const client = await connect(node.api, { genesis: node.genesis });
+  for (const [data, act, cause] of CASES)
+    for (const sender of [node, client]) {
+      const outcome = await sender.propose(loan(data));
+      expect({ act: outcome.act, cause: outcome.cause }).toEqual({ act, cause });
+      if (sender === client && cause) expect(outcome.unchecked).toContain('cause');
+      if (outcome.id !== '') expect((await sender.get(outcome.id)).cause).toEqual(cause);
+    }
+  const together = await Promise.all(CASES.map(([data]) => client.propose(loan(data))));
+  expect(together.map(({ cause }) => cause)).toEqual(CASES.map(([, , cause]) => cause));
+  const metrics = await (await fetch(`${node.api}/metrics`)).text();
+  expect(metrics).toContain('pq_causes_total{kind="loan",code="GAP",name="risk"} 3');
+  expect(metrics).toContain('pq_causes_total{kind="loan",code="VETO",name="über limit"} 3');
+  for await (const listed of client.list()) expect(listed).not.toHaveProperty('cause');
+});
+
+test('HTTP keeps the error of a veto and names its rule, and submit has no id to give', async () => {
+  const { node } = await start();
+  const record = loan({ risk: 0, amount: 5000 });
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ record }) };
+  const response = await fetch(`${node.api}/pq.v1.Decisions/Propose`, request);
+  expect(response.headers.get('pq-code')).toBe('RECORD_VETOED');
+  expect(await response.json()).toMatchObject({ rule: 'über limit' });
+  const { results } = await new HttpNode(node.api).call('ProposeMany', { records: [record] }, 0);
+  expect(results).toMatchObject([{ code: 'RECORD_VETOED', rule: 'über limit' }]);
+  for (const sender of [node, await connect(node.api)])
+    await expect(sender.submit(record)).rejects.toMatchObject({ code: 'RECORD_VETOED' });
+});
+
+test('pq propose and pq rehearse count the same causes', async () => {
+  const { node, folder } = await start();
+  const rows = CASES.filter(([{ risk }]) => risk !== 'low').map(
+    ([{ risk = '', amount }], i) => `L-${i},${risk},${amount}`,
+  );
+  folderWith(
+    { 'loans.csv': `ref,risk,amount\n${rows.join('\n')}\n`, 'rules.yaml': JSON.stringify({ rules: RULES }) },
+    folder,
+  );
+  const counts =
+    '1 MODEL_REJECTS, 1 MODEL_UNSURE, 1 GAP risk, 1 RULE_REJECTS odd, 1 RULE_FAILED ratio, 1 VETO über limit.';
+  const sent = await runPq(folder, `propose loans.csv --kind loan --key ref --api ${node.api} --allow-missing risk`);
+  expect(rowsOf(sent.stdout)[3], sent.stderr).toMatchObject({ act: 'NO', cause: 'GAP risk' });
+  expect(sent.stderr.replaceAll(' model.json', '')).toContain(counts);
+  expect((await runPq(folder, 'rehearse loans.csv --member model.json --rules rules.yaml')).stdout).toContain(counts);
+});
+
+test('a cause outlasts a restart', async () => {
+  const home = join(folderWith({}), 'home');
+  const { node } = await start({ home });
+  const { id, cause } = await node.propose(loan({ amount: 50 }));
+  await node.stop();
+  expect(cause).toMatchObject({ code: 'GAP' });
+  expect((await (await start({ home })).node.get(id)).cause).toEqual(cause);
+});
+
+test('a member that approves says OUTVOTED, and the others give no cause for its record', async () => {
+  const agentOf = (index) => {
+    const agent = new Agent();
+    agent.addModel(SimpleModel.of({ ...CARD, bias: index === 0 ? -5 : 5 }));
+    return agent;
+  };
+  const network = await startTestNetwork({ validators: 4, agent: agentOf });
+  onTestFinished(() => network.stop());
+  const { id, act, cause } = await network.node(0).propose(loan({ risk: 0 }));
+  expect({ act, cause }).toEqual({ act: 'NO', cause: { code: 'OUTVOTED' } });
+  expect(await network.node(1).get(id, { timeout: 30_000 })).not.toHaveProperty('cause');
+});
+
+test('the status and the log name a field that stops many records, and the advice ends that', async () => {
+  const agent = new Agent();
+  agent.configure({ thresholds: { loan: { approveBelow: 0.999, rejectAbove: 0.9999 } } });
+  agent.addModel(await TreeModel.open(XGBOOST, { card: { kind: 'loan', facts: {} } }));
+  const logs = [];
+  const rules = { loan: [{ name: 'far', when: 'days > 900', verdict: 'reject' }] };
+  const node = await startNode({ agent, api: 0, rules, log: (entry) => logs.push(entry) });
+  onTestFinished(() => node.stop());
+  const send = (count, change) => {
+    const record = loan({ 'Loan Amount': 236.91, country: 'C1', days: 0, shop: 7995, grade: 'b', ...change });
+    return Promise.all(Array.from({ length: count }, () => node.propose(record)));
+  };
+  const stopped = async () => {
+    const { problems = [] } = await new HttpNode(node.api).call('Status', {}, 0);
+    return problems.filter(({ code }) => code === 'RECORDS_STOPPED');
+  };
+  await send(10, {});
+  await send(19, { country: 'c1' });
+  expect(await stopped()).toEqual([]);
+  await send(11, { country: 'c1' });
+  const message = expect.stringMatching(/kind loan, with the cause FIELD_UNUSABLE country. Let the senders write/);
+  expect(await stopped()).toMatchObject([{ level: 'warn', message }]);
+  expect(logs.filter(({ code }) => code === 'RECORDS_STOPPED')).toMatchObject([{ level: 'warn', message }]);
+  expect(new Set((await send(300, {})).map(({ act }) => act))).toEqual(new Set(['YES']));
+  await expect.poll(stopped, SOON).toEqual([]);
+  expect(await send(1, { days: 901 })).toMatchObject([{ act: 'NO' }]);
+});
