@@ -89,10 +89,19 @@ function isInWindow(row: i32, last: f64): bool {
   return load<f64>(row) >= last - BUCKETS && load<f64>(row) <= last;
 }
 
-function sumOver(from: i32, to: i32, rowBytes: i32, last: f64, measure: i32, column: i32): f64 {
+/** The first bucket of the window that ends at `timeMs`. The oldest bucket of sums leaves it once its newest record is too old. */
+export function firstOf(from: i32, to: i32, series: Series, timeMs: f64): f64 {
+  const oldest = floor(timeMs / series.bucketMs) - BUCKETS;
+  if (series.type !== SUMS) return oldest;
+  for (let row = from; row < to; row += series.rowBytes)
+    if (load<f64>(row) === oldest && changetype<Sums>(row).newestMs > timeMs - series.overMs) return oldest;
+  return oldest + 1;
+}
+
+function sumOver(from: i32, to: i32, rowBytes: i32, first: f64, last: f64, measure: i32, column: i32): f64 {
   let count: f64 = 0, value: f64 = measure === MIN ? Infinity : measure === MAX ? -Infinity : 0;
   for (let row = from; row < to; row += rowBytes) {
-    if (!isInWindow(row, last)) continue;
+    if (load<f64>(row) < first || load<f64>(row) > last) continue;
     const field = changetype<Field>(row + SUMS_HEAD_BYTES + FIELD_BYTES * column);
     count += measure === COUNT ? changetype<Sums>(row).count : field.count;
     if (measure === MIN) value = min(value, field.least);
@@ -119,9 +128,9 @@ function mark(hash: f64): bool {
   return true;
 }
 
-/** The value of any measure but `since`, in the window that ends at the bucket `last`. NaN without a number, and infinite if unsure. */
-export function valueOver(from: i32, to: i32, series: Series, last: f64, measure: i32, column: i32): f64 {
-  if (series.type === SUMS) return sumOver(from, to, series.rowBytes, last, measure, column);
+/** The value of any measure but `since`, in the buckets `first` … `last`. NaN without a number, and infinite if unsure. */
+export function valueOver(from: i32, to: i32, series: Series, first: f64, last: f64, measure: i32, column: i32): f64 {
+  if (series.type === SUMS) return sumOver(from, to, series.rowBytes, first, last, measure, column);
   const isDistinct = series.type === DISTINCT;
   let hashes = 0, reported: f64 = 0;
   stamp++;

@@ -47,6 +47,7 @@ export class CountedNumber {
 @unmanaged
 export class Series {
   bucketMs: f64;
+  overMs: f64;
   keepMs: f64;
   id: i32;
   type: i32;

@@ -11,9 +11,9 @@ const UNSURE = -1;
 const MAX_ID_BYTES = 512;
 /** Room behind an id for its punctuation, and for the padding of SHA-256. */
 const SPARE_BYTES = 80;
-const BLANK = 0x20, QUOTE = 0x22, PLUS = 0x2b, COMMA = 0x2c, MINUS = 0x2d, POINT = 0x2e, ZERO = 0x30;
-/** It begins the head of a group whose ids are folded. */
-const FOLDED_MARK = 0x7e;
+const BLANK = 0x20, QUOTE = 0x22, PLUS = 0x2b, COMMA = 0x2c, MINUS = 0x2d, POINT = 0x2e, ZERO = 0x30, UNDERSCORE = 0x5f;
+/** It begins the head of a group whose ids have their loose form. */
+const LOOSE_MARK = 0x5e;
 const DIGEST = memory.data(32, 8);
 
 /** A slot of the scan, and the address of its record. */
@@ -71,14 +71,18 @@ function appendId(to: i32, cell: Cell): i32 {
   return cell.tag === TAG_TEXT && isPlainId(cell.text, cell.length) ? append(to, cell.text, cell.length) : UNSURE;
 }
 
-/** Turns the letters from `start` to `end` into capitals, and removes the blanks. Returns the new end. */
-function fold(start: i32, end: i32): i32 {
+/** Its twin is src/records/loose-form.ts. It is sure only of letters, digits, blanks, `-` and `_`. */
+function loosen(start: i32, end: i32): i32 {
   let to = start;
   for (let at = start; at < end; at++) {
     const byte = i32(load<u8>(at));
-    if (byte !== BLANK) store<u8>(to++, u32(byte - 0x61) < 26 ? byte - 0x20 : byte);
+    if (byte === BLANK || byte === MINUS || byte === UNDERSCORE) continue;
+    const isLetter = u32((byte | 0x20) - 0x61) < 26;
+    if (!isLetter && u32(byte - ZERO) > 9) return UNSURE;
+    if (to === start + 1 && load<u8>(start) === ZERO) to = start;
+    store<u8>(to++, isLetter ? byte & ~0x20 : byte);
   }
-  return to;
+  return to === start ? UNSURE : to;
 }
 
 @inline
@@ -108,7 +112,8 @@ function readGroup(grouping: Grouping, cells: i32, flight: Flight): bool {
     const start = end + 1;
     end = appendId(start, cell);
     if (end < 0) return false;
-    if (load<u8>(inPlan(grouping.head)) === FOLDED_MARK) end = fold(start, end);
+    if (load<u8>(inPlan(grouping.head)) === LOOSE_MARK) end = loosen(start, end);
+    if (end < 0) return false;
     store<u8>(end++, QUOTE);
     store<u8>(end++, COMMA);
   }

@@ -18,14 +18,22 @@ function frame(by: string, days: number, end = 'current row'): string {
   return `over (partition by ${by} order by turn range between ${start} and ${end})`;
 }
 
+/** The oldest bucket counts only if one of its rows is recent enough. */
+function sumsOf(value: string, by: string, days: number): string {
+  const over = days * DAY_SECONDS;
+  const recent = `over (partition by ${by} order by turn range between ${(over - 1) * REFS} + ref preceding and current row)`;
+  const hasLeft = `first_value(seconds) ${recent} // ${over / 32} > seconds // ${over / 32} - 32`;
+  return `case when ${hasLeft} then ${value} ${recent} else ${value} ${frame(by, days)} end`;
+}
+
 const labelled = `${LABEL_DAYS * DAY_SECONDS * REFS - (REFS - 1)} + ref preceding`;
 const columns = [
   ...CUSTOMER_DAYS.flatMap((days) => [
-    `count(*) ${frame('customer', days)} as customer_count_${days}d`,
-    `avg(amount) ${frame('customer', days)} as customer_mean_${days}d`,
+    `${sumsOf('count(*)', 'customer', days)} as customer_count_${days}d`,
+    `${sumsOf('avg(amount)', 'customer', days)} as customer_mean_${days}d`,
   ]),
   ...TERMINAL_DAYS.flatMap((days) => [
-    `count(*) ${frame('terminal', days)} as terminal_count_${days}d`,
+    `${sumsOf('count(*)', 'terminal', days)} as terminal_count_${days}d`,
     `coalesce(sum(fraud) ${frame('terminal', days, labelled)}, 0) as terminal_reported_${days}d`,
   ]),
 ];

@@ -44,6 +44,9 @@ def window(group: np.ndarray, time: np.ndarray, days: int, value: np.ndarray, de
     step = days * DAY // BUCKETS
     sums = np.r_[0, np.cumsum(value[order])]
     low = np.searchsorted(base + times, base + (times // step - BUCKETS) * step)
+    if not delay:
+        recent = np.searchsorted(base + times, base + times - days * DAY, "right")
+        low = np.where(times[recent] // step > times // step - BUCKETS, recent, low)
     high = np.searchsorted(base + times, base + times - delay, "right") if delay else np.arange(len(times)) + 1
     result = np.empty(len(times))
     result[order] = sums[np.maximum(high, low)] - sums[low]

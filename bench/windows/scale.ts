@@ -28,7 +28,7 @@ export interface Scale {
 async function fill(home: string, file: string, customers: number): Promise<void> {
   const [[set], nowMs] = [await readWindowSets([file]), Date.now()];
   const book = new WindowBook(await openWindows(home), () => randomBytes(16));
-  const series = book.progressFor(set!, nowMs).map((each) => each.series);
+  const series = book.progressFor(set!, nowMs).map((each) => each!.series);
   const counter = new Counter(set!, series, book.pages, book.head.secret);
   for (let i = 0; i < customers; i++) {
     const record = counter.place(counter.read({ applicant: { name: `Customer ${i}` }, amount: 10 }), nowMs, true);

@@ -97,7 +97,7 @@ export const CODES = {
     RECORD_VETOED: ['a rule of this member forbids the record', 'do not send it through another member'],
     VETO_UNKNOWN: [
       'a veto cannot be computed for the record',
-      'correct the record. With HTTP 503, the node lacks a window: see pq status, and call the same node again',
+      'correct the record. With HTTP 503, the node lacks a window, or the record competes with undecided ones: call the same node again',
     ],
     RECORD_UNMASKED: [
       'it has not masked the record, so other members could read it',

@@ -45,7 +45,7 @@ async function pq(...args: string[]): Promise<string> {
 }
 
 async function rehearse(
-  { rows = ROWS, when = 'has(spent) && spent > 1000', verdict = 'reject', set = {}, settings = {} },
+  { rows = ROWS, when = '(has(spent) ? spent : 0) > 1000', verdict = 'reject', set = {}, settings = {} },
   ...args: string[]
 ) {
   const rules = json({ rules: { card: [{ when, verdict }, { otherwise: 'approve' }] }, ...settings });
@@ -86,7 +86,7 @@ test('an unsorted table is counted in the order of time, and its decisions keep 
 
 test('only the proposer counts a row in its own windows, so the others outvote it unless it has a veto', async () => {
   const set = { windows: { spent: { ...SPENT, from: 'own' }, n: { ...SPENT, value: 'count', from: 'own' } } };
-  const { text, decisions } = await rehearse({ set, when: 'n > 1 || has(spent) && spent > 1000' });
+  const { text, decisions } = await rehearse({ set, when: 'n > 1 || (has(spent) ? spent : 0) > 1000' });
   expect(decisions).toBe('APPROVED APPROVED APPROVED');
   expect(text).toContain('"from": "own"');
   expect((await rehearse({ set, verdict: 'veto' })).decisions).toBe('APPROVED REFUSED APPROVED');
@@ -116,7 +116,11 @@ test('windows of another kind are refused, also if rules judge that kind', async
 
 test.each([
   ['rows without their id', { rows: [...ROWS, row(4, 1, 0, '')] }, '1 record without card'],
-  ['a limit beyond its window', { set: { windows: { spent: { ...SPENT, value: 'distinct(amount)' } } } }, 'at 64'],
+  [
+    'a limit beyond its window',
+    { when: 'spent > 1000', set: { windows: { spent: { ...SPENT, value: 'distinct(amount)' } } } },
+    'at 64',
+  ],
 ])('a rehearsal names %s', async (_, given, note) => {
   expect((await rehearse(given)).text).toContain(note);
 });

@@ -140,6 +140,7 @@ test.each([
   const windows = json({
     kind,
     time: 'time',
+    late: 'any',
     windows: { paid: { by: 'payee', over: '9d', value: 'count', only: 'approved' } },
   });
   const rows = fileOf('time,payee,amount\n2026-06-02T09:00Z,a-b.example,50\n2026-06-03T09:00Z,ab.example,9000');

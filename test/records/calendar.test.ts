@@ -54,16 +54,16 @@ test('a period is found through an earlier field, and a window that no rule caps
     expect(await problemsOn('month + 1', '30d', { fields, when })).toEqual([]);
 });
 
-test.each([
-  ['time.substring(0, 7)', '30d', 1],
-  ['time.substring(0,7)', '31d', 0],
-  ['time.substring(0, 4)', '365d', 1],
-  ['time.substring(0, 10)', '12h', 1],
-  ['time.substring(0, 10)', '1d', 0],
-  ['time.substring(0, 13)', '1h', 0],
-  ['iban.substring(0, 4)', '1d', 0],
-])('the number of problems of a limit by %s over %s is %i', async (period, over, count) => {
-  expect(await problemsOn(period, over)).toHaveLength(count);
+test.each(['time.substring(0, 7)', 'data.time.substring(0,10)', "time.split('T')[0]"])(
+  "a limit by %s is refused, because the client chooses the time's zone, and the advice loads",
+  async (period) => {
+    const [problem] = await problemsOn(period, '40d');
+    expect(await problemsOn(/as in (.*)\.$/.exec(problem)[1], '40d')).toEqual([]);
+  },
+);
+
+test('a limit by a part of another text loads', async () => {
+  expect(await problemsOn('iban.substring(0, 4)', '1d')).toEqual([]);
 });
 
 test.each([31, 32, 33, 64, 90, 365])(

@@ -1,8 +1,12 @@
 /** A limit that is written the obvious way holds, or it is refused with a correction that holds. */
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { Checks } from '../../src/validator/checks.ts';
 import { loadPolicy } from '../../src/validator/policy/policy.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile, minutesAgo, policyNode } from './policy-node.ts';
 
 const ATTEMPTS = { by: 'card', over: '1d', value: 'sum(amount)' };
@@ -13,8 +17,8 @@ const NO_YES = expect.not.stringMatching(/^YES$/);
 
 const fileOf = (spent, more = {}) => ({ kind: 'card', time: 'time', late: '10min', windows: { spent }, ...more });
 const veto = (when) => [{ when, verdict: 'veto' }, APPROVE];
-const start = (file, card, more = {}) => policyNode({ windows: [file], rules: { card }, ...more });
-const payment = (amount, more = {}) => ({ card: 'C-1', amount, type: 'pay', time: minutesAgo(0), ...more });
+const start = (file, card, more = {}) => policyNode({ windows: [file], rules: { card }, code() {}, ...more });
+const payment = (amount, more = {}) => ({ card: 'C-1', amount, type: 'pay', cap: 1000, time: minutesAgo(0), ...more });
 
 async function problemsOf(file, card) {
   const checks = new Checks('list');
@@ -54,7 +58,9 @@ describe('after the advice of the error, the limit holds and its rest stays free
     ['spent > 1000 || amount > 1000', fileOf(APPROVED)],
     ['!(amount <= 1000 && spent <= 1000)', fileOf(APPROVED)],
     ['!(data["spent"] <= 1000)', fileOf(APPROVED)],
-    ['has(spent) && 2 * spent > 2000', fileOf(APPROVED)],
+    ['2 * spent > 2000', fileOf(APPROVED)],
+    ['spent / cap > 1', fileOf(APPROVED)],
+    ["type in ['pay'] && spent > 1000", fileOf({ ...APPROVED, where: 'type == "pay"' })],
     ['1000 - spent < 0 || type == "spent"', fileOf(APPROVED)],
     ['left < 0', withFields(APPROVED, { left: '1000 - spent' })],
     ['spent > 2000', withFields({ ...APPROVED, value: 'sum(twice)' }, { twice: 'amount * 2' })],
@@ -88,14 +94,53 @@ describe('after the advice of the error, the limit holds and its rest stays free
     expect(await inTurn(await corrected(fileOf(APPROVED), rules), [900, 900, 100])).toEqual(['YES', NO_YES, 'YES']);
   });
 
-  test('of a window that is both a limit and a sign of trust', async () => {
-    const rulesWith = (name) => [{ when: `${name} == 0 && amount > 950`, verdict: 'reject' }, ...veto(LIMIT)];
-    const [{ code, message }] = await problemsOf(fileOf(APPROVED), rulesWith('spent'));
+  test.each([
+    [veto(`has(spent) && ${LIMIT}`), 'has(spent) && '],
+    [veto(`${LIMIT} && has(card)`), ' && has(card)'],
+    [veto(`has(spent) ? ${LIMIT} : false`), /has\(spent\) \? | : false/g],
+    [[{ when: '!has(card) || spent + amount <= 1000', verdict: 'approve' }, { otherwise: 'reject' }], '!has(card) || '],
+  ])('of a limit that a missing id switches off: %j', async ([rule, other], guard) => {
+    const [{ code, message }] = await problemsOf(fileOf(APPROVED), [rule, other]);
     expect(code).toBe('LIMIT_OPEN');
-    const windows = { spent: APPROVED, ...parse(`{${/instead: (.*)$/.exec(message)[1]}}`) };
-    const node = await start(fileOf(APPROVED, { windows }), rulesWith('spentExact'));
-    const payments = [960, 900, payment(900, { card: 'c-1' }), payment(100, { card: 'c-1' })];
-    expect(await inTurn(node, payments)).toEqual([NO_YES, 'YES', NO_YES, 'YES']);
+    const when = rule.when.replace(guard, '').replace('spent', /also write (.*) in place/.exec(message)[1]);
+    const node = await start(fileOf(APPROVED), [{ ...rule, when }, other]);
+    const payments = [payment(900_000, { card: null }), payment(900_000, { card: '' }), payment(20, { card: '' })];
+    expect(await inTurn(node, [...payments, 600, 401, 400])).toEqual([NO_YES, NO_YES, 'YES', 'YES', NO_YES, 'YES']);
+  });
+
+  test('of a limit that cannot be computed without an id', async () => {
+    const { node } = await start(fileOf(APPROVED), veto(LIMIT));
+    const { message } = await node.propose({ kind: 'card', data: payment(20, { card: '' }) }).catch((error) => error);
+    const next = await start(
+      fileOf(APPROVED),
+      veto(LIMIT.replace('spent', /write (.*) in its place/.exec(message)[1])),
+    );
+    const payments = [900_000, 20].map((amount) => payment(amount, { card: '' }));
+    expect(await inTurn(next, payments)).toEqual([NO_YES, 'YES']);
+  });
+
+  test('of a limit on an own pseudonym', async () => {
+    const [kind, secret] = ['masked.card', join(temporaryDirectory(), 'own.secret')];
+    writeFileSync(secret, randomBytes(32).toString('hex'), { mode: 0o600 });
+    const startWith = (card, spent = APPROVED) =>
+      policyNode({
+        home: temporaryDirectory(),
+        windows: [fileOf(spent, { kind })],
+        schemas: {
+          [kind]: { type: 'object', properties: { card, time: { type: 'string' }, amount: { type: 'number' } } },
+        },
+        masks: { [kind]: { open: ['time', 'amount'], own: ['card'], secret } },
+        rules: { [kind]: veto(LIMIT) },
+        code() {},
+      });
+    const { code, message } = await startWith({ type: 'string' }).catch((error) => error);
+    expect(code).toBe('LIMIT_OPEN');
+    const { node } = await startWith({ type: 'string', ...parse(`{${/with ("pattern": ".*?")/.exec(message)[1]}}`) });
+    const act = (data) => node.propose({ kind, data }).then((answer) => answer.act, String);
+    const pay = (card, amount) => ({ card, amount, time: minutesAgo(0) });
+    const payments = [pay('7', 900), pay('07', 900), pay('7', 101), pay('7', 100)];
+    expect(await inTurn({ act }, payments)).toEqual(['YES', NO_YES, NO_YES, 'YES']);
+    await startWith({ type: 'string' }, { ...APPROVED, match: 'exact' });
   });
 
   test('and a start is refused before', async () => {
@@ -115,11 +160,16 @@ test.each([
   ['a rule against any second payment', fileOf(APPROVED), veto('spent > 0')],
   ['a limit on rejected amounts', fileOf({ ...ATTEMPTS, only: 'rejected' }), veto('spent > 1000')],
   ['a limit on received amounts', fileOf({ ...APPROVED, by: 'payee', for: 'card' }), veto('spent > 1000')],
-  ['a sum of other records', fileOf({ ...APPROVED, where: 'type == "refund"' }), veto('type == "pay" && spent > 500')],
+  ['a limit with a value for a missing id', fileOf(APPROVED), veto('(has(spent) ? spent : 0) + amount > 1000')],
+  [
+    'a limit beside a rule for a missing id',
+    fileOf(APPROVED),
+    veto(`!has(card) && amount > 5 || has(card) && ${LIMIT}`),
+  ],
+  ['a test for a first record', fileOf({ ...APPROVED, value: 'since' }), veto('has(spent) && spent < 60')],
   ['a stricter rule beside a limit', fileOf(APPROVED), [{ when: 'spent > 800', verdict: 'reject' }, ...veto(LIMIT)]],
   ['a test for the largest record', fileOf({ ...ATTEMPTS, value: 'max(amount)' }), veto('amount >= spent')],
   ['a window without late that no rule reads', fileOf(APPROVED, { late: undefined }), veto('amount > 5')],
-  ['a sum without late that earns trust', fileOf(APPROVED, { late: undefined }), veto('spent < 100 && amount > 150')],
   ['a band', fileOf(ATTEMPTS), veto('spent > 900 && spent < 1000')],
   ['a ratio above a floor', fileOf(APPROVED), veto('spent >= 800 && amount > 0.9 * spent')],
   ['a replay', fileOf(APPROVED, { late: 'any' }), veto(LIMIT)],
@@ -176,7 +226,6 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
 
   test.each([
     ['the window leaves it out', fileOf({ ...APPROVED, where: 'amount > 0' }), LIMIT],
-    ['the sum only earns trust', fileOf(APPROVED), 'spent + amount < 0'],
     ['no rule reads the sum', fileOf(APPROVED), 'amount > 1000'],
   ])('a negative amount passes if %s', async (_, file, when) => {
     expect(await inTurn(await start(file, veto(when), { kernels }), [900, -50])).toEqual(['YES', 'YES']);
@@ -185,6 +234,8 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
   test.each([
     ['0xAbCd', '0xabcd', '0XABCD'],
     ['DE89 3704 0044', 'de8937040044', 'DE89\u00a03704\t0044'],
+    ['4711 0815', '4711-0815', '047110815'],
+    ['4711.0815', '47110815', '4711/0815'],
     ['Straße 7', 'STRASSE7', 'strasse 7'],
   ])('%s, %s and %s share one limit', async (first, second, third) => {
     const node = await start(fileOf(APPROVED), veto(LIMIT), { kernels });
@@ -193,13 +244,61 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
     expect(await inTurn(node, payments)).toEqual(['YES', 'YES', NO_YES, 'YES', NO_YES]);
   });
 
-  test('another spelling inherits no trust, although it shares the limit', async () => {
-    const file = { ...fileOf(APPROVED), windows: { spent: APPROVED, known: APPROVED } };
-    const node = await start(file, [{ when: 'known < 100 && amount > 150', verdict: 'veto' }, ...veto(LIMIT)], {
-      kernels,
-    });
-    const pay = (card, amount) => payment(amount, { card });
+  const pay = (card, amount) => payment(amount, { card });
+
+  test('another spelling inherits no trust from a window, although it shares its limit', async () => {
+    const node = await start(
+      fileOf(APPROVED),
+      [{ when: 'spent < 100 && amount > 150', verdict: 'veto' }, ...veto(LIMIT)],
+      {
+        kernels,
+      },
+    );
     const payments = [pay('ab', 150), pay('AB', 800), pay('ab', 800), pay('AB', 51), pay('AB', 50)];
     expect(await inTurn(node, payments)).toEqual(['YES', NO_YES, 'YES', NO_YES, 'YES']);
+  });
+
+  test('a rule that reads trust and a limit gets the worse value of each', async () => {
+    const file = { ...fileOf(APPROVED), windows: { spent: APPROVED, known: { ...APPROVED, value: 'count' } } };
+    const node = await start(file, veto('known == 0 && spent + amount > 150'), { kernels });
+    expect(await inTurn(node, [pay('ab', 150), pay('AB', 150), pay('ab', 150)])).toEqual(['YES', NO_YES, 'YES']);
+  });
+
+  test('one count serves a limit and a rule for first payments', async () => {
+    const rules = [{ when: 'spent == 1 && amount > 500', verdict: 'veto' }, ...veto('spent > 2')];
+    const node = await start(fileOf({ ...ATTEMPTS, value: 'count' }), rules, { kernels });
+    const payments = [pay('ab', 5), pay('AB', 600), pay('ab', 600), pay('a-b', 5)];
+    expect(await inTurn(node, payments)).toEqual(['YES', NO_YES, 'YES', NO_YES]);
+  });
+
+  test('with match: exact, each spelling has its own limit', async () => {
+    const node = await start(fileOf({ ...APPROVED, match: 'exact' }), veto(LIMIT), { kernels });
+    expect(await inTurn(node, [pay('ab', 900), pay('AB', 900), pay('AB', 101)])).toEqual(['YES', 'YES', NO_YES]);
+  });
+
+  const fits = ({ data }) => data.spent + data.amount <= 1000;
+  const asModule = (item) => ({ verdict: fits(item) ? 'approve' : 'reject', weight: 1 });
+  describe.each([
+    ['a ratio', veto('(spent + amount) / cap > 1'), () => {}],
+    ['a check', [APPROVE], (agent) => agent.addCheck('limit', fits, ['card'])],
+    ['a module', [], (agent) => agent.addModule('limit', asModule, ['card'])],
+  ])('a limit in %s', (_, rules, code) => {
+    test('holds against other spellings, a negative amount, an old time and a missing id', async () => {
+      const node = await start(fileOf(APPROVED), rules, { kernels, code });
+      const tries = [pay('c1', 101), -5000, payment(900, { time: minutesAgo(3000) }), pay(null, 5000)];
+      const acts = await inTurn(node, [900, ...tries, pay('0C 1', 100), 1]);
+      expect(acts).toEqual(['YES', ...tries.map(() => NO_YES), 'YES', NO_YES]);
+    });
+
+    test('holds for simultaneous payments', async () => {
+      const { act } = await start(fileOf(APPROVED), rules, { kernels, code });
+      const acts = await Promise.all(['C-1', 'C-1', 'c1'].map((card) => act(pay(card, 600))));
+      expect(acts.filter((each) => each === 'YES')).toHaveLength(1);
+    });
+
+    test('does not start without late', async () => {
+      const starting = start(fileOf(APPROVED, { late: undefined }), rules, { kernels, code });
+      await expect(starting).rejects.toMatchObject({ code: 'LIMIT_OPEN' });
+    });
   });
 });

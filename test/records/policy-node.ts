@@ -14,17 +14,19 @@ export function jsonFile(content) {
   return file;
 }
 
-/** `seen` gets the data of each judged record, with its windows. `kernels`: the value of `PQ_KERNELS`. */
-export async function policyNode({ models = [], windows = [], schemas, kernels = '', ...settings }) {
+/** `seen` gets the data of each judged record, with its windows. `kernels`: the value of `PQ_KERNELS`. `code` adds checks or modules in place of the one that fills `seen`. */
+export async function policyNode({ models = [], windows = [], schemas, kernels = '', code, ...settings }) {
   vi.stubEnv('PQ_KERNELS', kernels);
   onTestFinished(() => void vi.unstubAllEnvs());
   const [agent, seen, logs] = [new Agent(), [], []];
   for (const model of models) agent.addModel(SimpleModel.of(model));
-  agent.addModule(
-    'watch',
-    ({ data }) => ({ verdict: 'abstain', weight: 0 * seen.push(data) }),
-    Object.keys(settings.rules ?? {}),
-  );
+  if (code) code(agent);
+  else
+    agent.addModule(
+      'watch',
+      ({ data }) => ({ verdict: 'abstain', weight: 0 * seen.push(data) }),
+      Object.keys(settings.rules ?? {}),
+    );
   const files = schemas && Object.fromEntries(Object.entries(schemas).map(([kind, each]) => [kind, jsonFile(each)]));
   const options = { agent, api: 0, windows: windows.map(jsonFile), log: (entry) => logs.push(entry) };
   const node = await startNode({ ...options, ...settings, ...(files && { schemas: files }) });

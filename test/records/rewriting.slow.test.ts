@@ -12,8 +12,8 @@ const field = (path) => `data[${JSON.stringify(path)}]`;
 
 /** Each guard stops the second payment of a card. All take an absent field as harmless, as trees do. */
 const GUARDS = [
-  () => ({ when: 'has(spent) && spent > 1000' }),
-  () => ({ when: 'has(payees) && payees > 1' }),
+  () => ({ when: '(has(spent) ? spent : 0) > 1000' }),
+  () => ({ when: '(has(payees) ? payees : 0) > 1' }),
   () => ({ input: 'default(n, 0)', limit: 1.5 }),
   ({ amount }) => ({ input: `default(${amount}, 0)`, limit: 700 }),
   ({ payee }) => ({ when: `has(${field(payee)}) && ${field(payee)} in blocked` }),

@@ -22,7 +22,9 @@ const TIMES = [
   (ms) => `${new Date(ms + 3_600_000).toISOString().slice(0, 19).replace('T', ' ')}+01:00`,
 ];
 const COLUMNS = Object.keys(IDS);
-const WINDOWS = Object.fromEntries(COLUMNS.map((by) => [`by_${by}`, { by, over: '1d', value: 'sum(amount)' }]));
+const WINDOWS = Object.fromEntries(
+  COLUMNS.map((by) => [`by_${by}`, { by, over: '1d', value: 'sum(amount)', match: 'exact' }]),
+);
 /** Each row states the sums that it must find, so a decision shows whether it found them. */
 const RULES = [
   ...COLUMNS.map((by) => ({ when: `by_${by} != ${by}_sum`, verdict: 'reject' })),

@@ -79,6 +79,23 @@ test.each([3, 4])(
   },
 );
 
+test('of two competing cases that half of the members have approved each, one can still be approved', async () => {
+  const cases = [0, 1].map((n) => pay(1500 + 1500 * n, n, { n, needsPerson: true }));
+  const approve = { act: 'approve', card: 1 };
+  const steps = [...cases, { ...approve, atMs: 5000, among: 1 }, { ...approve, atMs: 150_000 }];
+  const again = cases.map((step) => ({ ...step, atMs: 180_000 }));
+  expect(await play([...steps, ...again], { reviews: true })).toHaveLength(1);
+});
+
+test('a payment that only competes with an open case is paid when that case has given up its room', async () => {
+  const steps = [
+    CASE[0],
+    { ...CASE[1], members: [1] },
+    ...[60_000, 63_000].map((atMs) => pay(atMs, 1, { n: 2, atMs: 60_000 })),
+  ];
+  expect(await play(steps, { reviews: true })).toContain('P2');
+});
+
 test('a ruling without a quorum leaves the limit free at the members that have not approved its case', async () => {
   const steps = [CASE[0], { ...CASE[1], members: [0] }, pay(12_000, 1, { n: 2 })];
   expect(await play(steps, { reviews: true })).toEqual(['P2']);

@@ -5,7 +5,12 @@ import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile, policyNode } from '../records/policy-node.ts';
 import { fileOf } from './files.ts';
 
-const SET = { kind: 'a', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
+const SET = {
+  kind: 'a',
+  time: 'time',
+  late: 'any',
+  windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } },
+};
 const POLICY = {
   lists: { blocked: ['X'] },
   rules: {

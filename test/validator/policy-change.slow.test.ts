@@ -84,7 +84,7 @@ test('a reload keeps a working policy if the new one can approve nothing, unless
 
   const ahead = {
     windows: [write('n.json', windows)],
-    rules: { card: [{ when: 'has(data.termnal) && n > 5', verdict: 'reject' }, APPROVE] },
+    rules: { card: [{ when: '(has(n) ? n : 1) > 5', verdict: 'reject' }, APPROVE] },
   };
   for (const changes of [ahead, { lists: { blocked: ['T-2'] } }, { rules: { card: [{ otherwise: 'reject' }] } }])
     expect(await node.reload(changes)).toMatchObject({ code: 'MODEL_RELOADED' });

@@ -7,7 +7,7 @@ import { recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../common/errors.ts';
 import { MAX_RECORD_BYTES } from '../../protocol/constants.ts';
 import { TEST_RECORDS } from '../../records/fields.ts';
-import type { KindReaders } from '../../records/kind-readers.ts';
+import { guardedIn, type KindReaders } from '../../records/kind-readers.ts';
 import { LazyData, type ProposalData } from '../../records/proposals.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import { PlayedWindows } from '../../records/windows/played.ts';
@@ -68,7 +68,7 @@ interface Table {
 async function runTable(agent: Agent, { kind, path, rows }: Table, options: RunOptions): Promise<TestResult[]> {
   const { readers } = agent;
   const set = readers.policy.windows.find((each) => each.kind === kind);
-  const windows = new PlayedWindows(set);
+  const windows = new PlayedWindows(set, guardedIn(readers.policy, set));
   const untilMs = performance.now() + TABLE_MS;
   const results: TestResult[] = [];
   for (let from = 0; from < rows.length; from += PIECE_ROWS) {

@@ -7,12 +7,13 @@
 
 import { isPqError } from '../../common/errors.ts';
 import { recordData } from '../../node/drive/described.ts';
+import { guardedIn } from '../../records/kind-readers.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { DEFAULT_KIND } from '../../records/proposals.ts';
 import type { RecordReader } from '../../records/reader.ts';
 import type { RecordSchema } from '../../records/schema.ts';
 import { emptyValueOf, type Outcome, type WindowSet } from '../../records/windows/window-set.ts';
-import { type WindowValue, withWindows } from '../../records/windows/window-values.ts';
+import { isOpen, type WindowValue, withWindows } from '../../records/windows/window-values.ts';
 import { type TableRow, without } from '../../tables/row.ts';
 import type { RowRecord } from '../model/records.ts';
 import type { Receiver } from '../windows/windowed-table.ts';
@@ -27,6 +28,7 @@ export class MembersView implements Receiver {
   readonly reader: RecordReader;
   readonly hasSchema: boolean;
   readonly hasMask: boolean;
+  readonly guarded: readonly string[];
   /** The column with the labels, which no member sees. It is known once the table is open. */
   label = '';
   countsBreaches = false;
@@ -39,6 +41,7 @@ export class MembersView implements Receiver {
     const { kind = DEFAULT_KIND, readers } = policy;
     const [checking, schema] = [readers.of(kind), readers.policy.schemas.get(kind)];
     this.set = readers.policy.windows[0];
+    this.guarded = guardedIn(readers.policy, this.set);
     // Without a schema, the table has not checked its rows for negative amounts.
     this.reader = schema === undefined ? checking : checking.withoutSchema();
     this.hasSchema = schema !== undefined;
@@ -91,7 +94,9 @@ export class MembersView implements Receiver {
         const { values } = records[i]!.row;
         const seen = values?.map((value, place) => {
           const window = windows[place]!;
-          return !isProposer && window.isOwn && typeof value === 'number' ? emptyValueOf(window) : value;
+          return !isProposer && window.isOwn && (typeof value === 'number' || isOpen(value))
+            ? emptyValueOf(window)
+            : value;
         });
         const extended = (record: ProposalData): ProposalData => withWindows(record, seen && this.set, seen ?? []);
         const { mask } = this.#policy;

@@ -12,16 +12,17 @@ import {
   addToPage,
   bucketsAfter,
   fullestOf,
+  hasLeft,
   newestOver,
   placesReadBy,
   valueOver,
   widthOf,
 } from '../../records/windows/buckets.ts';
-import { spanOf } from '../../records/windows/counter.ts';
+import { type Counter, spanOf } from '../../records/windows/counter.ts';
 import { type OpenPage, Rows } from '../../records/windows/page.ts';
 import { bucketMsOf, reachMsOf, type Series } from '../../records/windows/series.ts';
 import { BUCKETS, emptyValueOf, type Measure } from '../../records/windows/window-set.ts';
-import type { PlainValue } from '../../records/windows/window-values.ts';
+import type { PlainValue, WindowValue } from '../../records/windows/window-values.ts';
 import { DelayedLabels } from './delayed-labels.ts';
 import { GroupBuckets } from './group-buckets.ts';
 import { LiveGroups } from './live-groups.ts';
@@ -41,12 +42,12 @@ export interface Entry {
 
 /**
  * `table`: no row is older than the one before. `groups`: that holds within each group. `none`: it does not even hold there, because a mask
- * joins groups.
+ * or the loose form joins groups.
  */
 export type Sorting = 'table' | 'groups' | 'none';
 
 interface SeriesWindow {
-  /** Its place in the set. */
+  /** Its place among the values of the counter. */
   readonly place: number;
   readonly measure: Measure;
   readonly column: number;
@@ -63,6 +64,7 @@ class SeriesWindows {
   readonly rows: OpenPage;
   first = 0;
   last = 0;
+  isFirstGone = false;
   bucket = 0;
   timeMs = Number.NaN;
   values: Float64Array = new Float64Array(0);
@@ -77,8 +79,8 @@ class SeriesWindows {
   constructor({ counter, series }: WindowColumns, place: number) {
     this.series = counter.series[place]!;
     this.columns = series[place]!;
-    this.windows = counter.set.windows.flatMap((window, i) => {
-      const { series: own, column } = counter.places[i]!;
+    this.windows = counter.places.flatMap(({ window: at, series: own, column }, i) => {
+      const window = counter.set.windows[at]!;
       return own === place ? { place: i, measure: window.measure, column, empty: emptyValueOf(window) } : [];
     });
     const isSums = this.series.type === 'sums';
@@ -137,8 +139,9 @@ class SeriesWindows {
     const length = rows.to - rows.from;
     if (hasOwn) addRow(rows, series, this);
     const later = sorting === 'none' ? bucketsAfter(rows, series, this.last, this.last + BUCKETS) : undefined;
-    const spans =
-      later && [this.last, ...later].sort((a, b) => a - b).map((last) => ({ first: last - BUCKETS, last, rows }));
+    const moved = later && [...later].sort((a, b) => a - b).map((last) => ({ first: last - BUCKETS, last, rows }));
+    const spans = moved && [this, ...moved];
+    this.isFirstGone = hasLeft(this, series, this.timeMs - series.overMs);
     for (const { place, measure, column, empty } of this.windows) {
       if (measure === 'since') {
         const newestMs = spans ? this.timeMs : newestOver(this, series, hasOwn ? this.timeMs : Number.NaN);
@@ -180,6 +183,7 @@ function memoryForWindows(): number {
 export class TableWindows {
   /** The order of the rows that ask for their windows. */
   sorting: Sorting = 'table';
+  readonly #counter: Counter;
   readonly #series: readonly SeriesWindows[];
   /** The values of a row without groups. */
   readonly #missing: readonly PlainValue[];
@@ -201,9 +205,10 @@ export class TableWindows {
 
   /** `labelDelayMs`: the time after which a label counts. `startMs`: the earliest time among the rows that will ask for their windows. */
   constructor(columns: WindowColumns, labelDelayMs: number, startMs = 0) {
-    const { series, set } = columns.counter;
+    const { series, places } = columns.counter;
+    this.#counter = columns.counter;
     this.#series = series.map((_, place) => new SeriesWindows(columns, place));
-    this.#missing = set.windows.map(() => null);
+    this.#missing = places.map(() => null);
     this.#width = columns.width;
     this.#labels = new DelayedLabels((entry) => this.#report(entry), labelDelayMs);
     this.#passedMs = startMs;
@@ -224,7 +229,7 @@ export class TableWindows {
   }
 
   /** One value for each window. The entry is not counted yet. */
-  valuesOf(entry: Entry): PlainValue[] {
+  valuesOf(entry: Entry): WindowValue[] {
     if (this.sorting === 'table') this.#passedMs = entry.timeMs;
     this.#labels.showUpTo(entry.timeMs);
     const numbers = this.#numbersOf(entry);
@@ -243,7 +248,7 @@ export class TableWindows {
         this.sorting,
       );
     }
-    return values;
+    return this.#counter.joined(values);
   }
 
   /** Counts an entry in the series at these places. `isReported`: its label is "reject". */

@@ -1,11 +1,11 @@
 /** The numbers that windows take from the rows of a table. A batch of rows shares one array, in which each number has its column. */
 import { Column } from '../../records/column.ts';
+import { looseForm } from '../../records/loose-form.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import { Unusable } from '../../records/values.ts';
 import { Counter } from '../../records/windows/counter.ts';
-import { foldedId } from '../../records/windows/folding.ts';
 import { NO_PAGE, Rows } from '../../records/windows/page.ts';
-import { seriesFor } from '../../records/windows/series.ts';
+import { bothSeriesFor } from '../../records/windows/series.ts';
 import type { TimedSet } from '../../records/windows/window-set.ts';
 import { withComputed } from '../../records/windows/window-values.ts';
 import { writeFingerprint } from './fingerprint.ts';
@@ -25,10 +25,10 @@ interface Part {
   readonly sort: 'group' | 'lookup' | 'numbers' | 'distinct';
   readonly cells: readonly number[];
   readonly at: number;
-  readonly isFolded: boolean;
+  readonly isLoose: boolean;
 }
 
-const foldedCell = (cell: unknown): unknown => (typeof cell === 'string' ? foldedId(cell) : cell);
+const looseCell = (cell: unknown): unknown => (typeof cell === 'string' ? looseForm(cell) : cell);
 
 export class WindowColumns {
   readonly set: TimedSet;
@@ -44,30 +44,31 @@ export class WindowColumns {
   readonly #columns: Column[] = [];
   readonly #cells: unknown[] = [];
 
-  constructor(set: TimedSet) {
+  /** `guarded`: see `guardedIn`. */
+  constructor(set: TimedSet, guarded: readonly string[] = []) {
     this.set = set;
     let id = 0;
-    const ofWindows = seriesFor(set, [], () => ++id);
+    const ofWindows = bothSeriesFor(set, guarded, [], () => ++id);
     this.counter = new Counter(set, ofWindows, { read: () => NO_PAGE, change: () => new Rows() }, '');
     const { series, sources } = this.counter;
-    const counted = sources.readings.map(({ by, fields, test, isFolded }, place) => ({
-      group: this.#add('group', by, isFolded),
+    const counted = sources.readings.map(({ by, fields, test, form }, place) => ({
+      group: this.#add('group', by, form === 'loose'),
       numbers: this.#add(series[place]!.type === 'distinct' ? 'distinct' : 'numbers', fields),
       match: test && this.width++,
     }));
     this.countedWidth = this.width;
     this.series = counted.map((own, place) => {
-      const { for: lookups, isFolded } = sources.readings[place]!;
-      return { ...own, lookup: lookups ? this.#add('lookup', lookups, isFolded) : own.group };
+      const { for: lookups, form } = sources.readings[place]!;
+      return { ...own, lookup: lookups ? this.#add('lookup', lookups, form === 'loose') : own.group };
     });
     this.#partList = [...this.#parts.values()];
   }
 
   /** Series share their equal parts. */
-  #add(sort: Part['sort'], cells: readonly number[], isFolded = false): number {
-    const name = `${sort} ${cells} ${isFolded}`;
+  #add(sort: Part['sort'], cells: readonly number[], isLoose = false): number {
+    const name = `${sort} ${cells} ${isLoose}`;
     if (!this.#parts.has(name)) {
-      this.#parts.set(name, { sort, cells, at: this.width, isFolded });
+      this.#parts.set(name, { sort, cells, at: this.width, isLoose });
       this.width += sort === 'numbers' ? cells.length : 2;
       for (const i of cells)
         this.#columns[i] = new Column(this.counter.sources.written[i]!.path, sort === 'numbers' ? 'number' : 'id');
@@ -87,7 +88,7 @@ export class WindowColumns {
     }
     for (const part of this.#partList) {
       if (part.sort !== 'numbers')
-        writeFingerprint(part.isFolded ? cells.map(foldedCell) : cells, part.cells, values, at + part.at);
+        writeFingerprint(part.isLoose ? cells.map(looseCell) : cells, part.cells, values, at + part.at);
       else
         for (let i = 0; i < part.cells.length; i++) {
           const cell = cells[part.cells[i]!];

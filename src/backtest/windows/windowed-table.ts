@@ -12,7 +12,7 @@ import {
   type WindowSet,
   windowBeyond,
 } from '../../records/windows/window-set.ts';
-import { dataWithWindows, unusableIn, type WindowValue } from '../../records/windows/window-values.ts';
+import { dataWithWindows, decidedOf, unusableIn, type WindowValue } from '../../records/windows/window-values.ts';
 import { Views } from '../../tables/flat-rows.ts';
 import { LARGE } from '../../tables/limits.ts';
 import { plainRow, type TableOptions, type TableRow } from '../../tables/row.ts';
@@ -74,7 +74,8 @@ function flatten(rows: readonly TableRow[], views: Views): void {
     const { block, row: place } = row.own.flat;
     if (block !== last?.block) {
       const own = new Array<readonly WindowValue[]>(block.count);
-      const windowAt = (i: number): Vector => vectorOf(block.count, (at) => own[at]?.[i] ?? undefined);
+      const windowAt = (i: number): Vector =>
+        vectorOf(block.count, (at) => decidedOf(own[at]?.[i] ?? null) ?? undefined);
       last = { block, view: views.of(block, undefined, windowAt) };
       values = own;
     }
@@ -89,6 +90,8 @@ export interface Receiver {
   readonly reader: RecordReader;
   readonly hasSchema: boolean;
   readonly hasMask: boolean;
+  /** See `guardedIn`. */
+  readonly guarded: readonly string[];
   /** True if a row that breaks the schema may count too. */
   readonly countsBreaches: boolean;
   remark(lines: readonly string[]): void;
@@ -189,7 +192,7 @@ async function openCounted(
     );
   const rows = new PlacedRows(
     table,
-    new WindowColumns(set),
+    new WindowColumns(set, receiver?.guarded),
     labelColumnFor(table, set, options, notes),
     options,
     receiver,
@@ -233,7 +236,7 @@ async function* windowedBatches(counting: Counting): AsyncGenerator<TableRow[]> 
 async function* countedIn(windows: TableWindows, counting: Counting): AsyncGenerator<TableRow[]> {
   const { set, rows, receiver, order } = counting;
   const { counter } = rows.columns;
-  const ofGroups: Sorting = receiver?.hasMask ? 'none' : 'groups';
+  const ofGroups: Sorting = receiver?.hasMask || counter.series.some(({ isLoose }) => isLoose) ? 'none' : 'groups';
   windows.sorting = order.sorted === 'by groups' ? ofGroups : 'table';
   const remarks = receiver && new CountRemarks(set, receiver.hasSchema, counting.historyMs);
   const needsOutcomes = receiver !== undefined && set.windows.some(({ only }) => only !== undefined);

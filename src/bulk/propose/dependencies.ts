@@ -1,6 +1,5 @@
 /** A window with `only` counts decisions. So a row gets the values of a rehearsal only if the earlier rows of its groups are decided. */
 
-import { isMaskedKind } from '../../app/masked-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import type { KindTerms } from '../../backtest/windows/kind-terms.ts';
 import { Column } from '../../records/column.ts';
@@ -26,12 +25,7 @@ export class Dependencies {
     const groupOf = (by: readonly string[], paths = by): string => {
       const ids = paths.map((path) => read.value(new Column(path, 'id')));
       if (ids.includes(undefined)) return '';
-      // A shared pseudonym joins the spellings of an id.
-      return JSON.stringify([
-        record.kind,
-        by,
-        isMaskedKind(record.kind) ? ids.map((id) => looseForm(String(id))) : ids,
-      ]);
+      return JSON.stringify([record.kind, by, ids.map((id) => looseForm(String(id)))]);
     };
     const waits =
       this.#open.size >= MAX_GROUPS || terms.only.some((each) => this.#open.has(groupOf(each.by, each.for)));

@@ -70,7 +70,7 @@ export class Approvals {
     const refusal = this.#parts.vetoes.on(open, true);
     if (refusal?.code === 'RECORD_VETOED')
       causes.unshift({ type: 'VETO', text: withTotals(refusal.message, refusal.rule) });
-    else if (refusal) causes.unshift({ type: 'FAILURE', text: refusal.message });
+    else if (refusal) causes.unshift({ type: 'FAILURE', text: withTotals(refusal.message, refusal.rule) });
     const given = this.#givenOn(open);
     return { finding: given?.answer === 'approve' ? countingOf(given, isStopped, refusal) : given, causes };
   }

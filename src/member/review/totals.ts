@@ -11,7 +11,13 @@
 import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
 import { decimalSum } from '../../records/windows/decimal-sum.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';
-import { decidedOf, isOpen, type PlainValue, type WindowValue } from '../../records/windows/window-values.ts';
+import {
+  assumedOf,
+  decidedOf,
+  looseOf,
+  type PlainValue,
+  type WindowValue,
+} from '../../records/windows/window-values.ts';
 import type { Named } from './causes.ts';
 
 /** Returns the text of a cause with the windows that its rule reads. */
@@ -42,9 +48,12 @@ export function toldWith(withTotals: WithTotals, objection: Named): Named {
   return isRule && type !== 'FAILURE' ? { ...objection, text: withTotals(text, name) } : objection;
 }
 
-function totalText(value: WindowValue | undefined): string {
-  const decided = plainText(decidedOf(value));
-  return isOpen(value) ? `${decided} (${plainText(value.assumed)} with the records that are being decided)` : decided;
+function totalText(value: WindowValue = 'unknown'): string {
+  const assumed = assumedOf(value);
+  const ofFlight =
+    assumed === decidedOf(value) ? '' : ` (${plainText(assumed)} with the records that are being decided)`;
+  const ofLoose = looseOf(value) === value ? '' : `, or ${totalText(looseOf(value))} with other spellings`;
+  return plainText(decidedOf(value)) + ofFlight + ofLoose;
 }
 
 function plainText(value: PlainValue): string {

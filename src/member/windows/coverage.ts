@@ -47,6 +47,11 @@ export class Coverage {
     return untilMs < this.#parts.clock.systemMs() ? { state: 'known' } : { state: 'lacking', untilMs };
   }
 
+  /** True while a series has decisions or imported rows to read. */
+  isFilling({ imports }: KindWindows, progress: Progress | undefined): boolean {
+    return progress !== undefined && (this.standingOf(progress).state === 'unread' || imports.isBehind(progress));
+  }
+
   momentOf(windows: KindWindows): Moment {
     const { clock, time } = this.#parts;
     const unknown = this.unknownOf(windows, (progress) => this.#tracker.catchUp.isReachedBy(progress));
@@ -65,7 +70,12 @@ export class Coverage {
       this.standingOf(progress).state === 'known' &&
       isUsable?.(progress) !== false &&
       !(hasImports && lacksImports(progress));
-    return windows.progress.every(isKnown) ? undefined : all.map((_, i) => !isKnown(windows.progressOf(i)));
+    if (windows.progress.every(isKnown)) return undefined;
+    // The second series can only stop further records. So it serves even if some of its records are gone.
+    const isAwaited = (loose?: Progress): boolean =>
+      loose !== undefined && (this.isFilling(windows, loose) || isUsable?.(loose) === false);
+    const unknown = all.map((_, i) => !isKnown(windows.progressOf(i)) || isAwaited(windows.looseProgressOf(i)));
+    return unknown.includes(true) ? unknown : undefined;
   }
 
   /** The tables whose import has stopped, and whose rows a series would still count. */

@@ -1,5 +1,5 @@
 /**
- * Tells the records that must wait for their place in the agreed order. A **limit** is a window that a rule or a check may read, and that counts the
+ * Tells the records that must wait for their place in the agreed order. A **limit** is a window that a rule, check or module may read, and that counts the
  * records of all members.
  *
  * Validators see simultaneous records in different orders. If each rejected only the one that it saw last, all could get a quorum. So only a
@@ -16,7 +16,7 @@
  */
 import { BoundedMap } from '../../common/bounded-map.ts';
 import type { Occasion } from '../../node/drive/counting-queue.ts';
-import type { PolicyReaders } from '../../records/kind-readers.ts';
+import { guardedIn, type PolicyReaders } from '../../records/kind-readers.ts';
 import type { Counter } from '../../records/windows/counter.ts';
 import type { InFlight } from './in-flight.ts';
 import { END } from './in-flight-groups.ts';
@@ -35,13 +35,15 @@ export class Crowds {
     this.#inFlight = inFlight;
   }
 
-  /** The places of the series that count records, and that a rule or a check of this policy may read. */
+  /** The places of the series that count records, and that a rule, check or module of this policy may read. */
   readIn(policy: PolicyReaders): readonly number[] {
     const known = this.#read.get(policy);
     if (known !== undefined) return known;
     const { set, places } = this.#counter;
-    const isRead = policy.isChecked?.(set.kind) ? () => true : policy.rulebook.readerOf(set.kind);
-    const read = new Set(set.windows.flatMap((window, i) => (isRead(window) ? places[i]!.series : [])));
+    const guarded = guardedIn(policy, set);
+    const read = new Set(
+      places.flatMap(({ window, series }) => (guarded.includes(set.windows[window]!.name) ? series : [])),
+    );
     const counting = [...read].filter((place) => this.#counter.takes(place, true));
     this.#read.set(policy, counting);
     return counting;

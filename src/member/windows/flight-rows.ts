@@ -43,8 +43,8 @@ export class FlightRows {
       const numbers = this.places[reading.numbersAs]?.numbers ?? take(reading.fields.length);
       this.places.push({ group, lookup, numbers, match: take(1) });
     }
-    this.valuesAt = take(counter.set.windows.length);
-    this.assumedAt = counter.approvedPlaces.length > 0 ? take(counter.set.windows.length) : this.valuesAt;
+    this.valuesAt = take(counter.places.length);
+    this.assumedAt = counter.approvedPlaces.length > 0 ? take(counter.places.length) : this.valuesAt;
     this.width = width;
     this.region = new Region(heap);
     this.#counter = counter;
@@ -101,10 +101,10 @@ export class FlightRows {
   /** The values that the kernel has written. */
   valuesOf(slot: number): WindowValue[] {
     // In a list of nothing but numbers, each reader would make an object of each number.
-    const values = new Array<WindowValue>(this.#counter.set.windows.length).fill(null);
+    const values = new Array<WindowValue>(this.#counter.places.length).fill(null);
     for (let i = 0; i < values.length; i++)
       values[i] = eitherOf(this.#valueAt(slot, this.valuesAt + i), this.#valueAt(slot, this.assumedAt + i));
-    return values;
+    return this.#counter.joined(values);
   }
 
   /** The record in the series at `place`; undefined if it does not count there. */

@@ -35,7 +35,10 @@ export function problemsOf(view: WindowView, details: () => string[]): string[] 
 
 export function unfilledIn(view: WindowView, windows: KindWindows): string[] {
   const { kind } = windows.counter.set;
-  const untilOf = (_: unknown, i: number): string | undefined => untilText(view, windows, windows.progressOf(i));
+  const untilOf = (_: unknown, i: number): string | undefined => {
+    const loose = windows.looseProgressOf(i);
+    return untilText(view, windows, view.coverage.isFilling(windows, loose) ? loose! : windows.progressOf(i));
+  };
   return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([until, some]) => {
     if (until === undefined) return [];
     const names = some.map(({ name }) => name).join(', ');

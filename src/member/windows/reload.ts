@@ -7,12 +7,11 @@
  * `pq model reload --force` allows it.
  */
 import { PqError } from '../../common/errors.ts';
-import { judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts';
+import { guardedIn, judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts';
 import { KindWindows } from './kind-windows.ts';
 import { lackedImportsOf } from './lacked-imports.ts';
 import { unfilledIn, type WindowView } from './problems.ts';
-import { AWAITED_TICK_MS, textOf } from './tracker.ts';
-import type { Progress } from './window-book.ts';
+import { AWAITED_TICK_MS } from './tracker.ts';
 
 /** A reload waits this long for new windows. `pq model reload` waits a little longer for its answer. Milliseconds. */
 const MAX_FILLING_MS = 240_000;
@@ -35,7 +34,9 @@ export async function prepareReload(view: WindowView, readers: KindReaders): Pro
     const isRead = (name: string): boolean => isReadBy(parts.readers(), set.kind, name);
     return present === undefined || !coverage.unknownIn(present).some(isRead);
   });
-  const begun = new Map(tracker.prepared.map((windows) => [textOf(windows.counter.set), windows]));
+  const begun = new Map(
+    tracker.prepared.map((windows) => [JSON.stringify([windows.counter.set, windows.guarded]), windows]),
+  );
   tracker.prepared = [];
   if (working.length === 0) return;
   tracker.life.open();
@@ -47,7 +48,9 @@ export async function prepareReload(view: WindowView, readers: KindReaders): Pro
   const { head } = state.book;
   const { nextId } = head;
   const prepared = working.map(
-    (set) => begun.get(textOf(set)) ?? new KindWindows({ ...state, readers: () => readers }, set),
+    (set) =>
+      begun.get(JSON.stringify([set, guardedIn(readers.policy, set)])) ??
+      new KindWindows({ ...state, readers: () => readers }, set),
   );
   tracker.prepared = prepared;
   tracker.arrange();
@@ -55,16 +58,14 @@ export async function prepareReload(view: WindowView, readers: KindReaders): Pro
   for (const windows of prepared) {
     const { kind, windows: all } = windows.counter.set;
     const read = [...all.keys()].filter((i) => isReadBy(readers, kind, all[i]!.name));
-    const isFilling = (each: Progress): boolean => !state.follower.isCurrent(each) || windows.imports.isBehind(each);
-    while (read.some((i) => isFilling(windows.progressOf(i)))) {
+    const needed = read.flatMap((i) => [windows.progressOf(i), windows.looseProgressOf(i)]);
+    while (needed.some((each) => coverage.isFilling(windows, each))) {
       if (tracker.prepared !== prepared || tracker.life.failure !== undefined) refuse(tracker.life.failure);
       if (clock.now() > untilMs)
         refuse(`${unfilledIn(view, windows).join(' ')} The filling goes on: reload again later.`);
       await new Promise<void>((resolve) => clock.after(AWAITED_TICK_MS, resolve));
     }
-    const unfolded = state.book.unfoldedFor(windows.counter.set);
-    const hasStandIn = (i: number): boolean => unfolded[i] !== undefined && unfolded[i] !== windows.progressOf(i);
-    if (!read.some((i) => coverage.unknownOf(windows)?.[i] && !hasStandIn(i))) continue;
+    if (!read.some((i) => coverage.unknownOf(windows)?.[i])) continue;
     tracker.prepared = [];
     // The next try may read the rows with another schema.
     head.progress = head.progress.filter(({ series }) => series.id < nextId);

@@ -3,12 +3,11 @@ import { Column } from '../column.ts';
 import type { Mask } from '../mask.ts';
 import type { RecordSchema } from '../schema.ts';
 import { converted, type Data } from '../values.ts';
-import { isOnlyCapped } from '../windows/folding.ts';
 import type { Window } from '../windows/window-set.ts';
 import { type EntryList, type Lookup, RESPELT } from './entry-list.ts';
 import { lookAlikeOf, misspeltEntryOf } from './look-alikes.ts';
 import { exactAdvice, looseAllowLists, type Reads } from './masked-reads.ts';
-import type { Push } from './pushes.ts';
+import { effectsOf, type Push } from './pushes.ts';
 import type { Lists } from './rewrite.ts';
 import type { PolicyRule } from './rulebook.ts';
 
@@ -61,7 +60,8 @@ export async function maskedDoubtsOf(
     guards.push(guardOf(path, lists.get(list)!, lookups!.get(list)!.byField!.get(path)!, mask!));
   }
   for (const window of windows.filter((each) => stops.some(({ path }) => path === each.name))) {
-    const groups = isOnlyCapped(window, stops) ? [] : [...window.by, ...(window.for ?? [])];
+    const mayHelp = effectsOf(window, stops).some((effect) => effect <= 0);
+    const groups = mayHelp ? [...window.by, ...(window.for ?? [])] : [];
     for (const path of new Set([...groups, ...(window.measure === 'distinct' ? [window.field!] : [])])) {
       const way = mask!.isLoose(path) ? await lookAlikeOf(plain!, path) : undefined;
       if (way !== undefined)

@@ -20,6 +20,8 @@ export interface Span {
   readonly first: number;
   readonly last: number;
   readonly rows: Page;
+  /** See {@link hasLeft}. */
+  readonly isFirstGone?: boolean;
 }
 
 export function widthOf({ type, fields }: Series): number {
@@ -28,9 +30,9 @@ export function widthOf({ type, fields }: Series): number {
 
 /** The places in a row of sums that a measure needs. `column`: see {@link sumOver}. */
 export function placesReadBy(measure: Measure, column: number): number[] {
-  if (measure === 'count' || measure === 'since') return measure === 'count' ? [0, 1] : [0, 2, 3];
+  if (measure === 'count' || measure === 'since') return measure === 'count' ? [0, 1, 2] : [0, 2, 3];
   const at = SUMS_HEAD + PER_FIELD * column;
-  return [0, 1, at, at + (measure === 'min' ? 2 : measure === 'max' ? 3 : 1)];
+  return [0, 1, 2, at, at + (measure === 'min' ? 2 : measure === 'max' ? 3 : 1)];
 }
 
 function rowOf({ numbers, from, to }: Page, width: number, bucket: number, second?: number): number {
@@ -148,6 +150,14 @@ export function bucketsAfter(rows: Page, series: Series, last: number, furthest:
   return buckets;
 }
 
+/** True if no record of a span's first bucket is later than `edgeMs`. That bucket has then left the window. Only rows of sums have times. */
+export function hasLeft({ first, rows: { numbers, from, to } }: Span, series: Series, edgeMs: number): boolean {
+  if (series.type !== 'sums') return false;
+  for (let at = from, width = widthOf(series); at < to; at += width)
+    if (numbers[at] === first && numbers[at + 2]! > edgeMs) return false;
+  return true;
+}
+
 /** The value of any measure but `since`. `column`: see {@link sumOver}. */
 export function valueOver(span: Span, series: Series, measure: Measure, column: number): number | null {
   if (series.type === 'sums') return sumOver(span, widthOf(series), measure, column);
@@ -169,8 +179,10 @@ export function fullestOf(spans: readonly Span[], series: Series, measure: Measu
 }
 
 /** `column`: the field's place among the fields of the rows. Null if no record has a number. */
-function sumOver({ first, last, rows }: Span, width: number, measure: Measure, column: number): number | null {
+function sumOver(span: Span, width: number, measure: Measure, column: number): number | null {
+  const { last, rows, isFirstGone } = span;
   const { numbers, from, to } = rows;
+  const first = isFirstGone ? span.first + 1 : span.first;
   const isCount = measure === 'count';
   const isExtreme = measure === 'min' || measure === 'max';
   const offset = isCount ? 1 : SUMS_HEAD + PER_FIELD * column;

@@ -18,9 +18,8 @@ const PERIODS = [
   { name: 'year', call: /\.getFullYear\s*\(\s*([^)]*)/, over: '367d' },
 ] as const;
 
-/** A time such as `2026-05-31T…` begins with its year, month and day. These calls name the period of a prefix, by its length. */
-const PREFIX_CALLS: Readonly<Record<string, string>> = { 4: '.getFullYear()', 7: '.getMonth()', 10: '.getDate()' };
-const PREFIX = /\b([\w.]+)\.substring\(\s*0\s*,\s*(\d+)\s*\)/g;
+/** The name before a method, as in `time.substring(0, 10)`. */
+const TEXT_CALL = /\b([\w.]+)\.\w+\s*\(/g;
 
 /** The problem, if a limit on this window can be spent twice within the period by which it groups. */
 export function shortOfCalendar({ name, by, overMs }: Window, set: WindowSet): string | undefined {
@@ -28,8 +27,9 @@ export function shortOfCalendar({ name, by, overMs }: Window, set: WindowSet): s
   const fields = by.flatMap((field) => computedNamed(set, field) ?? []).filter(({ gives }) => gives !== 'boolean');
   const text = fields
     .flatMap((field) => [field.text, ...field.through.map((each) => computedNamed(set, each)?.text)])
-    .join(' ')
-    .replace(PREFIX, (call, field, length) => (field === set.time && PREFIX_CALLS[length]) || call);
+    .join(' ');
+  if (text.matchAll(TEXT_CALL).some(([, field]) => field!.replace(/^data\./, '') === set.time))
+    return `The window ${name} of ${set.kind} groups by a part of the text of ${set.time}. A client chooses its zone, and so could choose another limit. Take that part as in timestamp(${set.time}).getDayOfYear('UTC').`;
   const period = PERIODS.find(({ call }) => call.test(text));
   if (period === undefined || period.name === 'hour') return undefined;
   if (overMs >= longestMs(period.name, period.call.exec(text)![1]!.trim())) return undefined;

@@ -2,7 +2,6 @@
 import { Column } from '../column.ts';
 import { type DeclaredFields, declaredAt } from '../declared-fields.ts';
 import { RecordReader } from '../reader.ts';
-import type { Rulebook } from '../rules/rulebook.ts';
 import type { Data } from '../values.ts';
 import { testOf } from './filter.ts';
 import { sourcesOf, summandsOf, type Window, type WindowSet } from './window-set.ts';
@@ -15,12 +14,10 @@ export class NegativeSummands {
   readonly #set: WindowSet;
   readonly #reader: RecordReader;
 
-  /** `declared`: the fields of the kind's schema. */
-  constructor(set: WindowSet, rulebook: Rulebook, declared: DeclaredFields | undefined) {
-    const pushes = rulebook.rules.flatMap((rule) => (rule.kind === set.kind ? rulebook.stopsOf(rule) : []));
-    const mayStop = ({ name }: Window): boolean => pushes.some(({ path, sign }) => path === name && sign >= 0);
+  /** `guarded`: see `guardedIn`. `declared`: the fields of the kind's schema. */
+  constructor(set: WindowSet, guarded: readonly string[], declared: DeclaredFields | undefined) {
     this.#sums = set.windows
-      .filter((window) => window.measure === 'sum' && mayStop(window))
+      .filter((window) => window.measure === 'sum' && guarded.includes(window.name))
       .flatMap((sum) => summandsOf(sum, set).map((path) => [sum, new Column(path, 'number')] as const))
       .filter(([, { path }]) => !(declared && declaredAt(declared, path)?.isSigned));
     this.columns = this.#sums.map(([, column]) => column);

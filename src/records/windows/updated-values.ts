@@ -1,6 +1,14 @@
 /** Joins the values that a record's windows had at a vote with those that they have now, after later records, labels and imports. */
 import type { Measure, WindowSet } from './window-set.ts';
-import { decidedOf, eitherOf, isOpen, type PlainValue, type WindowValue } from './window-values.ts';
+import {
+  bySpelling,
+  decidedOf,
+  eitherOf,
+  isOpen,
+  looseOf,
+  type PlainValue,
+  type WindowValue,
+} from './window-values.ts';
 
 export interface ValuesNow {
   readonly values: readonly WindowValue[];
@@ -13,11 +21,24 @@ export interface ValuesNow {
  * new one. A window that is unknown now is unknown.
  */
 export function updatedValues({ windows }: WindowSet, atVote: readonly WindowValue[], now: ValuesNow): WindowValue[] {
-  return windows.map(({ measure }, i) => {
-    const value = now.values[i];
-    const updated = (each: PlainValue): PlainValue => updatedValue(measure, decidedOf(atVote[i]), each, now);
-    return isOpen(value) ? eitherOf(updated(value.decided), updated(value.assumed)) : updated(decidedOf(value));
-  });
+  return windows.map(({ measure }, i) =>
+    bySpelling(now.values[i], atVote[i], (value, before) => {
+      const updated = (each: PlainValue): PlainValue => updatedValue(measure, decidedOf(before), each, now);
+      return isOpen(value) ? eitherOf(updated(value.decided), updated(value.assumed)) : updated(value);
+    }),
+  );
+}
+
+/** People get the value that is nearer to a limit, of those by the exact id and by the loose one. */
+export function shownValues({ windows }: WindowSet, values: readonly WindowValue[]): PlainValue[] {
+  return values.map((value, i) => shownValue(windows[i]!.measure, value));
+}
+
+function shownValue(measure: Measure, value: WindowValue): PlainValue {
+  const exact = decidedOf(value);
+  const loose = decidedOf(looseOf(value));
+  if (typeof loose !== 'number' || typeof exact === 'string') return exact;
+  return exact === null || (measure !== 'mean' && rankOf(measure, loose) > rankOf(measure, exact)) ? loose : exact;
 }
 
 function updatedValue(measure: Measure, before: PlainValue, value: PlainValue, now: ValuesNow): PlainValue {

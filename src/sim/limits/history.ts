@@ -4,7 +4,9 @@ import type { SeededRandom } from '../random.ts';
 /** A card may pay so much in its window. */
 export const LIMIT = 1000;
 /** The ways to begin the name of a card. */
-export const SPELLINGS = ['C', 'c', 'c '];
+export const SPELLINGS = ['C', 'c', 'c ', '0C-', 'C.'];
+/** The ways to write the limit. Only a veto binds a review, so the last two are for histories without cases. */
+const SHAPES = ['rule', 'ratio', 'rule with a gap', 'check', 'module'] as const;
 /** The cards of a scene share its rounds and its faults. */
 const CARDS = 4;
 /** The share of histories with each feature. With all of them at once, one failure would hide the others. */
@@ -31,8 +33,8 @@ export interface Payment {
   /** Its stated time, since the start of the run. All times here are milliseconds. */
   readonly atMs: number;
   readonly needsPerson?: boolean;
-  /** The number of a way to write its card. Default: 0. */
-  readonly spelling?: number;
+  /** The number of a way to write its card. Default: 0. With `none`, the record lacks its card. */
+  readonly spelling?: number | 'none';
   /** `none`: each sending is a payment of its own. `with salt`: sendings at the same time have the same id. */
   readonly key?: 'none' | 'with salt' | undefined;
 }
@@ -62,6 +64,7 @@ export type Step = Action & { readonly atMs: number };
 export interface History {
   readonly has: Readonly<Record<keyof typeof FEATURES, boolean>>;
   readonly verdict: 'veto' | 'reject';
+  readonly shape?: (typeof SHAPES)[number];
   readonly overMs: number;
   /** The delay between the members that are farthest apart. */
   readonly farMs: number;
@@ -80,9 +83,11 @@ export function drawHistory(random: SeededRandom, members: number): History {
   const verdict = has.reviews || random.chance(0.5) ? 'veto' : 'reject';
   const farMs = random.pick([10, 40, 80]);
   if (has.reviews && has.kills) writer.addRestartAfterRuling(2 * CARDS + 1, farMs);
+  if (random.chance(0.3)) writer.addWithoutCard();
   return {
     has: has as History['has'],
     verdict,
+    shape: random.pick(has.reviews ? SHAPES.slice(0, -2) : SHAPES),
     overMs: has.lateReviews ? 120_000 : 86_400_000,
     farMs,
     steps: writer.steps.toSorted((a, b) => a.atMs - b.atMs),
@@ -125,6 +130,12 @@ class SceneWriter {
     this.#add(1000, { act: 'approve', card });
     this.#add(killMs, { act: 'kill', members: this.#members, forMs: 100 });
     this.#pay(killMs + 110, card, 600);
+  }
+
+  /** This payment alone exceeds the limit. */
+  addWithoutCard(): void {
+    const payment = { ...this.#payment(0, 0, 5 * LIMIT), spelling: 'none' as const };
+    this.#add(0, { act: 'pay', payment, member: this.#random.pick(this.#members) });
   }
 
   /** `answerMs`: the time at which people answer the card's case. */

@@ -254,7 +254,7 @@ export class LimitPlay {
         while (member.isUp && this.#agents[index]!.readers.policy.rulebook !== next.rulebook) {
           const agent = this.#agents[index]!;
           await this.#call(member, async ({ windows }) => {
-            await windows.prepare(new KindReaders({ ...next, models: [] }));
+            await windows.prepare(new KindReaders({ ...agent.readers.policy, ...next }));
             await agent.changeModels({ add: [], ...next });
           });
         }

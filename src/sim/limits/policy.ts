@@ -22,6 +22,8 @@ export interface LimitPolicy {
   readonly rulebook: Rulebook;
   readonly windows: readonly WindowSet[];
   readonly schemas: Schemas;
+  /** Present if users' code keeps the limit. */
+  readonly code?: 'check' | 'module' | undefined;
 }
 
 /** A member's files. Each variant states the same limit: 1 under another name, and 2 beside a further window. */
@@ -35,7 +37,13 @@ export const cardName = (card: number, spelling = 0): string => `${SPELLINGS[spe
 
 export function recordOf(history: History, { n, card, amount, atMs, needsPerson, key, spelling }: Payment): JsonRecord {
   const time = new Date(START_MS + atMs).toISOString();
-  const data = { n, card: cardName(card, spelling), amount, manual: needsPerson ? 1 : 0, time };
+  const data = {
+    n,
+    ...(spelling !== 'none' && { card: cardName(card, spelling) }),
+    amount,
+    manual: needsPerson ? 1 : 0,
+    time,
+  };
   return { kind: kindOf(history), ...(key !== 'none' && { key: `P${n}` }), data };
 }
 
@@ -63,7 +71,15 @@ export async function policyOf(history: History, schemas: Schemas, files?: Polic
     ...(variant === 2 && { tries: { ...group, value: 'count' } }),
   };
   const windows = [parseWindowSet({ kind, time: 'time', late: '2min', windows: all })];
-  const stopping = [`${spent} + amount > ${LIMIT}`, 'frauds > 0', 'card in blocked'];
+  const { shape = 'rule' } = history;
+  const limit = {
+    rule: `${spent} + amount > ${LIMIT}`,
+    ratio: `(${spent} + amount) / ${LIMIT} > 1`,
+    'rule with a gap': `(has(${spent}) ? ${spent} : 0) + amount > ${LIMIT}`,
+    check: [],
+    module: [],
+  }[shape];
+  const stopping = [limit, 'has(card) && (frauds > 0 || card in blocked)'].flat();
   const honest = [
     ...stopping.map((when) => ({ when, verdict: history.verdict })),
     { when: 'manual == 1', verdict: 'review' as const },
@@ -72,7 +88,7 @@ export async function policyOf(history: History, schemas: Schemas, files?: Polic
   const entries = [999, ...blocked].flatMap((card) => SPELLINGS.map((_, spelling) => cardName(card, spelling)));
   const lists = { blocked: { entries, holds: 'ids', match: 'exact' } } as const;
   const { rulebook } = await openRules({ rules, lists }, {}, windows, schemas);
-  return { rulebook, windows, schemas };
+  return { rulebook, windows, schemas, code: files && (shape === 'check' || shape === 'module') ? shape : undefined };
 }
 
 /** It answers after a fixed virtual time, so a busy machine cannot change a run. */
@@ -85,6 +101,12 @@ export class LimitAgent extends Agent {
     this.#stage = stage;
     this.#life = life;
     this.addModule('others', { verdict: 'approve', weight: 1 }, [PAYMENT_DATA, 'protocol/upgrade']);
+    const kinds = policy.rulebook.kinds;
+    const fits = ({ data }: ProposalData): boolean =>
+      Number(data.spent ?? data.spent_again) + Number(data.amount) <= LIMIT;
+    if (policy.code === 'check') this.addCheck('limit', fits, kinds);
+    if (policy.code === 'module')
+      this.addModule('limit', (item) => ({ verdict: fits(item) ? 'approve' : 'reject', weight: 1 }), kinds);
     this.use(policy);
   }
 

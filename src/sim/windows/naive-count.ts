@@ -80,7 +80,11 @@ export class NaiveCount {
     );
     if (value === 'reported') return reporters.filter(({ length }) => length > 0).length;
     if (value === 'reporters') return new Set(reporters.flat()).size;
-    const counted = within.filter(({ proposer }) => from !== 'own' || proposer === member);
+    const taken = within.filter(({ proposer }) => from !== 'own' || proposer === member);
+    const recent = taken.filter(({ atMs }) => atMs > timeMs - 1000 * Number.parseInt(over, 10));
+    const hasRecent = ({ atMs }: { atMs: number }): boolean =>
+      recent.some((each) => bucketOf(each.atMs) === bucketOf(atMs));
+    const counted = /^(?:since|distinct)/.test(value) ? taken : taken.filter(hasRecent);
     if (value === 'count') return counted.length;
     if (value === 'since')
       return counted.length === 0 ? null : Math.max(0, timeMs - Math.max(...counted.map(({ atMs }) => atMs))) / 1000;

@@ -118,10 +118,10 @@ function windowParts({ kind, time, late, windows, fields = [] }: WindowSet): Par
   return [
     { part: 'setting', kind, name: 'windows', values: { time, late: typeof late === 'number' ? spanOf(late) : late } },
     ...fields.map(({ name, text }): Part => ({ part: 'computed field', kind, name, values: text })),
-    ...windows.map(({ name, by, overMs, measure, field, isOwn, where, only, for: lookedUp }): Part => {
+    ...windows.map(({ name, by, overMs, measure, field, isOwn, where, only, for: lookedUp, match }): Part => {
       const value = field === undefined ? measure : `${measure}(${field})`;
       const values = { by, over: spanOf(overMs), value, from: isOwn ? 'own' : undefined, where: where?.text, only };
-      return { part: 'window', kind, name, values: { ...values, for: lookedUp } };
+      return { part: 'window', kind, name, values: { ...values, for: lookedUp, match } };
     }),
   ];
 }

@@ -36,10 +36,14 @@ function naive(rows, at, window, delayMs) {
       .filter((other) => isBetween(other, bucketOf(rows[at])))
       .map(bucketOf),
   );
+  const own = bucketOf(rows[at]);
+  const isRecent = (other) => isAlike(other) && other.ms > rows[at].ms - 1000 * Number.parseInt(window.over, 10);
+  const hasLeft =
+    /^(count|sum|mean|min|max)/.test(window.value) &&
+    !rows.slice(0, at).some((other) => isRecent(other) && bucketOf(other) === own - 32);
+  const isIn = (other, end) => isBetween(other, end - 32) && !(hasLeft && bucketOf(other) === own - 32);
   const valuesOf = (value) =>
-    [...ends]
-      .sort((a, b) => a - b)
-      .map((end) => naiveOver(rows, at, (other) => isBetween(other, end - 32), value, delayMs));
+    [...ends].sort((a, b) => a - b).map((end) => naiveOver(rows, at, (other) => isIn(other, end), value, delayMs));
   const ranks = valuesOf(window.value.replace(/^mean.*/, 'count')).map((value) =>
     value === undefined ? -Infinity : /^(min|since)/.test(window.value) ? -value : Math.abs(value),
   );

@@ -163,10 +163,11 @@ test.each([
 });
 
 test.each([
-  [{ by: 'customer', value: 'distinct(payee)', where: 'amount > 5' }, 'no error'],
+  [{ by: 'customer', value: 'distinct(payee)', where: 'amount > 5', match: 'exact' }, 'no error'],
+  [{ by: 'customer' }, 'LIMIT_OPEN'],
   [{ by: 'payee', for: 'payer', value: 'sum(amount)' }, 'no error'],
   [{ by: 'payee', for: 'shop' }, 'MASK_READ'],
-  [{ by: 'payee', for: 'customer' }, 'MASK_READ'],
+  [{ by: 'payee', for: 'customer', match: 'exact' }, 'MASK_READ'],
   [{ by: 'payee', where: 'payee == "DE89"' }, 'MASK_READ'],
   [{ by: 'payee', value: 'sum(income)' }, 'MASK_READ'],
   [{ by: 'payee', value: 'distinct(name)' }, 'MASK_READ'],
@@ -245,7 +246,7 @@ test.each([
   ['sum(amount)', 'amount - seen > 0', 'reject', true],
   ['mean(amount)', 'seen > 5', 'reject', true],
   ['distinct(payer)', 'seen > 5', 'reject', true],
-  ['count', 'has(seen) && seen > 5', 'reject', false],
+  ['count', '!has(seen) || seen > 5', 'reject', false],
   ['sum(amount)', 'amount + seen >= 5 || seen + amount > 9', 'veto', false],
   ['count', 'seen < 5', 'approve', false],
 ])('a look-alike can gain by %s under %s with the verdict %s: %s', async (value, when, verdict, gains) => {

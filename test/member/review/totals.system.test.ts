@@ -65,8 +65,8 @@ test('a veto that has begun to fire shows its total, also if that rests on a cas
   expect(await net.answer(0, cases[0])).toBe('given');
   const forbids = "This member's rule limit forbids the record.";
   expect(await net.cause(cases[1])).toEqual({
-    type: 'VETO',
-    text: `${forbids} Now spent is 0 (7000 with the records that are being decided).`,
+    type: 'FAILURE',
+    text: expect.stringMatching(/still undecided.* Now spent is 0 \(7000 with the records that are being decided\)\.$/),
   });
   await net.approve(cases[0]);
   await expect.poll(() => net.cause(cases[1]), SOON).toEqual({ type: 'VETO', text: `${forbids} Now spent is 7000.` });

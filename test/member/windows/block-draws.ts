@@ -34,6 +34,8 @@ const ODD_IDS = [
   '\u007f',
   '10.0.0.1',
   '+31',
+  '-_',
+  '000',
   'x'.repeat(600),
 ];
 const ODD_VALUES = [...ODD_IDS, null, undefined, true, false, 1.5, -7, 2 ** 53 - 1, 0.1 + 0.2, 1e-7, [1], { a: 1 }];
@@ -91,7 +93,7 @@ export function draws(random) {
     ])();
   const timing = pick([{}, { time: 'time' }, { time: 'time', late: '30min' }]);
   const windows = Object.fromEntries(Array.from({ length: 3 + random.below(6) }, (_, i) => [`w${i}`, window()]));
-  const card = () => mostly(`C-${random.below(cards)}`);
+  const card = () => mostly(`${pick(['C-', 'C-', 'C-', 'c', '0 c_', 'C.', '00', '-'])}${random.below(cards)}`);
   return {
     /** Each policy changes one window of the last. */
     policy() {

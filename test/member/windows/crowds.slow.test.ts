@@ -105,5 +105,5 @@ test('a case uses up its limit again if its ruling was undecided at a restart', 
   const ruling = rulingRecord({ of: id, answer: 'approve', attempt: 0 });
   expect(ruling.kind).toBe(RULING_KIND);
   see('recall', ruling);
-  await expect(node.propose(card('3'))).resolves.toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
+  await expect(node.propose(card('3'))).rejects.toMatchObject({ code: 'VETO_UNKNOWN', data: { isTemporary: true } });
 });

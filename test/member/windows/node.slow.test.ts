@@ -30,7 +30,7 @@ const card = (data, key?) => ({
 /** The model rejects from the fourth payment on. `seen` gets the data of each record that is judged. */
 async function start(home, windows, more = {}, isFilled = true) {
   const file = join(home, 'windows.json');
-  writeFileSync(file, JSON.stringify({ kind: 'card', windows, ...more }));
+  writeFileSync(file, JSON.stringify({ kind: 'card', windows, ...(more.time && { late: 'any' }), ...more }));
   const agent = new Agent();
   const seen = [];
   agent.addModel(SimpleModel.of({ kind: 'card', input: ['n'], weights: [4], bias: -14, reference: { n: 1 } }));

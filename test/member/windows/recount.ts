@@ -48,7 +48,12 @@ export function recount({ windows }, earlier, data) {
       by.every((field, i) => other[field] === data[(window.for ?? by)[i]]) &&
       bucketOf(data) - bucketOf(other) <= 32 &&
       (where === undefined || FILTERS[where](other));
-    const others = earlier.flatMap((each) => (!only || each.outcomes.includes(only) ? each.data : [])).filter(isIn);
+    const near = earlier.flatMap((each) => (!only || each.outcomes.includes(only) ? each.data : [])).filter(isIn);
+    const recent = near.filter(
+      ({ time }) => Date.parse(data.time) - Date.parse(time) < 60_000 * Number.parseInt(over, 10),
+    );
+    const hasRecent = (other) => recent.some((each) => bucketOf(each) === bucketOf(other));
+    const others = /^(since|distinct)/.test(value) ? near : near.filter(hasRecent);
     const all = !only && isIn(data) ? [...others, data] : others;
     const amounts = all.map(({ amount }) => amount);
     const sum = amounts.reduce((a, b) => a + b, 0);

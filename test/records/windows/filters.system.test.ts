@@ -91,7 +91,7 @@ test('four validators hold a limit on approved spending, and take no payee for k
       const record = { kind: 'card', key: `${payer}-${amount}-${i}`, data: { payer, payee: 'P', amount } };
       return network.node(0).propose(record, { reconsider: true });
     });
-    const answers = (await Promise.allSettled(calls)).flatMap(({ value }) => value ?? []);
+    const answers = (await Promise.allSettled(calls)).flatMap(({ value }) => (value?.id ? value : []));
     // A record stays in flight at each member until its decision is final there.
     for (const member of [1, 2, 3])
       for (const { id, act } of answers)
@@ -129,8 +129,9 @@ test('cases that are approved at once do not pass a veto on approved spending', 
     for (const amount of [900, 901, 902]) ids.push((await pay(amount)).id);
     await expect.poll(async () => (await node.listReviews()).cases.map(({ id }) => id), SOON).toContain(ids[2]);
     const answers = await Promise.allSettled(ids.map((id) => node.answerReview(id, 'APPROVE')));
-    expect(answers.map(({ reason }) => reason?.code)).toEqual([undefined, 'RECORD_VETOED', 'RECORD_VETOED']);
+    expect(answers.map(({ reason }) => reason?.code)).toEqual([undefined, 'VETO_UNKNOWN', 'VETO_UNKNOWN']);
     await expect.poll(async () => (await node.get(ids[0])).act, SOON).not.toBe('NOT_YET');
+    await expect(node.answerReview(ids[1], 'APPROVE')).rejects.toMatchObject({ code: 'RECORD_VETOED' });
     // The approved case counts once, so the rest of the limit is free.
     const rest = await pay(100);
     expect(rest.act).toBe('YES');

@@ -69,14 +69,15 @@ export function planOf(counter: Counter, rows: FlightRows, secret: string): Int3
 function seriesWords(counter: Counter, rows: FlightRows, place: number, writer: PlanWriter): number[] {
   const series = counter.series[place]!;
   const { numbers, match, group, lookup } = rows.places[place]!;
-  const windows = counter.set.windows.map((window, i) => [
-    ...double(emptyValueOf(window) ?? Number.NaN),
-    MEASURES.indexOf(window.measure),
-    counter.places[i]!.column,
+  const windows = counter.places.map(({ window, column }, i) => [
+    ...double(emptyValueOf(counter.set.windows[window]!) ?? Number.NaN),
+    MEASURES.indexOf(counter.set.windows[window]!.measure),
+    column,
     8 * (rows.valuesAt + i),
   ]);
   return [
     ...double(bucketMsOf(series)),
+    ...double(series.overMs),
     ...double(counter.keepMsOf(series)),
     series.id,
     TYPES.indexOf(series.type),
