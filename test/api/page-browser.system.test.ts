@@ -207,6 +207,14 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
       .toContain(`Confidence in this record\n${Math.round(100 * recordConfidence)} %`);
   });
 
+  it('counts the causes of own records, and names the cause of one', async () => {
+    const { id, cause } = await network.propose({ kind: 'memo', data: { note: 'cause', verdict: 'reject' } });
+    const page = await open();
+    await expect.poll(() => text(page, '#causes'), SOON).toMatch(new RegExp(`without YES: .*\\d ${cause.code}`));
+    await page.goto(`${page.url().split('#')[0]}#/decisions/${id}`);
+    await expect.poll(() => text(page, '#route'), SOON).toMatch(new RegExp(`Cause\\n${cause.code}.*not checked`));
+  });
+
   it('tries a record, and says what is wrong with a bad one', async () => {
     const page = await open();
     await page.getByRole('navigation').getByRole('link', { name: 'Try a record' }).click();

@@ -65,6 +65,7 @@ function quietService() {
     stats: () => ({ proposalsDecided: {}, mempool: 0 }),
     isAttempt: () => false,
     recentEvents: { replay() {} },
+    causeCounts: [],
     learning: { models: [], hallucinations: () => [] },
     events: {
       subscribe: (_: unknown, listener: (event: NodeEvent) => void) => {
