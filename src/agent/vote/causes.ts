@@ -14,7 +14,16 @@ const RULE_CODES = { veto: 'VETO', reject: 'RULE_REJECTS', review: 'RULE_ASKS' }
 /** Says why an opinion of the models or forests on a record is missing, if one is. No threshold changes that. */
 export function lackAt(answers: Answers, i: number, item: ProposalData, panels: Judges['panels']): Cause | undefined {
   const gap = gapOf(answers, i);
-  if (gap === GAP.NONE && !Number.isNaN(answers.scores[i])) return undefined;
+  return gap === GAP.NONE && !Number.isNaN(answers.scores[i]) ? undefined : namedLack(answers, i, item, panels, gap);
+}
+
+function namedLack(
+  answers: Answers,
+  i: number,
+  item: ProposalData,
+  panels: Judges['panels'],
+  gap: number,
+): Cause | undefined {
   const lacking = answers.guards[i]?.lacking ?? [];
   let silent = lacking[0];
   for (const { model, p } of answers.voices[i]!) {
@@ -58,7 +67,11 @@ export function causeAt(
   verdict: number,
   policy: Pick<Policy, 'rules'>,
 ): Cause | undefined {
-  if (verdict === VERDICT.APPROVE) return undefined;
+  return verdict === VERDICT.APPROVE ? undefined : namedCause(answers, i, verdict, policy);
+}
+
+/** It stands apart because V8 allocates the variables of its closures at every call. */
+function namedCause(answers: Answers, i: number, verdict: number, policy: Pick<Policy, 'rules'>): Cause {
   const { rules, failed, fired, weight, rejectWeight } = answers.sums[i]!;
   const byRule = (code: Cause['code'], rule: string | undefined): Cause => ({ code, ...(rule && { rule }) });
   if (rules?.verdict !== undefined && rules.verdict !== 'approve') {
