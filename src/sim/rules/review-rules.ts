@@ -184,8 +184,9 @@ export class ReviewRules {
       if (ruling === 'reject' && isCarriedOut && !isLate && countWith('r', 'REJECT') === 0) fail('SIM_RULING_BASELESS');
       const needed = committee.quorum - (committee.size - members.length);
       if (ruling === 'approve' && isCarriedOut && countWith('a?', 'APPROVE') < needed) fail('SIM_RULING_BASELESS');
-      if (ruling === 'approve' && settings.review!.needsSender !== false && entry.proposer !== sender)
-        fail('SIM_SENDER_SKIPPED');
+      // A liar can propose a ruling in the sender's place.
+      const isSkipped = entry.proposer !== sender && entry.proposer !== this.#liar;
+      if (ruling === 'approve' && settings.review!.needsSender !== false && isSkipped) fail('SIM_SENDER_SKIPPED');
       for (const member of ruling === 'reject' || isRuledGood ? [] : members) {
         const ballot = entry.ballots[member]!;
         if (ballot !== 0 && verdictOfBallot(ballot) === 'APPROVE' && this.#hasRejected(member, name, entry))
