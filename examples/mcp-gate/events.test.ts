@@ -10,9 +10,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, type TestContext, test } from 'node:test';
-import { Client } from '@modelcontextprotocol/sdk/client/index.js';
-import { StdioClientTransport } from '@modelcontextprotocol/sdk/client/stdio.js';
-import { ToolListChangedNotificationSchema } from '@modelcontextprotocol/sdk/types.js';
+import { Client } from '@modelcontextprotocol/client';
+import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { startTestNetwork } from 'photon-quasar/testing';
 
 /** A Python with the package `mcp`, as `scripts/install-deploy-tools.sh FOLDER mcp` makes it. */
@@ -73,8 +72,7 @@ async function agent(context: TestContext, args: string[], env: Record<string, s
   const transport = new StdioClientTransport({ command: process.execPath, args, env });
   await client.connect(transport);
   context.after(() => client.close());
-  const mark = (text: string, options = {}) =>
-    client.callTool({ name: 'mark', arguments: { text } }, undefined, options);
+  const mark = (text: string, options = {}) => client.callTool({ name: 'mark', arguments: { text } }, options);
   return { client, transport, mark };
 }
 
@@ -87,7 +85,7 @@ test("the agent gets the server's instructions, and learns of new tools", async 
   const { client } = await agent(context, (await stage(context)).args);
   assert.equal(client.getInstructions(), 'Ask first.');
   const told = new Promise((resolve) =>
-    client.setNotificationHandler(ToolListChangedNotificationSchema, () => resolve(0)),
+    client.setNotificationHandler('notifications/tools/list_changed', () => resolve(0)),
   );
   await client.callTool({ name: 'grow' });
   await told;

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Client } from '@modelcontextprotocol/sdk/client/index.js';
-import { StdioClientTransport } from '@modelcontextprotocol/sdk/client/stdio.js';
+import { Client } from '@modelcontextprotocol/client';
+import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { startTestNetwork } from 'photon-quasar/testing';
 import { parse } from 'yaml';
 
@@ -63,10 +63,13 @@ test('a call of more than a minute reports its progress, and ends with its resul
   await slow.connect(new StdioClientTransport({ command: process.execPath, args: slowArgs }));
   context.after(() => slow.close());
   const seen: number[] = [];
-  const { content } = await slow.callTool({ name: 'list_allowed_directories' }, undefined, {
-    timeout: 300_000,
-    onprogress: ({ progress }) => seen.push(progress),
-  });
+  const { content } = await slow.callTool(
+    { name: 'list_allowed_directories' },
+    {
+      timeout: 300_000,
+      onprogress: ({ progress }) => seen.push(progress),
+    },
+  );
   assert.deepEqual(content, [{ type: 'text', text: 'done' }]);
   assert.deepEqual(seen, [1]);
 });

@@ -63,6 +63,11 @@ test('a call whose argument would be rounded never runs', async () => {
   assert.match(line, /The call was not run/);
 });
 
+test('a call without a name, or with a list as its arguments, is an invalid request', async () => {
+  for (const params of ['{}', '{"name":"echo","arguments":[]}'])
+    assert.equal(JSON.parse(await ask('tools/call', params)).error.code, -32602);
+});
+
 test('an agent of a later protocol is told which one the gate speaks', async () => {
   const { error } = JSON.parse(await ask('server/discover'));
   assert.equal(error.code, -32601);
