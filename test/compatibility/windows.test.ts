@@ -10,6 +10,7 @@ import { openWindows } from '../../src/member/windows/database.ts';
 import { ImportLog } from '../../src/member/windows/import-log.ts';
 import { ImportsNote } from '../../src/member/windows/imports-note.ts';
 import { WindowBook } from '../../src/member/windows/window-book.ts';
+import { idFormOf } from '../../src/records/windows/series.ts';
 import { numbersOf } from '../member/windows/pages.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { filesOf } from './release.ts';
@@ -64,6 +65,29 @@ test.each([undefined, 0])('windows of format 3 read both kinds of runs (kept gui
   while (book.tidy(0));
   expect(read()).toEqual(written);
   expect(book.pages.readMark(`${name(1)}m`)).toEqual([1, 2, 3]);
+});
+
+test('windows of format 4 keep both series, and their limit holds for another spelling', async () => {
+  // The window is a week long, so the test runs on the day after the fixture was written.
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.parse('2027-01-10'), shouldAdvanceTime: true });
+  onTestFinished(() => void vi.useRealTimers());
+  const folder = temporaryDirectory();
+  const input = brotliDecompressSync(readFileSync(filesOf('windows-4').path('home.tar.br')));
+  execFileSync('tar', ['-x', '-C', folder], { input });
+  const home = join(folder, 'home');
+  const book = new WindowBook(await openWindows(home), () => expect.unreachable());
+  const stored = book.head.progress.map(({ series }) => idFormOf(series));
+  await book.close();
+  expect(stored).toEqual(['exact', 'loose']);
+  const rules = { card: [{ when: 'spent + amount > 1000', verdict: 'veto' }, { otherwise: 'approve' }] };
+  const windows = [join(folder, 'windows.json')];
+  const node = await startNode({ agent: new Agent(), home, windows, rules, api: 0, log: () => {} });
+  onTestFinished(() => node.stop());
+  const shown = await new HttpNode(node.api).call('ShowWindows', { kind: 'card', data: { card: 'ab-1' } }, 30_000);
+  expect(shown.windows[0].value).toBe(900);
+  const pay = (amount) => node.propose({ kind: 'card', data: { card: 'Ab1', amount } });
+  expect(await pay(101)).toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
+  expect(await pay(100)).toMatchObject({ act: 'YES' });
 });
 
 test('a note of imports of format 1 tells new windows of an unfinished table', async () => {
