@@ -14,7 +14,7 @@ function anchorsOf(page: string): ReadonlySet<string> {
 
 test('every link between the pages of the documentation leads to a file and a heading that exist', () => {
   const broken: string[] = [];
-  for (const page of globSync(['*.md', 'docs/**/*.md', 'examples/**/*.md'], {
+  for (const page of globSync(['*.md', 'docs/**/*.md', 'examples/**/*.md', 'bench/**/*.md'], {
     cwd: ROOT,
     exclude: ['examples/**/node_modules/**'],
   })) {
