@@ -62,6 +62,9 @@ describe('after the advice of the error, the limit holds and its rest stays free
     ['spent / cap > 1', fileOf(APPROVED)],
     ["type in ['pay'] && spent > 1000", fileOf({ ...APPROVED, where: 'type == "pay"' })],
     ['1000 - spent < 0 || type == "spent"', fileOf(APPROVED)],
+    ['(has(spent) ? spent : 0) > 1000', fileOf(APPROVED)],
+    ['(has(card) ? spent : 0) / cap > 1', fileOf(APPROVED)],
+    ['used > 1000', withFields(APPROVED, { used: 'has(spent) ? spent : 0' })],
     ['left < 0', withFields(APPROVED, { left: '1000 - spent' })],
     ['spent > 2000', withFields({ ...APPROVED, value: 'sum(twice)' }, { twice: 'amount * 2' })],
     ['spent > 1000', fileOf({ ...APPROVED, where: 'type == "pay"' })],
@@ -71,8 +74,18 @@ describe('after the advice of the error, the limit holds and its rest stays free
     [LIMIT, fileOf(APPROVED, { late: undefined })],
   ])('of the veto %s on %j', async (when, file) => {
     const node = await corrected(file, veto(when));
-    const payments = [9000, 600, 401, payment(900, { time: minutesAgo(3000) }), 400, 1];
-    expect(await inTurn(node, payments)).toEqual([NO_YES, 'YES', NO_YES, NO_YES, 'YES', NO_YES]);
+    const payments = [9000, 600, 401, payment(900, { time: minutesAgo(3000) }), 400, 1, payment(9000, { card: null })];
+    expect(await inTurn(node, payments)).toEqual([NO_YES, 'YES', NO_YES, NO_YES, 'YES', NO_YES, NO_YES]);
+  });
+
+  test('of a refund that the window refuses', async () => {
+    const { node } = await start(fileOf(APPROVED), veto(LIMIT));
+    const { message } = await node.propose({ kind: 'card', data: payment(-20) }).catch((error) => error);
+    const next = await start(
+      fileOf({ ...APPROVED, ...parse(`{${/add ("where": ".*?")/.exec(message)[1]}}`) }),
+      veto(LIMIT),
+    );
+    expect(await inTurn(next, [900, -9000, 101, 100])).toEqual(['YES', 'YES', NO_YES, 'YES']);
   });
 
   test.each(['approve', 'review'])('of a rule with %s that comes before a stricter otherwise', async (verdict) => {
@@ -149,6 +162,19 @@ describe('after the advice of the error, the limit holds and its rest stays free
 });
 
 test.each([
+  [veto('(has(spent) ? spent + amount : 0) > 1000'), {}],
+  [veto('(has(card) ? spent + amount : 0.0) > 1000'), {}],
+  [[{ when: '(has(spent) ? spent + amount : 0) <= 1000', verdict: 'approve' }], {}],
+  [veto('used > 1000'), { used: 'has(spent) ? spent + amount : 0' }],
+  [veto('has(used) && used > 1'), { used: 'has(spent) ? (spent + amount) / 1000 : null' }],
+])('a limit whose amount a missing id drops is refused: %j %j', async (rules, fields) => {
+  expect(await problemsOf(fileOf(APPROVED, { fields }), rules)).toEqual([
+    expect.objectContaining({ code: 'LIMIT_OPEN', message: expect.stringContaining('passes any record without card') }),
+  ]);
+});
+
+test.each([
+  ['a limit with the amount in both branches', fileOf(APPROVED), veto('(has(spent) ? spent + amount : amount) > 1000')],
   ['a limit on all attempts', fileOf(ATTEMPTS), veto('spent > 1000')],
   ['a limit on the earlier attempts', fileOf(ATTEMPTS), veto('spent - amount > 1000')],
   ['a share of all attempts', fileOf(ATTEMPTS), veto('amount > 0.5 * spent')],

@@ -30,7 +30,7 @@ export class NegativeSummands {
       if (!isNegative(column.cellOf(column.find(data), this.#reader.declared))) continue;
       const record = withComputed(this.#reader.of({ data }), this.#set);
       if (isNegative(record.value(new Column(field!, 'number'))) && (!where || testOf(where)(record) !== false))
-        return `${column.path} must not be negative, because that would make room in the limit on ${name}. If refunds are meant to do that, the schema needs a negative "minimum"`;
+        return `${column.path} must not be negative, because that would make room in the limit on ${name}. To pass refunds without making room, add "where": "${column.path} > 0" to that window. To make room safely, follow examples/rules/refunds`;
     }
     return undefined;
   }
