@@ -2,7 +2,7 @@
  * Measures a whole network on this machine: `npm run bench:consensus -- [--json F] [--markdown F] [--svg F] [--filter TEXT,…] [--quick]`. Real
  * processes over the loopback, durable logs, real signatures; the load rises until the network takes no more. The client
  * is a process of its own and counted apart. `--soak MINUTES`: half of what n = 4 sustains, and the memory each minute.
- * Networks run under consensus rules 3, or under rules 2 with BENCH_CONSENSUS=2 in the environment. docs/performance.md explains the workload `records`; with `--against OTHER/build/cli/pq.js`, two builds take their loads in turn. The other
+ * Networks run under consensus rules 3, or under rules 2 with BENCH_CONSENSUS=2 in the environment. The workload `records` uses HTTP; with `--against OTHER/build/cli/pq.js`, two builds take their loads in turn. The other
  * workloads use QZMQ: `models` (signed payments that an ONNX model judges), `payments` (approved by rule) and `opaque` (512 unsigned bytes).
  */
 import { writeFileSync } from 'node:fs';

@@ -55,7 +55,10 @@ test('a validator reloads rules and lists together, and explains a vote by the r
   write('blocked.csv', 'payee\n8\n');
   write('a/config.yaml', `${config}${RULES}models: [gone.json]\n`);
   expect(await pq('model reload --home a')).toMatchObject({ code: 2 });
-  expect((await propose(8)).decision).toBe('APPROVED');
+  // After a refused reload, both versions of the list stop records.
+  expect((await propose(8)).decision).toBe('REJECTED');
+  expect((await propose(4711)).decision).toBe('REJECTED');
+  expect((await propose(9)).decision).toBe('APPROVED');
   write('a/config.yaml', config + RULES.replace('amount', 'amuont'));
   expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('amuont') });
   write('a/config.yaml', config + RULES.replace('The payee is blocked.', 'New.').replace('> 200', '> 9000'));

@@ -43,12 +43,9 @@ function actionsOf(stage, clock) {
     now: () => Math.floor(clock.nowMs),
     status: () => all[0].node.status(),
     sleep: (ms) => new Promise((resolve) => clock.after(ms, resolve)),
-    send: (key, atMs = clock.nowMs, expiryMs?) =>
+    send: (key, atMs = clock.nowMs, expiryMs?, card = 7) =>
       all[0].node.service.records
-        .propose(
-          { kind: 'card', key, data: { card: 7, at: new Date(atMs).toISOString() } },
-          { expiryMs, timeout: 20_000 },
-        )
+        .propose({ kind: 'card', key, data: { card, at: new Date(atMs).toISOString() } }, { expiryMs, timeout: 20_000 })
         .then(
           ({ act }) => act,
           ({ code }) => code,
@@ -199,7 +196,9 @@ test.each([
     expect(early).toContain('NOT_YET');
     await it.setClocks(0);
     expect(it.status().problem).toBeNull();
-    expect(await it.send('later')).toBe('YES');
+    // The undecided records count against the limit of their card.
+    expect(await it.send('later')).toBe(count < 3 ? 'YES' : 'NO');
+    expect(await it.send('another card', it.now(), undefined, 8)).toBe('YES');
   }),
 );
 

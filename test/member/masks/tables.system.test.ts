@@ -137,12 +137,12 @@ test('a rehearsal needs no secrets, counts vetoes on plain values, and refuses a
   expect(await rehearse('--rules masks.yaml --member amount.json')).toMatchObject({ code: 0 });
 });
 
-test('pq learn names hidden values only if it gets no mask, and warns then', async () => {
+test('pq learn names no hidden value, and warns if it gets no mask', async () => {
   const folder = folderWith({});
   const learn = (words) => runPq(folder, `learn rows.json --members 1 --rounds 2 --out learned.json ${words}`);
   const learned = () => readFileSync(join(folder, 'learned.json'), 'utf8');
   expect((await learn(`--kind ${KIND}`)).stdout).toContain('--rules');
-  expect(learned()).toMatch(HIDDEN);
+  expect(learned()).not.toMatch(HIDDEN);
   expect(await learn('--rules masks.yaml')).toMatchObject({ code: 0 });
   expect(learned()).not.toMatch(/Mallory|T-4242|income/);
 });
