@@ -4,13 +4,16 @@
  */
 import type { Field, Row } from './fields.ts';
 import { looseForm } from './loose-form.ts';
-import { plainText } from './values.ts';
+import { plainText, withoutZeroFraction } from './values.ts';
 import { Columns, forRowsWith } from './vector.ts';
 
 /** Each respelt field at least doubles the readings of a record. A model abstains on a record with more. */
 export const MAX_READINGS = 64;
 
-const formOf = (text: string): string => looseForm(plainText(text));
+function formOf(text: string): string {
+  const plain = plainText(text);
+  return looseForm(withoutZeroFraction(plain) ?? plain);
+}
 
 /** The fields of a model that read one path, with all their categories. */
 class Categories {

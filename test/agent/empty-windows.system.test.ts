@@ -22,22 +22,26 @@ const ACCOUNTS = [
   ['\u200b', 'stop'],
 ];
 
-async function sampleWithoutGaps() {
-  const data = { ...LOAN, days: 0 };
-  const [p] = await (await TreeModel.open(TREES)).score([recordData({ kind: 'loan', data })], 30_000);
-  return { 'model.txt.sample.csv': `${Object.keys(data)},python_p\n${Object.values(data)},${p}\n` };
+async function sampleOf(days) {
+  const rows = days.map((each) => ({ ...LOAN, days: each }));
+  const items = rows.map((data) => recordData({ kind: 'loan', data }));
+  const p = await (await TreeModel.open(TREES)).score(items, 30_000);
+  const lines = rows.map((data, i) => `${Object.values(data)},${p[i]}\n`);
+  return { 'model.txt.sample.csv': `${Object.keys(rows[0])},python_p\n${lines.join('')}` };
 }
 
 test.for([
-  ['window', false],
-  ['window', true],
-  ['computed field', false],
-])('trees approve an empty %s, unless its field is left out (sample: %s)', async ([name, hasSample]) => {
+  ['window', undefined],
+  ['window', [0]],
+  ['window', [0, null]],
+  ['computed field', undefined],
+  ['computed field', [0, null]],
+])('trees approve an empty %s, unless its field is left out (sample: %j)', async ([name, days]) => {
   const rows = ACCOUNTS.map(([account, end], i) => `2026-03-02T09:0${i}:00Z,${account},${Object.values(LOAN)},${end}`);
   const folder = folderWith({
     'model.txt': readFileSync(TREES, 'utf8'),
     'model.txt.json': '{"kind": "loan", "thresholds": {"approveBelow": 0.999, "rejectAbove": 0.9999}}',
-    ...(hasSample && (await sampleWithoutGaps())),
+    ...(days && (await sampleOf(days))),
     'windows.json': JSON.stringify({ kind: 'loan', time: 'time', ...SETS[name] }),
     'tests.csv': [`time,account,${Object.keys(LOAN)},expect`, ...rows, ''].join('\n'),
     'config.yaml': 'models: [home:model.txt]\nwindows: [home:windows.json]\ntests: {loan: home:tests.csv}\n',

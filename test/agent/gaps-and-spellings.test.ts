@@ -1,8 +1,10 @@
 /** A sender must not lower a score by leaving out a field, or by spelling a category in another way. */
+
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listExtractor } from '../../src/agent/features/list.ts';
+import { untrainedGapsOf } from '../../src/agent/untrained-gaps.ts';
 import { firstWeights } from '../../src/app/learning/model-spec.ts';
 import { specOf } from '../../src/backtest/learning/columns.ts';
 import { Agent, NeuralModel, SimpleModel, TreeModel } from '../../src/index.ts';
@@ -167,6 +169,24 @@ test('each mixture of readings counts, and a record with too many gets no score'
   );
   expect([...scores]).toEqual([Number.NaN, worst, 0.5]);
   expect(model.reader.missing(recordData(loan(seven)))).toMatchObject([{ path: 'g' }]);
+});
+
+test('a code that pandas has written as a fraction is another spelling', async () => {
+  const model = SimpleModel.of({ kind: 'loan', input: ["equal(type, '737')"], weights: [9], bias: -4 });
+  expect(await scoreOf(model, { type: '737.0' })).toBe(await scoreOf(model, { type: '737' }));
+  expect(await scoreOf(model, { type: '7370' })).toBeLessThan(0.5);
+});
+
+test('a default of any model does not approve a window whose field is left out', () => {
+  const model = SimpleModel.of({ kind: 'loan', input: ['default(days, 0)'], weights: [1], bias: -9 });
+  const gapsOf = (measure, data) => {
+    const set = { kind: 'loan', windows: [{ name: 'days', by: ['account'], overMs: 3_600_000, measure }] };
+    return untrainedGapsOf(model, withWindows(agentOf(model).readers.one(recordData(loan(data))), set, [null]));
+  };
+  expect(gapsOf('since', { account: 'A-1' })).toEqual([]);
+  expect(gapsOf('since', {})).toEqual(['days']);
+  // A first record has a count, so the model can have learnt what its absence means.
+  expect(gapsOf('count', {})).toEqual([]);
 });
 
 test('two known categories may differ only in capitals', async () => {

@@ -1,4 +1,5 @@
 /** Names the cause of a vote that does not approve. An approved record costs nothing here. */
+
 import { basename } from 'node:path';
 import type { Cause } from '../../common/cause.ts';
 import type { ProposalData } from '../../records/proposals.ts';
@@ -6,6 +7,7 @@ import { GAP } from '../assessment.ts';
 import type { Model } from '../model.ts';
 import { VERDICT } from '../opinion.ts';
 import type { Policy } from '../policy.ts';
+import { untrainedGapsOf } from '../untrained-gaps.ts';
 import type { Answers, Judges } from './answers.ts';
 import { gapOf } from './ballot.ts';
 
@@ -49,7 +51,7 @@ function unreadBy(
 ): Cause | undefined {
   const { name, reader } = model;
   const [unread] = reader?.missing(item) ?? [];
-  const absent = unread ? undefined : model.absentIn?.(item)[0];
+  const absent = unread ? undefined : untrainedGapsOf(model, item)[0];
   if (!unread && absent === undefined && model.isPartial?.(item) !== true) return undefined;
   const paths = reader?.fields.flatMap(({ path, wants }) => (unread || wants === 'text' ? path : [])) ?? [];
   // The text of a feature may have constants of the model, so the cause names only its field.

@@ -27,7 +27,10 @@ const WATCHED: Partial<Record<Cause['code'], readonly [share: number, advice: st
   RULE_ASKS: [0.5, 'Check this rule and its lists.'],
   RULE_FAILED: [0.1, 'pq explain shows why it cannot be computed.'],
   SCHEMA: [0.1, "Compare your schema with the senders' schemas."],
-  FIELD_UNUSABLE: [0.1, 'Let the senders write this field as in training, or train the model on such records.'],
+  FIELD_UNUSABLE: [
+    0.1,
+    'pq explain shows why the field cannot be used. If it is a window, check the times of the records.',
+  ],
   GAP: [0.1, 'Let the senders give this field, or train the model on records without it and save it with save_model.'],
   MODEL_FAILED: [0.1, 'pq explain shows more.'],
   UNJUDGED: [0.5, 'Give the kind a model, or a rule that approves.'],

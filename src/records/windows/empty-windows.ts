@@ -1,25 +1,38 @@
 /** Tells a window that is empty because nothing came before from one whose fields a sender has left out. */
 import { Column } from '../column.ts';
 import type { ReadRecord } from '../reader.ts';
+import { TOTALS } from '../rules/pushes.ts';
 import { computedNamed } from './computed-fields.ts';
 import { sourcesOf, type WindowSet } from './window-set.ts';
 
-const sourcesBySet = new WeakMap<WindowSet, Map<string, readonly Column[] | undefined>>();
+/** `empty`: nothing came before. `feigned`: a field is left out, and a model would take the record for a first one. */
+export type WindowAbsence = 'empty' | 'feigned';
 
-/** True if `name` is a window, or is computed from one, and the record has all fields that it needs. Its absence is then no gap. */
-export function isCountedWhole(set: WindowSet, name: string, record: ReadRecord): boolean {
-  const sources = sourcesBySet.getOrInsertComputed(set, () => new Map());
-  const columns: readonly Column[] | undefined = sources.getOrInsertComputed(name, () => columnsOf(set, name));
-  return columns?.every((column) => record.value(column) !== undefined) === true;
+interface Sources {
+  readonly columns: readonly Column[];
+  /** True if a first record has no value either. */
+  readonly canBeEmpty: boolean;
 }
 
-function columnsOf(set: WindowSet, name: string): Column[] | undefined {
+const sourcesBySet = new WeakMap<WindowSet, Map<string, Sources | undefined>>();
+
+/** Says what the absence of a window means, or that of a field which is computed from one. Undefined for a plain gap. */
+export function absenceOf(set: WindowSet, name: string, record: ReadRecord): WindowAbsence | undefined {
+  const byName = sourcesBySet.getOrInsertComputed(set, () => new Map());
+  const sources: Sources | undefined = byName.getOrInsertComputed(name, () => sourcesNamed(set, name));
+  if (sources === undefined) return undefined;
+  if (sources.columns.every((column) => record.value(column) !== undefined)) return 'empty';
+  return sources.canBeEmpty ? 'feigned' : undefined;
+}
+
+function sourcesNamed(set: WindowSet, name: string): Sources | undefined {
   const reads = computedNamed(set, name)?.reads;
   const windows = set.windows.filter(
     (window) => window.name === name || reads?.some(({ path }) => path === window.name),
   );
   if (windows.length === 0) return undefined;
-  return [...sourcesOf(set, windows), ...(reads ?? [])]
+  const columns = [...sourcesOf(set, windows), ...(reads ?? [])]
     .filter(({ path, use }) => use !== 'time' && !windows.some((window) => window.name === path))
     .map(({ path, use }) => new Column(path, use ?? 'value'));
+  return { columns, canBeEmpty: windows.some(({ measure }) => !TOTALS.includes(measure)) };
 }

@@ -1,0 +1,19 @@
+/** Finds the gaps with which a model's score can reject, but not approve. */
+import { fieldValue } from '../records/fields.ts';
+import type { ProposalData } from '../records/proposals.ts';
+import type { RecordData } from '../records/reader.ts';
+import type { Model } from './model.ts';
+
+const NONE: readonly string[] = [];
+
+/** The model's own gaps, or else a window that the sender has emptied by leaving a field out. No training tells that from a first record. */
+export function untrainedGapsOf(
+  model: Pick<Model, 'reader' | 'absentIn'>,
+  item: ProposalData & RecordData,
+): readonly string[] {
+  const own = model.absentIn?.(item) ?? NONE;
+  if (own.length > 0 || item.absenceOf === undefined || model.reader === undefined) return own;
+  for (const { path, isOptional } of model.reader.fields)
+    if (isOptional && item.absenceOf(path) === 'feigned' && fieldValue(item, path) === undefined) return [path];
+  return NONE;
+}
