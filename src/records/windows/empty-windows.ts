@@ -1,12 +1,9 @@
 /** Tells a window that is empty because nothing came before from one whose fields a sender has left out. */
 import { Column } from '../column.ts';
-import type { ReadRecord } from '../reader.ts';
+import type { ReadRecord, WindowAbsence } from '../reader.ts';
 import { TOTALS } from '../rules/pushes.ts';
 import { computedNamed } from './computed-fields.ts';
 import { sourcesOf, type WindowSet } from './window-set.ts';
-
-/** `empty`: nothing came before. `feigned`: a field is left out, and a model would take the record for a first one. */
-export type WindowAbsence = 'empty' | 'feigned';
 
 interface Sources {
   readonly columns: readonly Column[];
