@@ -52,7 +52,8 @@ export class Validator {
       clock: new ManualClock(),
       disk: new SimArchiveDisk(),
       models: { keep: async () => undefined, open: async () => undefined },
-      log: fail,
+      // The laws draw many records that must stop.
+      log: (entry) => entry.code === 'RECORDS_STOPPED' || fail(entry),
       commit: () => 1,
       decisionOn: () => undefined,
     });
