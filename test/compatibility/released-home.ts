@@ -10,6 +10,8 @@ import { unpackHome, WITHOUT_LATE } from './unpack-home.ts';
 
 /** A few minutes after the home was stopped. Its windows are a week long. */
 const THEN_MS = Date.parse('2024-06-03T09:10:00Z');
+/** These releases kept no imported rows. A repeated import gives them to the series of loose ids, and to no other. */
+const WITHOUT_ROWS = ['6a719d6f', 'cb91f39a'];
 const POLL = { timeout: 50_000, interval: 100 };
 
 /** The last tests add records, and stop the validator. Returns the tools for further tests. */
@@ -104,15 +106,18 @@ export function testReleasedHome(version: string, commit: string) {
   test(`windows of release ${version} keep their values for every spelling of an id`, expectReleasedWindows);
 
   test(`rows that release ${version} imported through the API are not counted again`, async () => {
-    for (const request of files.json('imports.json'))
+    for (const request of files.json('imports.json')) {
+      if (WITHOUT_ROWS.includes(commit)) await call('ImportWindows', request);
       expect.soft(await call('ImportWindows', request)).toEqual({ known: request.rows.length });
+    }
     await expectReleasedWindows();
   });
 
   test(`tables that release ${version} imported are not counted again`, async () => {
     for (const table of [['keyed.csv', '--key', 'order'], ['keyless.csv']]) {
-      const output = await pq('windows', 'import', ...table, '--kind', 'card', '--label', 'fraud', '--home', 'alice');
-      expect.soft(output, table[0]).toContain('Counted: 0 rows. Known already: 7.');
+      const command = ['windows', 'import', ...table, '--kind', 'card', '--label', 'fraud', '--home', 'alice'];
+      if (WITHOUT_ROWS.includes(commit)) await pq(...command);
+      expect.soft(await pq(...command), table[0]).toContain('Counted: 0 rows. Known already: 7.');
     }
     await expectReleasedWindows();
   });
