@@ -7,9 +7,10 @@ import type { Window } from '../windows/window-set.ts';
 import { type EntryList, type Lookup, RESPELT } from './entry-list.ts';
 import { lookAlikeOf, misspeltEntryOf } from './look-alikes.ts';
 import { exactAdvice, looseAllowLists, type Reads } from './masked-reads.ts';
-import { effectsOf, type Push } from './pushes.ts';
+import type { Push } from './pushes.ts';
 import type { Lists } from './rewrite.ts';
 import type { PolicyRule } from './rulebook.ts';
+import { effectsOf } from './window-effects.ts';
 
 /** Voters see only a pseudonym, and would take a look-alike for an allowed entry. So the owner checks the plain record. */
 export interface LookAlikeGuard {

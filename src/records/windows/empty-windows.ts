@@ -1,9 +1,8 @@
 /** Tells a window that is empty because nothing came before from one whose fields a sender has left out. */
 import { Column } from '../column.ts';
 import type { ReadRecord, WindowAbsence } from '../reader.ts';
-import { TOTALS } from '../rules/pushes.ts';
 import { computedNamed } from './computed-fields.ts';
-import { sourcesOf, type WindowSet } from './window-set.ts';
+import { sourcesOf, TOTALS, type WindowSet } from './window-set.ts';
 
 interface Sources {
   readonly columns: readonly Column[];
