@@ -6,7 +6,10 @@ import type { Model } from './model.ts';
 
 const NONE: readonly string[] = [];
 
-/** The model's own gaps, or else a window that the sender has emptied by leaving a field out. No training tells that from a first record. */
+/**
+ * Returns the gaps that the model reports itself. If there are none, it returns a window that has no value because the sender has left a
+ * field out. A model would take such a record for a first one, whatever its training was.
+ */
 export function untrainedGapsOf(
   model: Pick<Model, 'reader' | 'absentIn'>,
   item: ProposalData & RecordData,

@@ -162,7 +162,8 @@ test('each mixture of readings counts, and a record with too many gets no score'
     model,
     recordOf((i) => (weights[i] > 0 ? 'XK' : 'FR')),
   );
-  const [six, seven] = [recordOf((i) => (i < 6 ? 'xk' : 'XK')), recordOf(() => 'xk')];
+  const six = recordOf((i) => (i < 6 ? 'xk' : 'XK'));
+  const seven = recordOf(() => 'xk');
   const scores = await model.score(
     [seven, six, recordOf(() => 'FR')].map((data) => recordData(loan(data))),
     30_000,

@@ -35,7 +35,8 @@ const loan = (data) => ({ kind: 'loan', data });
 
 async function start(options = {}) {
   const folder = folderWith({ 'model.json': JSON.stringify(CARD) });
-  const [agent, logs] = [new Agent(), []];
+  const agent = new Agent();
+  const logs = [];
   await agent.loadModel(join(folder, 'model.json'));
   const node = await startNode({ agent, api: 0, rules: RULES, log: (entry) => logs.push(entry), ...options });
   onTestFinished(() => node.stop());

@@ -133,7 +133,8 @@ describe('after the advice of the error, the limit holds and its rest stays free
   });
 
   test('of a limit on an own pseudonym', async () => {
-    const [kind, secret] = ['masked.card', join(temporaryDirectory(), 'own.secret')];
+    const kind = 'masked.card';
+    const secret = join(temporaryDirectory(), 'own.secret');
     writeFileSync(secret, randomBytes(32).toString('hex'), { mode: 0o600 });
     const startWith = (card, spent = APPROVED) =>
       policyNode({

@@ -1,4 +1,4 @@
-/** Names the cause of a vote that does not approve. An approved record costs nothing here. */
+/** Names the cause of a vote that does not approve. */
 
 import { basename } from 'node:path';
 import type { Cause } from '../../common/cause.ts';
@@ -80,7 +80,8 @@ function namedCause(answers: Answers, i: number, verdict: number, policy: Pick<P
     const rule = policy.rules?.find((each) => each.verdict === rules.verdict && rules.fired.includes(each.name));
     return byRule(RULE_CODES[rules.verdict], rule?.name ?? (rules.checks ?? rules.asking)?.[0]);
   }
-  const [score, hasForest] = [answers.scores[i]!, answers.forests[i] !== undefined];
+  const score = answers.scores[i]!;
+  const hasForest = answers.forests[i] !== undefined;
   if (rejectWeight > 0 && verdict === VERDICT.REJECT && !(score >= 0.5))
     return byRule('RULE_REJECTS', fired?.find((each) => each.verdict === 'reject')?.name);
   if (verdict === VERDICT.ABSTAIN) {

@@ -71,7 +71,7 @@ export class Causes {
     this.#olderFrom = this.#newerFrom;
   }
 
-  /** Takes the cause of this validator's vote on an own record. */
+  /** Takes the cause of this validator's vote on a record of this member's clients. */
   remember(id: Uint8Array, cause: Cause): void {
     if (this.#newer.set(toHex(id), cause).size < REMEMBERED) return;
     this.#older = this.#newer;
@@ -99,7 +99,7 @@ export class Causes {
     return counted && isForgotten ? undefined : { code: 'OUTVOTED' };
   }
 
-  /** Counts an own record that a decision or a veto has stopped. */
+  /** Counts a record of this member's clients that a decision or a veto has stopped. */
   count(kind: string, cause: Cause): void {
     const text = causeText(cause);
     if (this.counts.size < MAX_NAMES || this.counts.has(text)) this.counts.set(text, (this.counts.get(text) ?? 0) + 1);
