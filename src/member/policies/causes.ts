@@ -29,7 +29,7 @@ const WATCHED: Partial<Record<Cause['code'], readonly [share: number, advice: st
   SCHEMA: [0.1, "Compare your schema with the senders' schemas."],
   FIELD_UNUSABLE: [
     0.1,
-    'pq explain shows why the field cannot be used. If it is a window, check the times of the records.',
+    'Let the senders write this field as in training, or train the model on such records. If the field is a window, pq explain shows why it is unknown.',
   ],
   GAP: [0.1, 'Let the senders give this field, or train the model on records without it and save it with save_model.'],
   MODEL_FAILED: [0.1, 'pq explain shows more.'],
