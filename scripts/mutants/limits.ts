@@ -44,6 +44,20 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     tests: OPEN_LIMITS,
   },
   {
+    name: 'a check that is added to a running validator needs no late',
+    file: 'agent/modules.ts',
+    from: "if (typeof module === 'function') this.#parts()",
+    to: 'if (false) this.#parts()',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a check gets no total for a record without its id',
+    file: 'records/windows/window-values.ts',
+    from: 'if (!this.#values.includes(null)) return',
+    to: 'if (true) return',
+    tests: OPEN_LIMITS,
+  },
+  {
     name: 'a rule of unknown direction is taken for no limit',
     file: 'records/open-limits.ts',
     from: 'sign >= 0 && comparison',

@@ -14,6 +14,8 @@ export interface PolicyParts {
   readonly schemas: Schemas;
   readonly plugins: readonly PluginCode[];
   readonly choices: readonly Choice[];
+  /** Throws `LIMIT_OPEN` if a window of a kind that passes this test could not hold a limit in users' code. */
+  readonly requireLimits: (hasCode: (kind: string) => boolean) => void;
 }
 
 export interface PartsChange extends Partial<PolicyParts> {
@@ -27,11 +29,12 @@ export const NO_PARTS: PolicyParts = {
   schemas: new Map(),
   plugins: [],
   choices: [],
+  requireLimits: () => undefined,
 };
 
 /** Throws the errors of `configure`. */
 export function changedParts(parts: PolicyParts, change: PartsChange): PolicyParts {
-  const { rulebook, windows, schemas, plugins, choices, config } = { ...parts, ...change };
+  const { rulebook, windows, schemas, plugins, choices, requireLimits, config } = { ...parts, ...change };
   const stays = ({ plugin, name }: Choice): boolean =>
     plugin !== undefined || !VOTE_SETTINGS.some((each) => each === name);
   return {
@@ -39,6 +42,7 @@ export function changedParts(parts: PolicyParts, change: PartsChange): PolicyPar
     windows,
     schemas,
     plugins,
+    requireLimits,
     choices: config ? withChanges(choices.filter(stays), config) : choices,
   };
 }

@@ -1,11 +1,11 @@
 /**
- * Asks users' code about a record. A window may have several values, because of records in flight or other spellings of an id. None of them
+ * Asks users' code about a record. A window may have several values, because of records in flight, other spellings or a missing id. None of them
  * may help the record to pass, so the strictest answer counts. The code may call a slow service, so it is asked again only for the windows
  * that it has read.
  */
 import type { ProposalData } from '../records/proposals.ts';
 import { copyOfItem, watchedCopyOf } from '../records/record-copy.ts';
-import { forRules, type RuleRecord } from '../records/windows/window-values.ts';
+import { forCode, type RuleRecord } from '../records/windows/window-values.ts';
 import type { Module, ModuleVerdict } from './modules.ts';
 
 export type Asking = (copy: ProposalData) => ReturnType<Module>;
@@ -17,8 +17,9 @@ export class RecordCopies {
   readonly #open: { variantsFor: NonNullable<RuleRecord['variantsFor']>; read: Set<string> } | undefined;
   #byText: Map<string, ProposalData> | undefined;
 
-  constructor(item: ProposalData, role: 'module' | 'check') {
-    const { variantsFor, added } = forRules(item);
+  constructor(given: ProposalData, role: 'module' | 'check') {
+    const { record, variantsFor, added } = forCode(given);
+    const item = record as ProposalData;
     // A copy cannot notice that a missing field is read.
     this.#open = variantsFor && { variantsFor, read: new Set(added!.filter((name) => item.data[name] === undefined)) };
     this.#first = this.#open ? watchedCopyOf(item, this.#open.read) : copyOfItem(item);

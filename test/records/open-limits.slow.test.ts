@@ -323,9 +323,38 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
       expect(acts.filter((each) => each === 'YES')).toHaveLength(1);
     });
 
+    test('takes cents that add up to exactly the limit', async () => {
+      const node = await start(fileOf(APPROVED), rules, { kernels, code });
+      expect(await inTurn(node, [300.22, 300.66, 399.12, 0.01])).toEqual(['YES', 'YES', 'YES', NO_YES]);
+    });
+
     test('does not start without late', async () => {
       const starting = start(fileOf(APPROVED, { late: undefined }), rules, { kernels, code });
       await expect(starting).rejects.toMatchObject({ code: 'LIMIT_OPEN' });
     });
   });
+});
+
+describe.each([
+  ['approved records', APPROVED, ({ data }) => data.spent + data.amount > 1000],
+  ['all attempts', ATTEMPTS, ({ data }) => data.spent > 1000],
+  ['some attempts', { ...ATTEMPTS, where: 'type == "pay"' }, ({ data }) => data.spent > 1000],
+])('code that stops a record only if a sum of %s is too high', (_, window, isOver) => {
+  const asModule = (item) => ({ verdict: isOver(item) ? 'reject' : 'approve', weight: 1 });
+  test.each([
+    ['a check', [APPROVE], (agent) => agent.addCheck('limit', (item) => !isOver(item), ['card'])],
+    ['a module', [], (agent) => agent.addModule('limit', asModule, ['card'])],
+  ])('judges a record without its id as a first one, in %s', async (_name, rules, code) => {
+    const payments = [900_000, 20].map((amount) => payment(amount, { card: null }));
+    expect(await inTurn(await start(fileOf(window), rules, { code }), payments)).toEqual([NO_YES, 'YES']);
+  });
+});
+
+test('a check or module that is added to a running validator needs late too', async () => {
+  const { agent, act } = await start(fileOf(APPROVED, { late: undefined }), [APPROVE]);
+  const refusal = expect.objectContaining({ code: 'LIMIT_OPEN' });
+  expect(() => agent.addCheck('limit', () => false, ['card'])).toThrow(refusal);
+  expect(() => agent.addModule('limit', () => ({ verdict: 'reject', weight: 1 }))).toThrow(refusal);
+  agent.addCheck('limit', () => false, ['order']);
+  expect(await act(payment(5))).toBe('YES');
 });

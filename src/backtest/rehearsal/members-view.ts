@@ -10,7 +10,7 @@ import { recordData } from '../../node/drive/described.ts';
 import { guardedIn } from '../../records/kind-readers.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { DEFAULT_KIND } from '../../records/proposals.ts';
-import type { RecordReader } from '../../records/reader.ts';
+import { RecordReader } from '../../records/reader.ts';
 import type { RecordSchema } from '../../records/schema.ts';
 import { emptyValueOf, type Outcome, type WindowSet } from '../../records/windows/window-set.ts';
 import { isOpen, type WindowValue, withWindows } from '../../records/windows/window-values.ts';
@@ -21,6 +21,9 @@ import type { RehearsedPolicy } from './policy.ts';
 
 /** Decides one record, which is given as the first member sees it, and as all others do. */
 export type Decider = (own: ProposalData, foreign: ProposalData, place: number) => Promise<Outcome | undefined>;
+
+/** A masked record has passed the schema in its plain form. */
+const MASKED = new RecordReader([]);
 
 export class MembersView implements Receiver {
   readonly set: WindowSet | undefined;
@@ -102,7 +105,7 @@ export class MembersView implements Receiver {
         const { mask } = this.#policy;
         if (mask === undefined) return extended(item);
         const masked = (): ProposalData =>
-          extended(recordData(mask.outer({ kind: mask.kind, data: item.data as TableRow['data'] }, true)));
+          extended(MASKED.of(recordData(mask.outer({ kind: mask.kind, data: item.data as TableRow['data'] }, true))));
         return Object.assign(extended(item), { masked });
       });
     const own = seenBy(true);

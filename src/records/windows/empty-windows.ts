@@ -2,7 +2,8 @@
 import { Column } from '../column.ts';
 import type { ReadRecord, WindowAbsence } from '../reader.ts';
 import { computedNamed } from './computed-fields.ts';
-import { sourcesOf, TOTALS, type WindowSet } from './window-set.ts';
+import { testOf } from './filter.ts';
+import { sourcesOf, TOTALS, type Window, type WindowSet } from './window-set.ts';
 
 interface Sources {
   readonly columns: readonly Column[];
@@ -19,6 +20,15 @@ export function absenceOf(set: WindowSet, name: string, record: ReadRecord): Win
   if (sources === undefined) return undefined;
   if (sources.columns.every((column) => record.value(column) !== undefined)) return 'empty';
   return sources.canBeEmpty ? 'feigned' : undefined;
+}
+
+/** The value of a total if nothing came before this record. Null for other windows. */
+export function firstTotalOf(window: Window, record: ReadRecord): number | null {
+  const { measure, field, where } = window;
+  if (!TOTALS.includes(measure)) return null;
+  if (window.only || window.for || (where && testOf(where)(record) === false)) return 0;
+  const own = measure === 'sum' ? record.value(new Column(field!, 'number')) : 1;
+  return typeof own === 'number' ? own : null;
 }
 
 function sourcesNamed(set: WindowSet, name: string): Sources | undefined {

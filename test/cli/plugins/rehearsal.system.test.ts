@@ -65,6 +65,23 @@ test('a check gets masked records in a rehearsal, as it does in a validator', as
   expect((await rehearse(code, '--rules a.yaml', files)).decisions).toEqual(['APPROVED', 'REJECTED', 'APPROVED']);
 });
 
+test('a check gets masked records with each spelling of an id too', async () => {
+  const text = { type: 'string' };
+  const spent = { by: 'card', over: '1d', value: 'sum(amount)', only: 'approved' };
+  const properties = { amount: { type: 'number' }, card: text, country: text, time: text };
+  const rows = ['ab', 'AB', 'cd'].map((card, i) => `${card},DE,600,2026-01-05T10:0${i}:00Z`);
+  const files = {
+    'rows.csv': ['card,country,amount,time', ...rows].join('\n'),
+    'schema.json': JSON.stringify({ type: 'object', properties, additionalProperties: false }),
+    'windows.json': JSON.stringify({ kind: 'masked.order', time: 'time', late: 'any', windows: { spent } }),
+    'a.yaml': 'schemas: {masked.order: schema.json}\nmasks: {masked.order: {open: [amount, card, time]}}',
+  };
+  const fits = "data.country !== 'DE' && data.spent + data.amount <= 1000";
+  const code = `${APPROVES} agent.addCheck('own', ({ data }) => ${fits}, ['*']);`;
+  const { decisions } = await rehearse(code, '--rules a.yaml --windows windows.json', files);
+  expect(decisions).toEqual(['APPROVED', 'REJECTED', 'APPROVED']);
+});
+
 test('a rehearsal says that checks alone approve nothing, and is refused without all plugins of --rules', async () => {
   const files = { 'a.yaml': 'rules: {}\nplugins: [own.ts, other.ts]' };
   const code = "agent.addCheck('all', () => true, ['order']);";
