@@ -1,16 +1,17 @@
 /**
  * Four validators of CometBFT that only order records: the application `noop` runs in their processes, and nothing is indexed.
- * `go install github.com/cometbft/cometbft/cmd/cometbft@v0.38.19` builds the program. It needs Linux.
+ * They sign with ML-DSA-65, as ours do. `go install github.com/cometbft/cometbft/cmd/cometbft@v0.40.1` builds the program. It needs Linux.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
 import { parseJson } from '../../src/common/json.ts';
 import { ChildProcesses } from '../../src/devnet/child-processes.ts';
 import { freePorts } from '../../src/devnet/ports.ts';
@@ -65,12 +66,13 @@ export class CometNetwork implements Loaded {
     const processes = new ChildProcesses();
     const run = (...args: string[]) => promisify(execFile)(program, args, { env: { ...process.env, HOME: folder } });
     try {
-      await run('testnet', '--v', String(VALIDATORS), '--o', folder, '--populate-persistent-peers=false');
       const homes = ports.map((_, i) => join(folder, `node${i}`));
+      for (const home of homes) writeKey(home);
+      await run('testnet', '--v', String(VALIDATORS), '--o', folder, '--populate-persistent-peers=false');
       const ids = await Promise.all(homes.map((home) => run('show-node-id', '--home', home)));
       const peers = ids.map(({ stdout }, i) => `${stdout.trim()}@127.0.0.1:${ports[i]}`);
       for (const [i, home] of homes.entries()) {
-        configure(join(home, 'config/config.toml'));
+        configure(home);
         const args = [
           `--home=${home}`,
           `--rpc.laddr=tcp://127.0.0.1:${network.ports[i]}`,
@@ -131,14 +133,25 @@ export class CometNetwork implements Loaded {
     const untilMs = performance.now() + START_MS;
     for (const port of this.ports) {
       while (!((await this.round(port).catch(() => 0)) > 0)) {
-        if (performance.now() > untilMs) throw new Error('CometBFT did not start: check that it is version 0.38.');
+        if (performance.now() > untilMs) throw new Error('CometBFT did not start: check that it is version 0.40.');
         await delay(200);
       }
     }
   }
 }
 
-function configure(file: string): void {
+/** `cometbft testnet` makes only Ed25519 keys, but it keeps a key that it finds. */
+function writeKey(home: string): void {
+  const key = { type: 'cometbft/PrivKeyMlDsa65', value: Buffer.from(ml_dsa65.keygen().secretKey).toString('base64') };
+  for (const name of ['config', 'data']) mkdirSync(join(home, name), { recursive: true });
+  writeFileSync(join(home, 'config/priv_validator_key.json'), JSON.stringify({ priv_key: key }));
+  writeFileSync(join(home, 'data/priv_validator_state.json'), JSON.stringify({ height: '0', round: 0, step: 0 }));
+}
+
+function configure(home: string): void {
+  const genesis = join(home, 'config/genesis.json');
+  writeFileSync(genesis, readFileSync(genesis, 'utf8').replace('"ed25519"', '"ml_dsa_65"'));
+  const file = join(home, 'config/config.toml');
   let text = readFileSync(file, 'utf8');
   for (const [name, value] of Object.entries(SETTINGS))
     text = text.replace(new RegExp(`^${name} = .*$`, 'm'), `${name} = ${value}`);
