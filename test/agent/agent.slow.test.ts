@@ -225,9 +225,9 @@ describe('a problem', () => {
     made.onProblem((message) => told.push(message));
     made.addModel(SimpleModel.of({ kind: 'loan', input: ['applicant.risk'], weights: [1], bias: 0 }, 'risks'));
     const loan = (data: Record<string, Json>) => recordData({ kind: 'loan', data });
-    for (let i = 0; i < 3; i += 1) await made.opine([loan({ amount: 1 })]);
-    expect(told).toEqual([expect.stringMatching(/risks needs applicant\.risk .*abstains/)]);
-    expect(made.stats().problems).toEqual([expect.stringContaining('the 3 proposals so far')]);
+    for (let i = 0; i < 23; i += 1) await made.opine([loan({ amount: 1 })]);
+    expect(told).toEqual([expect.stringMatching(/risks has judged none .* needs applicant\.risk/)]);
+    expect(made.stats().problems).toEqual([expect.stringContaining('the 23 proposals so far')]);
     await made.opine([loan({ applicant: { risk: 1 } })]);
     expect(made.stats().problems).toEqual([]);
   });

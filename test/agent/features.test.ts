@@ -260,29 +260,27 @@ describe('a reader of fields', () => {
     expect(reader.problem()).toBeNull();
   });
 
-  test('names the fields that no proposal has had, until one has them', async () => {
+  test('names an optional field that no proposal has had, until one has it', async () => {
     const reader = new FieldReader(fields);
-    expect(reader.problem()).toBeNull();
-    expect([...(await reader.score([item({ sum: 1 })], sure))!]).toEqual([Number.NaN]);
-    expect(reader.problem()).toMatch(/^needs amount \(a number\), which .*abstains$/);
     expect([...(await reader.score([item({}), item({ amount: 1 })], sure))!]).toEqual([Number.NaN, 0.5]);
     expect(reader.problem()).toBeNull();
     await reader.score(new Array(100).fill(item({ amount: 1 })), sure);
-    expect(reader.problem()).toMatch(/^reads risk \(a number\), which the 103 proposals so far did not have$/);
+    expect(reader.problem()).toBe('reads risk (a number), which the 101 proposals so far did not have');
     await reader.score([item({ amount: 1, risk: 0 })], sure);
     expect(reader.problem()).toBeNull();
   });
 
-  test('says when no proposal has all fields at once', async () => {
-    const reader = new FieldReader(listExtractor(['a', 'b'], [{ isText: false, width: 2 }]).fields);
-    await reader.score([item({ a: 1 }), item({ b: 1 })], sure);
-    expect(reader.problem()).toContain('needs more fields');
-  });
-
-  test('says when a model never gives a number', async () => {
+  test.for([
+    [{ sum: 1 }, 'It needs amount (a number), which the record does not have'],
+    [{ amount: '1' }, 'It cannot read the record: amount is text and must be a number'],
+    [{ amount: 1 }, 'It gives no number'],
+  ])('says why a model has judged none of 20 proposals such as %j, until it judges one', async ([data, reason]) => {
     const reader = new FieldReader(fields);
-    await reader.score([item({ amount: 1, risk: 1 })], async () => Float64Array.of(Number.NaN));
-    expect(reader.problem()).toContain('gave no number');
+    const mute = async ({ length }) => new Float64Array(length).fill(Number.NaN);
+    await reader.score(new Array(19).fill(item(data)), mute);
+    expect(reader.problem()).toBeNull();
+    await reader.score([item(data)], mute);
+    expect(reader.problem()).toBe(`has judged none of the 20 proposals so far. ${reason}`);
     await reader.score([item({ amount: 1, risk: 1 })], sure);
     expect(reader.problem()).toBeNull();
   });

@@ -48,12 +48,29 @@ test.for([undefined, null, ''])('trees without a sample can reject the gap %j, b
   expect(notes).toContainEqual(expect.stringContaining('trained on records without days'));
 });
 
+test.for([' ', '\t\u00a0', '\u200b'])('the category %j is a gap, and no new category', async (country) => {
+  const trees = await treesWith();
+  expect(await voteOf(trees, { ...LOAN, country })).toBe('abstain');
+  expect(trees.absentIn(recordData(loan({ ...LOAN, country })))).toEqual(['country']);
+  expect(await voteOf(await learned(), { amount: 5, country })).toBe('abstain');
+});
+
+test('a model that knows a blank category gets that text in all features of its field', async () => {
+  const input = ["equal(country, 'XK')", "equal(country, ' ')"];
+  const model = SimpleModel.of({ kind: 'loan', input, weights: [0, 9], bias: -4 });
+  expect(await scoreOf(model, { country: ' ' })).toBeGreaterThan(0.9);
+  expect(new FieldReader(model.reader.fields, undefined, ['country']).missing(loan({ country: ' ' }))).toEqual([]);
+});
+
 test('trees approve a gap that their sample or their card has', async () => {
   const plain = await treesWith();
   const { days: _, ...data } = LOAN;
   const [p] = await plain.score([recordData(loan(data))], 30_000);
   const sample = `${Object.keys(LOAN)},python_p\n${Object.values({ ...LOAN, days: '' })},${p}\n`;
-  expect(await voteOf(await treesWith({ '.sample.csv': sample }), data)).toBe('approve');
+  const sampled = await treesWith({ '.sample.csv': sample });
+  expect(await voteOf(sampled, data)).toBe('approve');
+  expect(await voteOf(sampled, data, { approveBelow: 1e-9, rejectAbove: 1e-8 })).toBe('reject');
+  expect(await voteOf(sampled, { ...data, country: null })).toBe('abstain');
   const input = plain.input.map((name) => (name === 'days' ? 'default(days, nan)' : name.replace('_', ' ')));
   expect(await voteOf(await treesWith({ '.json': JSON.stringify({ input }) }), data)).toBe('approve');
 });

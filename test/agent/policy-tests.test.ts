@@ -187,10 +187,10 @@ test.for([undefined, 'items'])('tests neither cause nor hide the problem of a mo
   agent.addModel(riskModel({ each }));
   const judge = await policyWith({}, agent);
   const shaped = (data) => (each ? { items: [data] } : data);
-  await judge([JSON.stringify({ ...shaped({ tip: 1 }), expect: 'stop' })]);
+  await judge(new Array(20).fill(JSON.stringify({ ...shaped({ tip: 1 }), expect: 'stop' })));
   expect(agent.stats().problems).toEqual([]);
   expect(statesOf(await judge([JSON.stringify({ ...shaped({ risk: -4 }), expect: 'approve' })]))).toEqual(['passed']);
-  await agent.validateProposal({ kind: 'card', data: shaped({ tip: 1 }) });
+  for (let i = 0; i < 20; i++) await agent.validateProposal({ kind: 'card', data: shaped({ tip: 1 }) });
   expect(agent.stats().problems).toEqual([expect.stringContaining('needs risk')]);
 });
 

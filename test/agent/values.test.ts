@@ -126,7 +126,7 @@ test('the author of a record with a mistyped kind is told the kinds, although a 
   expect(agent.unjudged(record)).toMatch(/^Check the kind loan: this validator knows loans\. .* needs risk/);
 });
 
-test('the author of a record and the operator are told that an amount is text', async () => {
+test('the author of a record is told that an amount is text', () => {
   const model = SimpleModel.of({ kind: 'loan', input: ['log1p(amount)', 'risk'], weights: [1, 1], bias: 0 });
   const agent = new Agent();
   agent.addModel(model);
@@ -134,10 +134,6 @@ test('the author of a record and the operator are told that an amount is text', 
     'The model of this validator cannot read the record: amount is text and must be a number.',
   );
   expect(agent.unjudged(item({ risk: 0 }))).toContain('needs amount (a number), which the record does not have');
-  await model.score([item({ amount: '5000.00', risk: 0 })]);
-  expect(model.problem()).toBe('abstains on records in which amount is text and must be a number');
-  await model.score([item({ amount: 5000, risk: 0 })]);
-  expect(model.problem()).toBeNull();
 });
 
 describe('training', () => {

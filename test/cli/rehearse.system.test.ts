@@ -82,10 +82,12 @@ test('pq model score and --keep-thresholds follow the thresholds in the files', 
 });
 
 test('records without a score, reversed labels and too few good records each get a warning', () => {
-  const { stderr } = workspace().rehearse('--reject', 'ok');
-  expect(stderr.match(/member \d\S* \S+ gives no score.*line \d+/g)).toEqual([
-    'member 1: 0<&.json gives no score for 1 record, first in line 9',
-  ]);
+  const { pq, rehearse } = workspace();
+  const { stderr } = rehearse('--reject', 'ok');
+  expect(stderr).not.toContain('gives no score');
+  const second = pq('rehearse', 'rows.csv', '--member', '1<&.json', '--member', '0<&.json');
+  expect(second.stderr).toContain('member 2: 0<&.json gives no score for 1 record, first in line 9');
+  expect(pq('rehearse', 'rows.csv', '--member', '0<&.json').stdout).toMatch(/Causes at the first member: .*\b1 GAP /);
   expect(stderr.match(/labels may be reversed/g)).toHaveLength(4);
   expect(stderr).toContain('With only 30 good records, a member may reject about 3.2 %');
 });

@@ -13,7 +13,7 @@ import { temporaryDirectory } from './temporary.ts';
 
 const kernels = loadKernels();
 
-test('a validator whose model misses a field says which one, as an alarm and in its status, until a record has it', async () => {
+test('a validator whose model misses a field in 20 records says which one, as an alarm and in its status, until a record has it', async () => {
   const genesis = devnetGenesis(1);
   const home = temporaryDirectory();
   await initHome(home, { genesis, seed: devnetSeed(0) });
@@ -39,6 +39,8 @@ test('a validator whose model misses a field says which one, as an alarm and in 
   };
 
   expect(await decide({ rsik: 0.1 })).toBe('EXPIRED');
+  expect(alarms).toEqual([]);
+  await Promise.all(Array.from({ length: 19 }, (_, rsik) => decide({ rsik })));
   expect(alarms).toEqual([
     expect.objectContaining({
       code: 'MODEL_PROBLEM',
@@ -46,7 +48,7 @@ test('a validator whose model misses a field says which one, as an alarm and in 
       message: expect.stringContaining('applicant.risk'),
     }),
   ]);
-  expect(node.status().modelProblems).toEqual([expect.stringContaining('loans needs applicant.risk (a number)')]);
+  expect(node.status().modelProblems).toEqual([expect.stringContaining('It needs applicant.risk (a number)')]);
   expect(await decide({ risk: 0.1 })).toBe('APPROVED');
   expect(await decide({ risk: 0.9 })).toBe('REJECTED');
   expect(node.status().modelProblems).toEqual([]);

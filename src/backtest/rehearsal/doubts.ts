@@ -25,7 +25,9 @@ export function doubtsAbout(
     const auc = areaUnderCurve(scored) ?? Number.NaN;
     const unscored = `${name} gives no score for ${plural(lines.length - scored.length, 'record')}, first in line ${lines[p.findIndex(Number.isNaN)]}. It abstains on these beyond its budget: pq model score shows why.`;
     const reversed = `${name} gives good records higher scores than bad ones (AUC ${auc.toFixed(2)}). The labels may be reversed (--reject), or the model's rejectClasses.`;
-    return [...(scored.length < lines.length ? [unscored] : []), ...(auc < REVERSED_AUC ? [reversed] : [])];
+    // The report counts the causes of the first member. A quorum can hide that another member abstains.
+    const isHidden = scored.length < lines.length && agent !== members[0]!.agent;
+    return [...(isHidden ? [unscored] : []), ...(auc < REVERSED_AUC ? [reversed] : [])];
   });
   const bad = isBad.filter(Boolean).length;
   if (bad < FEW_BAD_RECORDS) doubts.unshift(`With only ${plural(bad, 'bad record')}, these shares are uncertain.`);
