@@ -48,7 +48,9 @@ test('a lacking window is 503 and a late record 400, and no client fails over pa
   const records = [card('x'), card('y')];
   asked.clear();
   for (const client of clients) {
-    const refusals = await Promise.all(records.map((record) => client.propose(record).catch((error) => error)));
+    const refusals = await Promise.all(
+      records.map((record) => client.propose(record, { timeout: 1 }).catch((error) => error)),
+    );
     for (const refusal of refusals) expect(refusal).toMatchObject({ code: 'VETO_UNKNOWN', data: { status: 503 } });
   }
   expect([...asked]).toEqual([first.url]);

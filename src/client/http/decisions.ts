@@ -86,6 +86,7 @@ export interface Decisions {
    *
    * Throws `RECORD_…` for an invalid record, `KIND_UNJUDGED`, `KEY_TAKEN` when another record was approved under its key
    * (`data.winner` is the id), and `RATE_LIMITED`, `MEMPOOL_FULL` or `NODE_BUSY` when a node has too much to do. The call is then repeated first, for its timeout and at least 10 s.
+   * So is a call that gets a temporary `VETO_UNKNOWN`.
    */
   submit(record: JsonRecord, options?: SubmitOptions): Promise<string>;
   /**

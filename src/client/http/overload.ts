@@ -1,4 +1,4 @@
-/** Waiting for a node that refuses calls because of load, or because it is starting. */
+/** Waiting for a node that refuses calls because of load, because of a temporary veto, or because it is starting. */
 
 import { isRetried } from '../../common/codes.ts';
 import { isPqError } from '../../common/errors.ts';
@@ -7,9 +7,14 @@ import { pauseMs, REAL_CLOCK, within } from './reader-clock.ts';
 /** A call goes on trying for this time at least, also if it does not wait for a decision. Milliseconds. */
 export const TRY_MS = 10_000;
 
-/** True if a node has refused a record because of load. The record was not taken, and may be sent again. */
+/** True if a node has refused a record for now, because of load or a veto. The record was not taken, and may be sent again. */
 export function isOverload(error: unknown): boolean {
-  return isPqError(error) && isRetried(error.code, 'load');
+  return isPqError(error) && (isRetried(error.code, 'load') || isTemporaryVeto(error));
+}
+
+/** True if the record competes with undecided ones, or the node lacks a window. Only the same node may get the record again. */
+export function isTemporaryVeto(error: unknown): boolean {
+  return isPqError(error, 'VETO_UNKNOWN') && (error.data.status === 503 || error.data.isTemporary === true);
 }
 
 const jitters = new WeakMap<object, number>();
@@ -27,7 +32,7 @@ export function pause(repeated: number, signal: AbortSignal | undefined, random 
   return within<void>(REAL_CLOCK, Math.round(pauseMs(repeated, random)), signal);
 }
 
-/** Repeats `call` while it is refused because of load, for `timeoutMs` and at least {@link TRY_MS}. It gets the rest of `timeoutMs`. */
+/** Repeats `call` while it is refused for now, for `timeoutMs` and at least {@link TRY_MS}. It gets the rest of `timeoutMs`. */
 export function despiteOverload<Result>(
   timeoutMs: number,
   signal: AbortSignal | undefined,

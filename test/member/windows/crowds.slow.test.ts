@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RULING_KIND, recordProposal } from '../../../src/app/record-format.ts';
 import { rulingRecord } from '../../../src/app/ruling-format.ts';
+import { HttpNode } from '../../../src/client/http/http-node.ts';
 import { Agent, startNode } from '../../../src/index.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { Windows } from '../../../src/member/windows/windows.ts';
@@ -99,11 +100,12 @@ test('a record that the node refuses to take leaves the flight, unless it has a 
 
 test('a case uses up its limit again if its ruling was undecided at a restart', async () => {
   const rules = [LIMIT, { when: 'amount > 800', verdict: 'review' }];
-  const { node, see } = await start(undefined, rules, { review: { card: {} } });
+  const { node, see } = await start(undefined, rules, { review: { card: {} }, api: 0 });
   const { id } = await node.propose(card('1', 'A', 900));
   expect((await node.propose(card('2', 'A', 50))).act).toBe('YES');
   const ruling = rulingRecord({ of: id, answer: 'approve', attempt: 0 });
   expect(ruling.kind).toBe(RULING_KIND);
   see('recall', ruling);
-  await expect(node.propose(card('3'))).rejects.toMatchObject({ code: 'VETO_UNKNOWN', data: { isTemporary: true } });
+  const { results } = await new HttpNode(node.api).call('ProposeMany', { records: [card('3')] }, 0);
+  expect(results).toMatchObject([{ code: 'VETO_UNKNOWN', status: 503 }]);
 });
