@@ -10,7 +10,7 @@
  */
 import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
 import { decimalSum } from '../../records/windows/decimal-sum.ts';
-import type { WindowSet } from '../../records/windows/window-set.ts';
+import type { Window, WindowSet } from '../../records/windows/window-set.ts';
 import {
   assumedOf,
   decidedOf,
@@ -36,9 +36,14 @@ export function totalsIn(set: WindowSet, rulebook: Rulebook, valuesNow: () => re
     const totals = set.windows.flatMap((window, place) => {
       if (!read.some(({ path }) => path === window.name)) return [];
       values ??= valuesNow();
-      return `${window.name} is ${totalText(values[place])}`;
+      return { window, value: values[place] ?? 'unknown' };
     });
-    return totals.length === 0 ? text : `${text.replace(/[^.!?]$/, '$&.')} Now ${totals.join(', and ')}.`;
+    if (totals.length === 0) return text;
+    const exact = totals.map(({ window, value }) => totalText(window, value));
+    const loose = totals.flatMap(({ window, value }) =>
+      looseOf(value) === value ? [] : looseText(window, looseOf(value)),
+    );
+    return [`${text.replace(/[^.!?]$/, '$&.')} Now ${exact.join(', and ')}.`, ...loose].join(' ');
   };
 }
 
@@ -48,12 +53,16 @@ export function toldWith(withTotals: WithTotals, objection: Named): Named {
   return isRule && type !== 'FAILURE' ? { ...objection, text: withTotals(text, name) } : objection;
 }
 
-function totalText(value: WindowValue = 'unknown'): string {
+function totalText({ name }: Window, value: WindowValue): string {
   const assumed = assumedOf(value);
   const ofFlight =
     assumed === decidedOf(value) ? '' : ` (${plainText(assumed)} with the records that are being decided)`;
-  const ofLoose = looseOf(value) === value ? '' : `, or ${totalText(looseOf(value))} with other spellings`;
-  return plainText(decidedOf(value)) + ofFlight + ofLoose;
+  return `${name} is ${plainText(decidedOf(value))}${ofFlight}`;
+}
+
+function looseText(window: Window, value: WindowValue): string {
+  const ids = (window.for ?? window.by).join(' and ');
+  return `If records that spell ${ids} in another way count too, ${totalText(window, value)}.`;
 }
 
 function plainText(value: PlainValue): string {

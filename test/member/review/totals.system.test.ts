@@ -47,6 +47,13 @@ test.each([
   }
 });
 
+test('the total with other spellings of an id has a sentence of its own', async () => {
+  const net = await limitedNetwork([{ name: 'limit', when: 'spent + amount > 1000', verdict: 'review' }]);
+  expect(await net.pay(900)).toMatchObject({ act: 'YES' });
+  const { text } = await net.cause(await net.open('O.A.K.', 500));
+  expect(text).toContain('Now spent is 0. If records that spell payee in another way count too, spent is 900.');
+});
+
 test('the id of an objection stays while its total grows, and the refusal of an approval names the total', async () => {
   const net = await limitedNetwork([LARGE, { name: 'limit', when: 'spent + amount > 10000', verdict: 'reject' }]);
   const cases = [await net.open('Oak', 7000), await net.open('Oak', 7001), await net.open('Oak', 7002)];

@@ -62,6 +62,11 @@ test('a veto that fires only through a record in flight refuses for a while, and
   expect(await pay('b', { amount: 600 })).toBe('RECORD_VETOED');
 });
 
+test('the message for a missing window names the field that the record lacks', async () => {
+  const { node } = await start({ windows: { spent: APPROVED } }, [LIMIT]);
+  await expect(node.propose({ kind: 'card', data: { amount: 1 } })).rejects.toThrow('the record lacks card, or');
+});
+
 test('a rejected payment that has left its window needs a new key, and then counts again', async () => {
   const logs = [];
   const file = { windows: { spent: { ...ATTEMPTS, over: '5s' } } };
