@@ -25,7 +25,7 @@ const inFiles = policy
     labels: undefined,
     rules: drawn.rules.filter(({ when }) => !when?.includes('spent')),
     models: drawn.models
-      .filter(({ type }) => type !== 'untrained' && type !== 'subclass')
+      .filter(({ type }) => !['untrained', 'subclass', 'windowed'].includes(type))
       .map((model) => ({ ...model, isGrouped: false })),
   }))
   .filter(({ models }) => models.length > 1);

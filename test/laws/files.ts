@@ -10,7 +10,7 @@ import { create } from '@bufbuild/protobuf';
 import { AttributeProto_AttributeType, AttributeProtoSchema } from 'onnx-buf';
 import { sigmoid } from '../../src/agent/calibration.ts';
 import { node, nodeWith, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
-import { FIELDS, LISTS } from './policies.ts';
+import { FIELDS, isWindowed, LISTS } from './policies.ts';
 
 /** The runner of the tests removes their temporary folder. */
 const FOLDER = mkdtempSync(join(tmpdir(), 'pq-laws-'));
@@ -59,6 +59,7 @@ function branch(name, only) {
 
 const WRITERS = {
   simple: (card) => fileOf({ ...card, weights: [1], bias: 0 }),
+  windowed: (card) => fileOf({ ...card, input: [...card.input, 'default(largest, 0)'], weights: [1, 0.002], bias: 0 }),
   neural: (card) => fileOf({ ...card, type: 'neural', layers: [1], weights: floats(1, 20, 1, -20).toString('base64') }),
   trees: (card) => {
     const steps = Array.from({ length: 16 }, (_, i) => [0, i - 7.7, 0, 256]);
@@ -118,21 +119,23 @@ const WINDOWS = {
     spent: { by: 'customer', over: '1h', value: 'sum(amount)' },
     spentOn: { by: 'payee', over: '1h', value: 'sum(amount)' },
     spentVia: { by: 'channel', over: '1h', value: 'sum(amount)' },
+    largest: { by: 'customer', over: '1h', value: 'max(amount)' },
   },
   fields: { gross: 'amount * 1.2' },
 };
 
 /** The settings of a validator, but for its models and plugins. */
-export function settingsOf({ kind, rules, schema, thresholds, confidenceThreshold, combine }) {
+export function settingsOf({ kind, models, rules, schema, thresholds, confidenceThreshold, combine }) {
   const properties = { ...OPEN, customer: { type: 'string' } };
   const required = schema === 'required' ? Object.keys(properties) : [];
   const secrets = { secret: fileOf('1'.repeat(64), '.secret'), sharedSecret: fileOf('2'.repeat(64), '.secret') };
   const reads = (name) => rules.some(({ when }) => when?.includes(name));
+  const hasWindows = reads('spent') || models.some(isWindowed);
   return {
     rules: rules.length === 0 ? {} : { [kind]: rules },
     ...(reads('blocked') && { lists: { blocked: { entries: ['barred', '3'], holds: 'ids' } } }),
-    ...((reads('spent') || reads('gross')) && {
-      windows: [fileOf({ kind, ...WINDOWS, ...(!reads('spent') && { windows: undefined }) })],
+    ...((hasWindows || reads('gross')) && {
+      windows: [fileOf({ kind, ...WINDOWS, ...(!hasWindows && { windows: undefined }) })],
     }),
     ...(schema && {
       schemas: { [kind]: fileOf({ type: 'object', properties, required, additionalProperties: false }) },

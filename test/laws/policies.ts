@@ -56,7 +56,7 @@ export const MODEL_TYPES = [
 ];
 
 const model = plain({
-  type: mostly(1, 'simple', ...MODEL_TYPES, 'own', 'own', 'untrained'),
+  type: mostly(1, 'simple', ...MODEL_TYPES, 'own', 'own', 'untrained', 'windowed', 'windowed'),
   field: fc.constantFrom(...FIELDS, 'x'),
   each: mostly(3, undefined, ...LISTS),
   isGeneral: mostly(12, false, true),
@@ -64,7 +64,7 @@ const model = plain({
   promisesMuch: mostly(2, false, true),
   edits: fc.boolean(),
 }).map(({ type, field, each, isGeneral, isGrouped, promisesMuch, edits }) => {
-  const hasCard = !['learned', 'untrained', 'llm'].includes(type);
+  const hasCard = !['learned', 'untrained', 'llm', 'windowed'].includes(type);
   return {
     type,
     field,
@@ -76,6 +76,9 @@ const model = plain({
     edits: edits && isOwn({ type }),
   };
 });
+
+/** Such a model also reads the customer's largest amount, and has a harmless default for that window. */
+export const isWindowed = ({ type }) => type === 'windowed';
 
 export const isOwn = ({ type }) => type === 'own' || type === 'subclass';
 

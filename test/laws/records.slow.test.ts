@@ -1,6 +1,6 @@
 /** The laws about changes that the sender of a record can make. */
 import { askedCode, judgesOf, law } from './law.ts';
-import { FIELDS, isOwn, LISTS, NAMING_RULES, STOPPING_RULES, without } from './policies.ts';
+import { FIELDS, isOwn, isWindowed, LISTS, NAMING_RULES, STOPPING_RULES, without } from './policies.ts';
 import { Validator } from './validator.ts';
 
 /** `changesOf` gives a record's variants as `{ data, exception }`. None may be approved, unless the record is. */
@@ -17,7 +17,8 @@ async function neverHelps({ policy, records }, holds, changesOf) {
 function fieldsRead(policy, record) {
   const others = [askedCode(policy).length > 0 && 'amount', policy.forests && 'rare', policy.labels];
   const ofRules = policy.rules.flatMap(({ when = '' }) => when.replace(/spent\b|gross/, 'customer amount').split(/\W/));
-  const read = [...judgesOf(policy).map(({ field, each }) => each ?? field), ...others, ...ofRules];
+  const ofWindows = policy.models.some(isWindowed) ? ['customer', 'amount'] : [];
+  const read = [...judgesOf(policy).map(({ field, each }) => each ?? field), ...others, ...ofRules, ...ofWindows];
   return Object.keys(record).filter((name) => read.includes(name));
 }
 

@@ -25,6 +25,7 @@ const WINDOWS = {
     spent: sum('customer', { only: 'approved' }),
     spentOn: sum('payee'),
     spentVia: sum('channel'),
+    largest: count({ value: 'max(amount)' }),
     tries: count(),
     refusals: count({ only: 'rejected' }),
   },
