@@ -175,7 +175,7 @@ export const CODES = {
       'follow the advice of pq status',
     ],
     KIND_STOPPED: ['too few members can approve a kind of records', 'run pq status at the members that are named'],
-    RECORDS_STOPPED: ['one cause keeps many records of a kind from approval', 'follow the advice of pq status'],
+    RECORDS_STOPPED: ["one cause keeps many of its clients' records from approval", 'follow the advice of pq status'],
     WINDOWS_PROBLEM: ['windows are unknown, lack records, or cannot be stored', 'follow the advice of pq status'],
     PARTS_MISSING: ['parts of its home may lack data', 'run pq doctor'],
     PART_LOST: ['a part of its home has lost data', 'fill it from a backup, or accept the loss: see pq doctor'],

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../src/client/http/http-node.ts';
@@ -6,7 +7,9 @@ import { Agent, SimpleModel, startNode, TreeModel } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { folderWith } from '../cli/plugins/files.ts';
+import { minutesAgo, policyNode } from '../records/policy-node.ts';
 
+const LIGHTGBM = join(import.meta.dirname, '../agent/fixtures/trees/000-lightgbm-plain/model.txt');
 const XGBOOST = join(import.meta.dirname, '../agent/fixtures/trees/001-xgboost-plain/model.json');
 const CARD = { kind: 'loan', input: ['risk'], weights: [1], bias: 0 };
 const RULES = {
@@ -32,6 +35,13 @@ const CASES = [
   ],
 ];
 const loan = (data) => ({ kind: 'loan', data });
+
+async function warningsOf(api) {
+  const { problems = [] } = await new HttpNode(api).call('Status', {}, 0);
+  return problems.filter(({ code }) => code === 'RECORDS_STOPPED');
+}
+
+const twenty = (send) => Promise.all(Array.from({ length: 20 }, (_, i) => send(i)));
 
 async function start(options = {}) {
   const folder = folderWith({ 'model.json': JSON.stringify(CARD) });
@@ -125,10 +135,7 @@ test('the status and the log name a field that stops many records, and the advic
     const record = loan({ 'Loan Amount': 236.91, country: 'C1', days: 0, shop: 7995, grade: 'b', ...change });
     return Promise.all(Array.from({ length: count }, () => node.propose(record)));
   };
-  const stopped = async () => {
-    const { problems = [] } = await new HttpNode(node.api).call('Status', {}, 0);
-    return problems.filter(({ code }) => code === 'RECORDS_STOPPED');
-  };
+  const stopped = () => warningsOf(node.api);
   await send(10, {});
   await send(19, { country: 'c1' });
   expect(await stopped()).toEqual([]);
@@ -139,4 +146,92 @@ test('the status and the log name a field that stops many records, and the advic
   expect(new Set((await send(300, {})).map(({ act }) => act))).toEqual(new Set(['YES']));
   await expect.poll(stopped, SOON).toEqual([]);
   expect(await send(1, { days: 901 })).toMatchObject([{ act: 'NO' }]);
+});
+
+test("another member's records neither raise nor hide the warning", async () => {
+  const rules = { loan: [{ name: 'large', when: 'amount > 1000', verdict: 'reject' }, { otherwise: 'approve' }] };
+  const network = await startTestNetwork({ validators: 2, api: true, agent: () => new Agent(), rules });
+  onTestFinished(() => network.stop());
+  await twenty(() => network.node(1).propose(loan({ amount: 5000 })));
+  expect(await warningsOf(network.urls[0])).toEqual([]);
+  for (let i = 0; i < 2; i++) await twenty(() => network.node(0).propose(loan({ amount: 5 })));
+  expect(await warningsOf(network.urls[1])).toHaveLength(1);
+});
+
+test('after the advice for UNJUDGED, a rule approves good records and bad ones still stop', async () => {
+  const large = { when: 'amount > 1000', verdict: 'reject' };
+  const before = await policyNode({ rules: { card: [large] } });
+  await twenty(() => before.act({ amount: 5 }));
+  const message = expect.stringContaining('UNJUDGED. Give the kind a model, or a rule that approves.');
+  expect(await warningsOf(before.node.api)).toMatchObject([{ message }]);
+  const { act } = await policyNode({ rules: { card: [large, { otherwise: 'approve' }] } });
+  expect(await Promise.all([{ amount: 5 }, { amount: 5000 }, {}].map((data) => act(data)))).toEqual([
+    'YES',
+    'NO',
+    'NO',
+  ]);
+});
+
+test('an enum in the schema stops the new and respelt categories that LightGBM approves', async () => {
+  const trees = await TreeModel.open(LIGHTGBM, { card: { kind: 'card', facts: {} } });
+  const code = (agent) => {
+    agent.configure({ thresholds: { card: { approveBelow: 0.999, rejectAbove: 0.9999 } } });
+    agent.addModel(trees);
+  };
+  const data = { 'Loan Amount': 236.91, country: 'C34', days: 0, shop: 7995, grade: 'b' };
+  const actsOf = ({ act }) => Promise.all(['C34', 'c34', 'Nigeria'].map((country) => act({ ...data, country })));
+  expect(await actsOf(await policyNode({ code }))).toEqual(['YES', 'YES', 'YES']);
+  const types = Object.entries(data).map(([name, value]) => [name, { type: typeof value }]);
+  const properties = { ...Object.fromEntries(types), country: { type: 'string', enum: ['C34'] } };
+  const schemas = { card: { type: 'object', properties, additionalProperties: false } };
+  expect(await actsOf(await policyNode({ code, schemas }))).toEqual(['YES', 'RECORD_SCHEMA', 'RECORD_SCHEMA']);
+});
+
+/** The model stops a large amount, unless the account has been quiet for long. */
+async function startWithWindow(input, fields = undefined) {
+  const gap = { by: 'account', over: '1h', value: 'since' };
+  const started = await policyNode({
+    models: [{ kind: 'card', input: [input, 'amount'], weights: [-0.002, 0.01], bias: -2 }],
+    windows: [{ kind: 'card', time: 'time', late: '10min', windows: { gap }, fields }],
+    code: () => undefined,
+  });
+  const pay = (data) => started.node.propose({ kind: 'card', data: { time: minutesAgo(0), ...data } });
+  return { ...started, pay };
+}
+
+test.for([
+  ['default(gap, 3600)', undefined],
+  ['default(hours, 1)', { hours: 'has(gap) ? gap / 3600.0 : null' }],
+])('if a record spoils the window behind %s, the cause names its own field', async ([input, fields]) => {
+  const { pay } = await startWithWindow(input, fields);
+  for (const [change, code, field] of [
+    [{ time: minutesAgo(60) }, 'FIELD_UNUSABLE', 'time'],
+    [{ time: 'noon' }, 'FIELD_UNUSABLE', 'time'],
+    [{ account: ['A-1'] }, 'FIELD_UNUSABLE', 'account'],
+    [{ account: null }, 'GAP', 'account'],
+  ])
+    expect((await pay({ account: 'A-1', amount: 5, ...change })).cause).toMatchObject({ code, field });
+});
+
+test("after the advice to give a window's id, good records pass and bad ones still stop", async () => {
+  const { node, pay, call } = await startWithWindow('default(gap, 3600)');
+  const [{ id }] = await twenty(() => pay({ amount: 5 }));
+  const message = expect.stringMatching(/GAP account\. Let the senders give this field\. .*features\.md#allow-a-gap/);
+  expect(await warningsOf(node.api)).toMatchObject([{ message }]);
+  const { notes } = await call('Explain', { id });
+  expect(notes).toContainEqual(expect.stringContaining('The record lacks account, so gap has no value'));
+  expect(await pay({ account: 'A-1', amount: 500 })).toMatchObject({ act: 'YES' });
+  expect(await pay({ account: 'A-1', amount: 500 })).toMatchObject({ act: 'NO', cause: { code: 'MODEL_REJECTS' } });
+});
+
+test("with the reference's computed field, a record without its id can pass, but not as a first one", async () => {
+  const reference = readFileSync(join(import.meta.dirname, '../../docs/reference/features.md'), 'utf8');
+  const [, pause] = /`"pause": "(.*?)"`/.exec(reference);
+  const { pay } = await startWithWindow('default(pause, 3600)', { pause });
+  expect(await pay({ amount: 5 })).toMatchObject({ act: 'YES' });
+  expect(await pay({ account: 'A-1', amount: 500 })).toMatchObject({ act: 'YES' });
+  for (const account of [' ', '\u200b'])
+    await expect(pay({ account, amount: 500 })).rejects.toThrow('pause is unknown');
+  for (const account of ['A-1', null, ''])
+    expect(await pay({ account, amount: 500 }), JSON.stringify(account)).toMatchObject({ act: 'NO' });
 });

@@ -3,6 +3,7 @@
 import { basename } from 'node:path';
 import type { Cause } from '../../common/cause.ts';
 import type { ProposalData } from '../../records/proposals.ts';
+import type { RecordData } from '../../records/reader.ts';
 import { GAP } from '../assessment.ts';
 import type { Model } from '../model.ts';
 import { VERDICT } from '../opinion.ts';
@@ -47,7 +48,7 @@ function namedLack(
 
 function unreadBy(
   model: Pick<Model, 'name' | 'reader' | 'absentIn' | 'isPartial'>,
-  item: ProposalData,
+  item: ProposalData & RecordData,
 ): Cause | undefined {
   const { name, reader } = model;
   const [unread] = reader?.missing(item) ?? [];
@@ -57,8 +58,10 @@ function unreadBy(
   // The text of a feature may have constants of the model, so the cause names only its field.
   const named =
     unread && (paths.find((path) => path === unread.path) ?? paths.find((path) => unread.path.includes(path)));
-  const field = absent ?? (unread ? named : paths[0]);
+  const read = absent ?? (unread ? named : paths[0]);
   const isGap = unread ? (unread.problem?.startsWith('is missing') ?? true) : absent !== undefined;
+  // A sender can correct only its own fields, and no window.
+  const field = read && (item.faultBehind?.(read, isGap) ?? read);
   return { code: isGap ? 'GAP' : 'FIELD_UNUSABLE', ...(field !== undefined && { field }), model: basename(name) };
 }
 

@@ -29,9 +29,12 @@ const WATCHED: Partial<Record<Cause['code'], readonly [share: number, advice: st
   SCHEMA: [0.1, "Compare your schema with the senders' schemas."],
   FIELD_UNUSABLE: [
     0.1,
-    'Let the senders write this field as in training, or train the model on such records. If the field is a window, pq explain shows why it is unknown.',
+    "Let the senders write this field as in training, or train the model on such records. If the field is a window or the record's time, pq explain shows the problem.",
   ],
-  GAP: [0.1, 'Let the senders give this field, or train the model on records without it and save it with save_model.'],
+  GAP: [
+    0.1,
+    'Let the senders give this field. If records without it may pass, see docs/reference/features.md#allow-a-gap.',
+  ],
   MODEL_FAILED: [0.1, 'pq explain shows more.'],
   UNJUDGED: [0.5, 'Give the kind a model, or a rule that approves.'],
 };
@@ -106,7 +109,7 @@ export class Causes {
     this.#parts.metrics?.count('causes_total', [kind, cause.code, cause.field ?? cause.rule ?? cause.model ?? '']);
   }
 
-  /** Call it for each record on which this validator votes, and for each that it vetoes. */
+  /** Call it for each vote or veto on a record of this member's clients. Another member could raise or hide a warning with its records. */
   watch(kind: string, cause: Cause | undefined): void {
     if (!this.#recent.has(kind) && this.#recent.size < MAX_NAMES) this.#recent.set(kind, { all: 0, stops: new Map() });
     const recent = this.#recent.get(kind);
@@ -141,7 +144,7 @@ export class Causes {
 
   #problemOf(kind: string, text: string, { count, lastMs, watched: [share, advice] }: Stops, all: number): Problem[] {
     if (count < Math.max(MIN_STOPPED, share * all) || this.#parts.clock.now() > lastMs + WARNING_MS) return [];
-    const message = `This member does not approve ${Math.round((100 * count) / all)} % of the recent records of kind ${kind}, with the cause ${text}. ${advice}`;
+    const message = `This member does not approve ${Math.round((100 * count) / all)} % of its clients' recent records of kind ${kind}, with the cause ${text}. ${advice}`;
     return [{ code: 'RECORDS_STOPPED', level: 'warn', about: 'records', message }];
   }
 }

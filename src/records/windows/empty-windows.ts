@@ -15,8 +15,7 @@ const sourcesBySet = new WeakMap<WindowSet, Map<string, Sources | undefined>>();
 
 /** Says what the absence of a window means, or that of a field which is computed from one. Undefined for a plain gap. */
 export function absenceOf(set: WindowSet, name: string, record: ReadRecord): WindowAbsence | undefined {
-  const byName = sourcesBySet.getOrInsertComputed(set, () => new Map());
-  const sources: Sources | undefined = byName.getOrInsertComputed(name, () => sourcesNamed(set, name));
+  const sources = knownSources(set, name);
   if (sources === undefined) return undefined;
   if (sources.columns.every((column) => record.value(column) !== undefined)) return 'empty';
   return sources.canBeEmpty ? 'feigned' : undefined;
@@ -29,6 +28,12 @@ export function firstTotalOf(window: Window, record: ReadRecord): number | null 
   if (window.only || window.for || (where && testOf(where)(record) === false)) return 0;
   const own = measure === 'sum' ? record.value(new Column(field!, 'number')) : 1;
   return typeof own === 'number' ? own : null;
+}
+
+/** Returns the fields that a window is made from, or a field that is computed from one. The time is not among them. */
+export function knownSources(set: WindowSet, name: string): Sources | undefined {
+  const byName = sourcesBySet.getOrInsertComputed(set, () => new Map());
+  return byName.getOrInsertComputed(name, () => sourcesNamed(set, name));
 }
 
 function sourcesNamed(set: WindowSet, name: string): Sources | undefined {
