@@ -41,7 +41,9 @@ test('reasons, alarms, metrics and the page name the files of a node without the
       .catch(() => undefined);
   }
 
-  const { id } = await network.propose({ kind: 'loan', data: { amount: 1 } });
+  // The status names a model that has judged none of 20 records.
+  const sent = Array.from({ length: 20 }, (_, amount) => network.propose({ kind: 'loan', data: { amount } }));
+  const [{ id }] = await Promise.all(sent);
   const reasons = await call({ url }, 'Explain', { id });
   expect(reasons.json.models).toMatchObject([{ name: 'first.json' }, { name: 'second.json' }]);
   await expect.poll(() => streams['/v1/view'], SOON).toContain('"modelProblems":["The model first.json ');
