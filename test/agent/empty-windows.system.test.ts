@@ -50,3 +50,21 @@ test.for([
   const { stdout } = await runPq(folder, ['model', 'score', 'model.txt', 'tests.csv', '--windows', 'windows.json']);
   expect(stdout.match(/APPROVE|ABSTAIN/g)).toEqual(['APPROVE', 'APPROVE', 'APPROVE', 'ABSTAIN', 'ABSTAIN']);
 });
+
+test.for(Object.keys(SETS))('a rehearsal takes JSON lines in which each account is new (%s)', async (name) => {
+  const rows = Array.from({ length: 12 }, (_, i) => ({
+    time: `2026-03-02T09:${10 + i}:00Z`,
+    account: `A-${i}`,
+    ...LOAN,
+  }));
+  const folder = folderWith({
+    'model.txt': readFileSync(TREES, 'utf8'),
+    'model.txt.json': '{"kind": "loan"}',
+    'windows.json': JSON.stringify({ kind: 'loan', time: 'time', ...SETS[name] }),
+    'loans.jsonl': rows.map((row) => `${JSON.stringify(row)}\n`).join(''),
+  });
+  const args = ['rehearse', 'loans.jsonl', '--member', 'model.txt', '--windows', 'windows.json'];
+  const { stdout, stderr } = await runPq(folder, args);
+  expect(stderr).not.toContain('empty in every row');
+  expect(stdout).toMatch(/^12 records of kind loan/);
+});

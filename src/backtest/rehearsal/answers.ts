@@ -25,7 +25,7 @@ import { type ColumnOptions, requireColumns } from '../model/columns.ts';
 import { batchesOf } from '../model/file.ts';
 import { DEFAULT_LABEL, type RecordOptions, recordsOf, soundRecords } from '../model/records.ts';
 import { Absences, optionalPaths, requireVetoColumns, vetoFields } from '../model/rule-columns.ts';
-import { HISTORY_ADVICE, openWindowed } from '../windows/windowed-table.ts';
+import { HISTORY_ADVICE, openWindowed, type WindowedTable } from '../windows/windowed-table.ts';
 import { liveDecisionIn } from './live-changes.ts';
 import { type MeasureOptions, MeasureReader, type Measures } from './measures.ts';
 import { MembersView } from './members-view.ts';
@@ -167,7 +167,7 @@ export function openRehearsed(
   models: readonly Model[],
   options: TableFlags & WindowFlags & MeasureOptions,
   policy: RehearsedPolicy,
-): Promise<Table> {
+): Promise<WindowedTable> {
   const { expects, uses, wanted } = readingOf(models, policy);
   return openWindowed(
     path,

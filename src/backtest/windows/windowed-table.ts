@@ -29,6 +29,11 @@ import { openSources } from './sources.ts';
 import { type Sorting, TableWindows } from './table-windows.ts';
 import { WindowColumns } from './window-columns.ts';
 
+export interface WindowedTable extends Table {
+  /** Its windows and computed fields are columns of the table. */
+  readonly set?: WindowSet;
+}
+
 /** A row whose windows are all known. They enter its data only when somebody reads that. */
 export class CountedRow implements TableRow {
   readonly line: number;
@@ -129,7 +134,7 @@ export async function openWindowed(
   path: string | Source,
   options: TableOptions & WindowFlags,
   receiver?: Receiver,
-): Promise<Table & { readonly set?: WindowSet }> {
+): Promise<WindowedTable> {
   if (options.windows === undefined) {
     if ((options.labelDelay ?? options.history) === undefined) return openTable(path, options);
     const flag = options.history === undefined ? '--label-delay' : '--history';
@@ -215,7 +220,6 @@ async function openCounted(
   return {
     ...table,
     notes: [...notes, ...(history?.notes ?? [])],
-    windowNames: names,
     columns: [...table.columns.filter(({ name }) => !isReplaced(name)), ...added],
     // A pass that needs no window counts nothing.
     ...readersOf((needed) => (needed?.some(isReplaced) === false ? table.batches(needed) : windowedBatches(counting))),

@@ -10,7 +10,7 @@ import type { TableFlags, WindowFlags } from '../../backtest/flags.ts';
 import { columnNotes } from '../../backtest/model/columns.ts';
 import { joined } from '../../backtest/model/file.ts';
 import { DEFAULT_LABEL, type RecordOptions, recordBlocksOf, recordsOf } from '../../backtest/model/records.ts';
-import { CountedRow, forLargeTable, openWindowed } from '../../backtest/windows/windowed-table.ts';
+import { CountedRow, forLargeTable, openWindowed, type WindowedTable } from '../../backtest/windows/windowed-table.ts';
 import { UsageError } from '../../common/errors.ts';
 import { harmless, plural } from '../../common/format.ts';
 import { LearnedModel, openModelFile } from '../../member/learning/learned-model.ts';
@@ -137,7 +137,7 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
 }
 
 /** Prints every column of a table with windows. A missing value is an empty cell, and the label is 1 or 0. */
-async function printColumns(table: Table, options: FeaturesOptions): Promise<ExitCode> {
+async function printColumns(table: WindowedTable, options: FeaturesOptions): Promise<ExitCode> {
   const { label } = options;
   const names = table.columns.filter(({ name, type }) => type !== 'other' && name !== label).map(({ name }) => name);
   if (label !== DEFAULT_LABEL) table.require(label);
@@ -171,8 +171,9 @@ async function printColumns(table: Table, options: FeaturesOptions): Promise<Exi
 }
 
 /** Writes these columns of a row. */
-function cellWriter(table: Table, names: readonly string[], writer: Cells): (row: TableRow) => void {
-  const { windowNames = [], envelopeNames, asideNames } = table;
+function cellWriter(table: WindowedTable, names: readonly string[], writer: Cells): (row: TableRow) => void {
+  const { set, envelopeNames, asideNames } = table;
+  const windowNames = set?.windows.map(({ name }) => name) ?? [];
   // Windows are read from their list, which is quicker. Only `valueIn` knows a name that also stands beside the data.
   const isListed = [...envelopeNames, ...asideNames].every((name) => !windowNames.includes(name));
   const places = names.map((name) => windowNames.indexOf(name));
