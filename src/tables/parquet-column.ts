@@ -1,18 +1,18 @@
 /**
  * A column of a Parquet file that has at most one value in each row. A page is decoded when somebody first asks for one of its rows. The
- * library unpacks it, and its values go straight into a vector: a dictionary is converted once, and numbers stay as they are.
+ * library unpacks it, and its values go straight into a vector. Numbers and small dictionaries are converted once. Other texts are made for
+ * one block at a time, because those of a whole page would live long enough to fill the heap.
  */
 import type { ColumnMetaData, DecodedArray, SchemaTree } from 'hyparquet';
 import { convert } from 'hyparquet/src/convert.js';
 import { decompressPage, readDataPage, readDataPageV2 } from 'hyparquet/src/datapage.js';
 import { readPlain } from 'hyparquet/src/plain.js';
 import { getMaxDefinitionLevel } from 'hyparquet/src/schema.js';
-import type { Json } from '../app/record-format.ts';
 import { mostBytesOfText } from '../records/size-bound.ts';
-import { at, Columns, NO_NUMBERS, NUMBER, type Vector } from '../records/vector.ts';
+import { Columns, gathered, type Vector, vectorOf } from '../records/vector.ts';
 import { NOT_CALCULATED } from './grid.ts';
 import type { Page } from './parquet-pages.ts';
-import { cellsOf, textBytesOf } from './parquet-values.ts';
+import { cellsOf, hasOnlyTexts, textBytesOf } from './parquet-values.ts';
 import type { SlicedFile } from './source.ts';
 
 /** The library's settings for one chunk. */
@@ -33,15 +33,27 @@ interface DataPage extends Page {
   readonly dictionary: Page | undefined;
 }
 
-/** A page as the library gives it. Its cells and the bound of its texts are made on request. */
-interface Unpacked {
+/** The values of a page as the library gives them. Their cells and the bound of their texts are made on request. */
+interface Stored {
   readonly page: Page;
   readonly values: DecodedArray;
-  readonly levels: ArrayLike<number>;
   cells?: Vector;
   textBytes?: number;
 }
 
+interface Unpacked {
+  readonly page: Page;
+  /** The page's own values, or those of its dictionary. */
+  readonly stored: Stored;
+  /** The place of each row's value among them; 0 for a gap. */
+  readonly places: Int32Array;
+  /** 1 for each row without a value. Absent if there is none. */
+  readonly gaps: Uint8Array | undefined;
+}
+
+const GAP = vectorOf(1, () => null);
+/** The most texts of a small dictionary. */
+const FEW_TEXTS = 4096;
 const FORMULA = Buffer.from(NOT_CALCULATED);
 
 /** Its methods throw the library's errors, and a `RangeError` for pages that contradict the file. Rows are counted from 0 in the file. */
@@ -52,7 +64,7 @@ export class PagedColumn {
   /** The definition level of a row that has a value. */
   readonly #level: number;
   #last: Unpacked | undefined;
-  #dictionary: Unpacked | undefined;
+  #dictionary: Stored | undefined;
 
   /** `leaf`: the column with its whole type. `settings` have the type with which the library reads it. */
   constructor(file: SlicedFile, leaf: SchemaTree, chunks: readonly Chunk[], settings: Omit<Decoder, 'type' | 'codec'>) {
@@ -77,15 +89,12 @@ export class PagedColumn {
     }
   }
 
-  cellAt(row: number): Json {
-    const page = this.#pages[this.#indexOf(row)]!;
-    return at(this.#cellsOf(page), row - page.from) as Json;
-  }
-
   vector(from: number, to: number): Vector {
-    const parts = this.#pagesIn(from, to).map((page) =>
-      new Columns(page.to - page.from, [this.#cellsOf(page)]).slice(Math.max(0, from - page.from), to - page.from),
-    );
+    const parts = this.#pagesIn(from, to).map((page) => {
+      const start = Math.max(from, page.from) - page.from;
+      const end = Math.min(to, page.to) - page.from;
+      return new Columns(end - start, [this.#cellsIn(page, start, end)]);
+    });
     return Columns.joined(parts).vectors[0]!;
   }
 
@@ -94,9 +103,9 @@ export class PagedColumn {
     const bytes = textBytesOf(this.#leaf.element);
     if (bytes !== 'as stored') return bytes;
     const bounds = this.#pagesIn(from, to).map((page) => {
-      const unpacked = page.dictionary ? this.#dictionaryOf(page) : this.#unpacked(page);
-      unpacked.textBytes ??= mostBytesOfText(longestOf(unpacked.values as Uint8Array[]));
-      return unpacked.textBytes;
+      const stored = page.dictionary ? this.#dictionaryOf(page) : this.#unpacked(page).stored;
+      stored.textBytes ??= mostBytesOfText(longestOf(stored.values as Uint8Array[]));
+      return stored.textBytes;
     });
     const most = bounds.reduce((one, other) => Math.max(one, other));
     return Number.isFinite(most) ? most : undefined;
@@ -116,64 +125,55 @@ export class PagedColumn {
     return low;
   }
 
-  #cellsOf(page: DataPage): Vector {
+  /** `from` and `to` count from the page's first row. */
+  #cellsIn(page: DataPage, from: number, to: number): Vector {
     const unpacked = this.#unpacked(page);
-    if (unpacked.cells !== undefined) return unpacked.cells;
-    const { values, levels } = unpacked;
-    const count = page.to - page.from;
-    const source = page.dictionary ? this.#dictionaryOf(page) : { values, cells: undefined };
-    source.cells ??= cellsOf(this.#leaf, convert(source.values, page.decoder));
-    const isWhole = !page.dictionary && values.length === count;
-    unpacked.cells = isWhole
-      ? source.cells
-      : this.#spread(source.cells, source.values.length, page.dictionary && (values as number[]), levels, count);
-    return unpacked.cells;
-  }
-
-  /** Gives each row that has a value the next one of `size` cells, or the one at the next of `places`. The other rows get null. */
-  #spread(
-    cells: Vector,
-    size: number,
-    places: readonly number[] | undefined,
-    levels: ArrayLike<number>,
-    count: number,
-  ): Vector {
-    const numbers = cells.numbers.length > 0 ? new Float64Array(count) : NO_NUMBERS;
-    const hasGaps = (places?.length ?? size) < count;
-    const codes = hasGaps || cells.codes ? new Int32Array(count).fill(NUMBER) : undefined;
-    const level = this.#level;
-    let next = 0;
-    for (let row = 0; row < count; row++) {
-      if (hasGaps && levels[row] !== level) {
-        codes![row] = cells.words.length;
-        continue;
-      }
-      const place = places === undefined ? next++ : places[next++]!;
-      if (!(place >= 0 && place < size)) throw this.#contradiction('lacks a value');
-      const code = cells.codes === undefined ? NUMBER : cells.codes[place]!;
-      if (code === NUMBER) numbers[row] = cells.numbers[place]!;
-      else codes![row] = code;
+    const { stored } = unpacked;
+    const places = unpacked.places.subarray(from, to);
+    const gaps = unpacked.gaps?.subarray(from, to);
+    const cellsFor = (values: DecodedArray): Vector => cellsOf(this.#leaf, convert(values, page.decoder));
+    if (stored.values.length <= FEW_TEXTS || !hasOnlyTexts(this.#leaf.element)) {
+      stored.cells ??= cellsFor(stored.values);
+      return gathered([stored.cells, GAP], places, gaps);
     }
-    return { numbers, codes, words: hasGaps ? [...cells.words, null] : cells.words };
+    const values = new Array<unknown>(places.length);
+    for (let row = 0; row < places.length; row++) values[row] = stored.values[places[row]!];
+    if (gaps === undefined) return cellsFor(values);
+    const ownPlaces = places.map((_, row) => (gaps[row] ? 0 : row));
+    return gathered([cellsFor(values), GAP], ownPlaces, gaps);
   }
 
   #unpacked(page: DataPage): Unpacked {
     if (this.#last?.page === page) return this.#last;
-    const { header, decoder } = page;
-    const { dataPage, definitionLevels = [] } = header.data_page_header
+    const { header, decoder, dictionary } = page;
+    const { dataPage: values, definitionLevels: levels = [] } = header.data_page_header
       ? readDataPage(this.#contentOf(page, decoder), header.data_page_header, decoder)
       : readDataPageV2(this.#bytesOf(page), header, decoder);
-    this.#last = { page, values: dataPage, levels: definitionLevels };
+    const stored = dictionary ? this.#dictionaryOf(page) : { page, values };
+    const size = stored.values.length;
+    const places = new Int32Array(page.to - page.from);
+    const gaps = values.length < places.length ? new Uint8Array(places.length) : undefined;
+    const level = this.#level;
+    for (let row = 0, next = 0; row < places.length; row++) {
+      if (gaps !== undefined && levels[row] !== level) {
+        gaps[row] = 1;
+        continue;
+      }
+      const place: number = dictionary ? values[next++] : next++;
+      if (!(place >= 0 && place < size)) throw this.#contradiction('lacks a value');
+      places[row] = place;
+    }
+    this.#last = { page, stored, places, gaps };
     return this.#last;
   }
 
-  #dictionaryOf({ dictionary, decoder }: DataPage): Unpacked {
+  #dictionaryOf({ dictionary, decoder }: DataPage): Stored {
     if (this.#dictionary !== undefined && this.#dictionary.page === dictionary) return this.#dictionary;
     const { buffer, byteOffset, byteLength } = this.#contentOf(dictionary!, decoder);
     const reader = { view: new DataView(buffer, byteOffset, byteLength), offset: 0 };
     const count = dictionary!.header.dictionary_page_header!.num_values;
     const values = readPlain(reader, decoder.type, count, decoder.element.type_length);
-    this.#dictionary = { page: dictionary!, values, levels: [] };
+    this.#dictionary = { page: dictionary!, values };
     return this.#dictionary;
   }
 

@@ -87,7 +87,7 @@ function clockOf([, written, minute, second = '00', fraction = '0', half, zone =
 function isoTimeOf(text: string, isWhole = true, laterMs = 0): WrittenTime | undefined {
   const time = rowTimeOf(text);
   if (time === undefined) return undefined;
-  const clockMs = time.hasZone ? rowTimeOf(text.replace(ZONE, ''))!.ms : time.ms;
+  const clockMs = time.hasZone && !text.endsWith('Z') ? rowTimeOf(text.replace(ZONE, ''))!.ms : time.ms;
   const offsetMs = time.hasZone ? clockMs - time.ms : undefined;
   return { clockMs: clockMs + laterMs, nanos: time.nanos, offsetMs, isWhole };
 }

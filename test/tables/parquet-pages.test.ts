@@ -44,3 +44,14 @@ test('a column is decoded only when it is read, and a damaged one is refused the
   const forModel = await openTable(fileOf(bytes), { text: ['amount'], wanted: ['amount'] });
   await expect(Array.fromAsync(forModel.batches())).rejects.toMatchObject({ code: 'FILE_DAMAGED' });
 });
+
+test('a page or a dictionary with more texts than a block has rows gives each row its own', async () => {
+  const table = await openTable(`${import.meta.dirname}/fixtures/many-texts.parquet`);
+  expect(table.columns.map(({ type }) => type)).toEqual(['text', 'text', 'text', 'text']);
+  const expected = Array.from({ length: 9000 }, (_, i) => ({
+    ...(i % 7 !== 0 && { coded: `t${i % 6000}`, plain: `t${i % 6000}` }),
+    full: `f${i}`,
+    ...(i % 9 !== 0 && { time: new Date(1000 * i).toISOString() }),
+  }));
+  expect(await Array.fromAsync(table.rows(), ({ data }) => data)).toEqual(expected);
+});
