@@ -29,6 +29,8 @@ export interface Answers extends Scores {
   readonly lacks: readonly (Cause | undefined)[];
 }
 
+const MAX_ARGUMENTS = 10_000;
+
 /** The answers on records about which no judge has said anything. */
 export function noAnswers(count: number): Answers {
   const none = new Array(count).fill(undefined);
@@ -37,7 +39,13 @@ export function noAnswers(count: number): Answers {
 
 /** The answers of all parts, one after another. */
 export function joinedAnswers(parts: readonly Answers[]): Answers {
-  return byColumn((name) => parts.flatMap<unknown>((part) => part[name]));
+  return byColumn((name) => {
+    // `flatMap` copies entry by entry, and `concat` takes only so many arguments.
+    let all: unknown[] = [];
+    for (let from = 0; from < parts.length; from += MAX_ARGUMENTS)
+      all = all.concat(...parts.slice(from, from + MAX_ARGUMENTS).map((part) => part[name]));
+    return all;
+  });
 }
 
 /** The answers at these places. */

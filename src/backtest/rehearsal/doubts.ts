@@ -21,7 +21,7 @@ export function doubtsAbout(
   const { lines, isBad } = judged;
   const doubts = members.flatMap(({ name, agent }) => {
     const p = scoresOf(judged, agent);
-    const scored = isBad.flatMap((positive, i) => (Number.isNaN(p[i]) ? [] : [{ positive, score: p[i]! }]));
+    const scored = isBad.map((positive, i) => ({ positive, score: p[i]! })).filter(({ score }) => !Number.isNaN(score));
     const auc = areaUnderCurve(scored) ?? Number.NaN;
     const unscored = `${name} gives no score for ${plural(lines.length - scored.length, 'record')}, first in line ${lines[p.findIndex(Number.isNaN)]}. It abstains on these beyond its budget: pq model score shows why.`;
     const reversed = `${name} gives good records higher scores than bad ones (AUC ${auc.toFixed(2)}). The labels may be reversed (--reject), or the model's rejectClasses.`;

@@ -82,11 +82,15 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
   const choosers = new Map(agents.map((agent) => [agent, thresholdChooser(scoresOf(earlier, agent), earlier.isBad)]));
   const thresholdsOf = ({ agent }: Member, chosen: AlarmBudget | null): Thresholds | undefined =>
     chosen === null ? agent.thresholdsFor(kind) : choosers.get(agent)!(chosen);
-  const opinionsAt = (chosen: AlarmBudget | null): Opinion[] =>
-    members.map((member) => {
-      const thresholds = chosen === null ? member.agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
-      return voteOn(judged.answers.get(member.agent)!, member.agent.confidence, thresholds);
-    });
+  const opinionsAt = (chosen: AlarmBudget | null): Opinion[] => {
+    const byAgent = new Map<Agent, Opinion>();
+    return members.map((member) =>
+      byAgent.getOrInsertComputed(member.agent, (agent) => {
+        const thresholds = chosen === null ? agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
+        return voteOn(judged.answers.get(agent)!, agent.confidence, thresholds);
+      }),
+    );
+  };
   const opinions = opinionsAt(budget);
   const decisions = decide(rule, committee, opinions);
   const outcomesAt = (chosen: AlarmBudget | null): Outcomes =>
