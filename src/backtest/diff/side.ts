@@ -29,8 +29,8 @@ import type { Table } from '../../tables/table.ts';
 import type { OpenPolicy } from '../../validator/policy/equip.ts';
 import type { TableFlags, WindowFlags } from '../flags.ts';
 import { type ColumnOptions, columnsText, fieldsWithoutColumn } from '../model/columns.ts';
-import { batchesOf } from '../model/file.ts';
-import { DEFAULT_LABEL, type RowRecord, recordsOf } from '../model/records.ts';
+import { BATCH, joined } from '../model/file.ts';
+import { DEFAULT_LABEL, type RowRecord, recordBlocksOf } from '../model/records.ts';
 import { optionalPaths } from '../model/rule-columns.ts';
 import { openRehearsed } from '../rehearsal/answers.ts';
 import { decide } from '../rehearsal/count.ts';
@@ -156,7 +156,7 @@ export class Side extends MembersView {
     const { label, kind } = this;
     const reading = { ...this.#options, label, kind, needs: this.#needs, maxRecordBytes: Infinity };
     let from = 0;
-    for await (const batch of batchesOf(recordsOf(table, reading))) {
+    for await (const batch of joined(recordBlocksOf(table, reading), BATCH)) {
       const isOwn = ({ row }: RowRecord): boolean => (kindIn(row) ?? this.kind) === this.kind;
       const results = batch.map((record, i) =>
         isOwn(record) ? (this.results[from + i] ?? this.#problemOf(record.row, record.problems)) : undefined,

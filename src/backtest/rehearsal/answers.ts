@@ -22,8 +22,8 @@ import type { Table } from '../../tables/table.ts';
 import type { TableFlags, WindowFlags } from '../flags.ts';
 import { checkCells } from '../model/cells.ts';
 import { type ColumnOptions, requireColumns } from '../model/columns.ts';
-import { batchesOf } from '../model/file.ts';
-import { DEFAULT_LABEL, type RecordOptions, recordsOf, soundRecords } from '../model/records.ts';
+import { BATCH, joined } from '../model/file.ts';
+import { DEFAULT_LABEL, type RecordOptions, recordsOf, soundBatches } from '../model/records.ts';
 import { Absences, optionalPaths, requireVetoColumns, vetoFields } from '../model/rule-columns.ts';
 import { HISTORY_ADVICE, openWindowed, type WindowedTable } from '../windows/windowed-table.ts';
 import { liveDecisionIn } from './live-changes.ts';
@@ -109,9 +109,8 @@ export async function judgeTable(
   let leftOut = 0;
   let unseen = [...new Set(ruleFields.map(({ path }) => path)).difference(new Set(optional))];
   let lacking: string[] | undefined;
-  for await (const batch of batchesOf(
-    soundRecords(table, { ...options, label, kind: named ?? DEFAULT_KIND, needs, maxSkippedShare }, notes),
-  )) {
+  const reading = { ...options, label, kind: named ?? DEFAULT_KIND, needs, maxSkippedShare };
+  for await (const batch of joined(soundBatches(table, reading, notes), BATCH)) {
     kind ??= batch[0]!.item.kind;
     if (lacking === undefined) {
       const [judges, checked] = [agents.map((agent) => fieldsFor(agent, kind!)), { ...options, label }];

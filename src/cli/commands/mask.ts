@@ -3,7 +3,6 @@ import type { Command } from 'commander';
 import { stringify } from 'csv-stringify/sync';
 import { recordText } from '../../app/record-format.ts';
 import type { TableFlags } from '../../backtest/flags.ts';
-import { batchesOf } from '../../backtest/model/file.ts';
 import { isPqError, UsageError } from '../../common/errors.ts';
 import { harmless } from '../../common/format.ts';
 import { checkMasks } from '../../home/mask-notes.ts';
@@ -13,8 +12,8 @@ import { valueAt } from '../../records/values.ts';
 import { partSchemaOf } from '../../records/windows/source-schema.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { hideCells, listed, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
-import { keyOf, kindIn, valueIn } from '../../tables/row.ts';
-import { openTable, type Table } from '../../tables/table.ts';
+import { keyOf, kindIn, type TableRow, valueIn } from '../../tables/row.ts';
+import { openTable } from '../../tables/table.ts';
 import { givenSettings } from '../../validator/given-settings.ts';
 import { openSchemas } from '../../validator/policy/masks.ts';
 import { parseSettings } from '../../validator/settings.ts';
@@ -82,28 +81,28 @@ async function printTable(file: string, options: MaskOptions): Promise<void> {
   if (lacking.length > 0) printRemarks([`The table lacks these fields of the mask: ${listed(lacking)}.`]);
   if (keyColumn !== key) printRemarks([`${key} is a field too, so the keys are in the column ${keyColumn}.`]);
 
-  const rows = () => cellsOf(table, mask!, paths, { ...options, key });
+  const cellsOf = (rows: readonly TableRow[]) => maskedCells(rows, mask!, paths, { ...options, key });
   const problems = new ProblemSummary();
-  for await (const row of rows()) if ('code' in row) problems.add(row);
+  for await (const batch of table.batches()) for (const row of cellsOf(batch)) if ('code' in row) problems.add(row);
   printRemarks(problems.lines());
   if (problems.lines().length > 0)
     throw new UsageError('RECORD_ROWS', 'Some rows cannot be masked, so none was: correct them, and run this again.');
   await printLines([csvLine([keyColumn ?? [], paths, label ?? []].flat())]);
-  for await (const batch of batchesOf(rows())) await printLines((batch as unknown[][]).map(csvLine));
+  for await (const batch of table.batches()) await printLines(([...cellsOf(batch)] as unknown[][]).map(csvLine));
 }
 
 /** The key, the fields at `paths` and the label of each row. Rows of other kinds are left out. */
-async function* cellsOf(
-  table: Table,
+function* maskedCells(
+  rows: readonly TableRow[],
   mask: Mask,
   paths: readonly string[],
   options: MaskOptions,
-): AsyncGenerator<unknown[] | RowProblem> {
+): Generator<unknown[] | RowProblem> {
   const { kind } = mask;
   const { key, label } = options;
   const labelOf = labelReader(options);
   const needed = [null, key, label, ...paths];
-  for await (const row of table.rows()) {
+  for (const row of rows) {
     if ((kindIn(row) ?? kind) !== kind) continue;
     const place = { line: row.line, column: 1 };
     const reject = label === undefined ? null : labelOf(valueIn(row, label), place);

@@ -87,7 +87,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   const texts = new Set(used.flatMap(({ name, type }) => (type === 'text' ? [name] : [])));
   const leftOut: string[] = [];
   const reading = { ...options, ...(mask && { kind: mask.kind }), label, needs: isUsed };
-  const records = await Array.fromAsync(soundRecords(table, reading, leftOut));
+  const records = await soundRecords(table, reading, leftOut);
   const withLabel = records.filter((record) => record.label !== null);
   const labelled = wellTyped(withLabel, used, leftOut);
   requireOneKind(labelled);

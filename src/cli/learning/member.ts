@@ -5,7 +5,8 @@ import type { Command } from 'commander';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { isMaskedKind } from '../../app/masked-format.ts';
 import { columnNotes } from '../../backtest/model/columns.ts';
-import { DEFAULT_LABEL, type RecordOptions, soundRecords } from '../../backtest/model/records.ts';
+import { joined } from '../../backtest/model/file.ts';
+import { DEFAULT_LABEL, type RecordOptions, soundBatches, soundRecords } from '../../backtest/model/records.ts';
 import { UsageError } from '../../common/errors.ts';
 import { harmless, plural } from '../../common/format.ts';
 import type { LearningOptions } from '../../member/learning/learner.ts';
@@ -129,7 +130,7 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
   const ofForests = forForests === 0 ? [] : [`its forests learn from ${plural(forForests, 'labelled record')}`];
   for (const kind of kinds) {
     // The node must get all records at once. Otherwise it would begin to learn from the top of the file alone.
-    const records = await Array.fromAsync(soundRecords(table, { ...reading, kind }, leftOut));
+    const records = await soundRecords(table, { ...reading, kind }, leftOut);
     for (const { item, label } of records)
       if (label !== null && node.learning.teach({ kind: item.kind, data: item.data, reject: label }) > 0)
         labels.push(label);
@@ -157,11 +158,12 @@ async function teachForests(
   leftOut: string[],
 ): Promise<number> {
   const [kind, other] = forests.kinds;
-  const records = soundRecords(table, { ...reading, ...(other === undefined && { kind: kind! }) }, leftOut);
-  let [read, taken] = [0, 0];
-  for await (const { item, label } of records) {
-    if (label !== null && forests.teach({ kind: item.kind, data: item.data, reject: label })) taken++;
-    if (++read % RECORDS_PER_TURN === 0) await nextTurn();
+  const batches = soundBatches(table, { ...reading, ...(other === undefined && { kind: kind! }) }, leftOut);
+  let taken = 0;
+  for await (const batch of joined(batches, RECORDS_PER_TURN)) {
+    for (const { item, label } of batch)
+      if (label !== null && forests.teach({ kind: item.kind, data: item.data, reject: label })) taken++;
+    await nextTurn();
   }
   if (taken === 0 && other !== undefined)
     leftOut.push(

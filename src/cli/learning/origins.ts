@@ -19,7 +19,7 @@ export async function originsTask(
   heldOut: readonly PaymentRecord[],
   rounds: number,
 ): Promise<LearningTask> {
-  const records = await Array.fromAsync(soundRecords(await openTable(SHIPPED_LABELS), { label: DEFAULT_LABEL }, []));
+  const records = await soundRecords(await openTable(SHIPPED_LABELS), { label: DEFAULT_LABEL }, []);
   const liars = validators < MIN_WITH_LIAR ? 0 : 1;
   const honest = validators - liars;
   const members: TrainingItem[][] = Array.from({ length: honest }, () => []);
