@@ -32,7 +32,7 @@ const rows = Number(values.rows);
 const named = JOBS.filter(({ name }) => new RegExp(values.filter).test(name));
 if (named.length === 0) throw new Error(`The filter fits none of: ${JOBS.map(({ name }) => name).join('; ')}.`);
 const local = named.filter(({ isLive }) => !isLive);
-const live = local.length < named.length ? JOBS.filter(({ isLive }) => isLive) : [];
+const live = JOBS.filter((job) => job.isLive && named.some((each) => each === job || each.needs === job.name));
 const hasOther = values.against !== undefined;
 const SIDES = [
   { side: 'small', build: THIS_BUILD, rows: rows / 10 },

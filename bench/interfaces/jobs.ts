@@ -19,6 +19,8 @@ export interface Job {
   readonly share: number;
   /** True if it needs a validator. Its output then differs from run to run. */
   readonly isLive?: boolean;
+  /** The job whose records it reads in the validator. */
+  readonly needs?: string;
   readonly command: (input: Input) => readonly string[];
   readonly rival?: { readonly name: string; readonly command: Job['command'] };
 }
@@ -70,11 +72,11 @@ export const JOBS: readonly Job[] = [
   ...forFormats('mask table', 'mask table TABLE --key ref --label label --home masking', ['csv'], {
     share: SMALL_SHARE,
   }),
-  // These run in this order against one new validator, because `decisions` and `report` need the records of `propose`.
+  // These run in this order against one new validator.
   live('windows import', pq('windows import TABLE --key ref --api URL')),
   live('propose', pq('propose TABLE --key ref --label label --genesis genesis.json --api URL')),
-  live('decisions', pq('decisions --records --api URL')),
-  live('report', pq('report TABLE --key ref --label label --api URL')),
+  { ...live('decisions', pq('decisions --records --api URL')), needs: 'propose' },
+  { ...live('report', pq('report TABLE --key ref --label label --api URL')), needs: 'propose' },
   live(
     'TypeScript client',
     ({ build, url, table }) => [process.execPath, own('client.ts'), build, url, 'genesis.json', table],
