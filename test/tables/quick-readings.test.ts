@@ -100,3 +100,9 @@ test.each([
   const { problems } = await read(`{"a":0}\n${line}\n`);
   expect(problems.map(({ code }) => code)).toEqual(codes);
 });
+
+test('a column with as many texts as numbers is read as text, with a note', async () => {
+  const { columns, notes } = await openTable(fileOf('amount,shop\nabout 12.5,a\n7,b\n'));
+  expect(columns[0].type).toBe('text');
+  expect(notes).toEqual(['The column amount is read as text, because line 2 has "about 12.5".']);
+});
