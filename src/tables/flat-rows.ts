@@ -5,7 +5,7 @@
 import type { Json, JsonObject } from '../app/record-format.ts';
 import { type FlatBlock, type FlatColumn, FlatFields, type FlatRow } from '../records/flat-fields.ts';
 import { mostBytesIn } from '../records/size-bound.ts';
-import { at, forRowsWith, mapped, type Vector } from '../records/vector.ts';
+import { at, forRowsWith, mapped, type Vector, vectorOf } from '../records/vector.ts';
 import { type MutableObject, NO_PROBLEMS, plainRow, put, type Rows, type TableRow } from './row.ts';
 
 export function flatFieldsOf(columns: readonly FlatColumn[], asideNames: readonly string[] = []): FlatFields {
@@ -85,6 +85,20 @@ export class Views {
     const valueBytes = (): number =>
       sources.reduce((sum, source, i) => sum + (isNew(source) ? mostBytesIn(vector(i), true) : 0), block.valueBytes());
     return { fields, count: block.count, vector, valueBytes };
+  }
+
+  /** Returns a function that takes a row's values for the added columns. Give it all rows of a batch before anybody reads one. */
+  filler<Value>(cellOf: (value: Value) => unknown): (flat: FlatRow, values: readonly Value[]) => FlatRow {
+    let last: { readonly block: FlatBlock; readonly view: FlatBlock; readonly all: (readonly Value[])[] } | undefined;
+    return ({ block, row }, values) => {
+      if (block !== last?.block) {
+        const all = new Array<readonly Value[]>(block.count);
+        const addedAt = (i: number): Vector => vectorOf(block.count, (each) => all[each] && cellOf(all[each][i]!));
+        last = { block, view: this.of(block, undefined, addedAt), all };
+      }
+      last.all[row] = values;
+      return { block: last.view, row };
+    };
   }
 
   #layoutOf({ names, steps, asideNames }: FlatFields): { fields: FlatFields; sources: number[] } {

@@ -75,6 +75,19 @@ test('windows are columns beside those of the table, and replace a column of the
   expect(read.rows().flat()).toEqual(times(39, (i) => 1 + (i >> 1)));
 });
 
+test('computed fields are columns too, and one that cannot be computed costs only its row', async () => {
+  const windows = { n: { by: 'card', over: '1d', value: 'count' } };
+  const fields = { part: 'amount / parts', weighed: 'part * n' };
+  const file = fileOf(JSON.stringify({ kind: 'card', time: 'time', windows, fields }), 'windows.json');
+  const rows = times(20, (i) => [`2024-03-01T10:00:${10 + i}Z`, 'c', 3.5, i === 19 ? 0 : 2, -1]);
+  const table = csvOf(['time', 'card', 'amount', 'parts', 'weighed'], rows);
+  const { objects, records, rows: read } = await scored(table, ['weighed'], { windows: file });
+  expect(objects).toEqual([21]);
+  expect(read.rows().flat()).toEqual(times(19, (i) => 1.75 * (i + 1)));
+  const data = { time: rows[1][0], card: 'c', amount: 3.5, parts: 2, n: 2, part: 1.75, weighed: 3.5 };
+  expect(plainRow(records[1].row)).toEqual({ line: 3, data, values: [2], problems: [] });
+});
+
 const COLUMNS = ['a', 'b', 'o.x', 'o.y', 'p.x', 'time', 'o.time', 'A'];
 const CELLS = [
   ['0', '1'],

@@ -5,6 +5,7 @@ import { Unusable } from '../../records/values.ts';
 import type { ComputedField } from '../../records/windows/computed-fields.ts';
 import type { WindowSet } from '../../records/windows/window-set.ts';
 import { withComputed } from '../../records/windows/window-values.ts';
+import { FlatTableRow, Views } from '../../tables/flat-rows.ts';
 import { ProblemSummary, type RowProblem } from '../../tables/problem.ts';
 import { kindIn, plainRow, type TableRow } from '../../tables/row.ts';
 import { readersOf, type Table } from '../../tables/table.ts';
@@ -24,18 +25,25 @@ export function withComputedColumns(
   const names = fields.map(({ name }) => name);
   const columns = names.map((name) => new Column(name, 'value'));
   const isReplaced = (name: string | null): boolean => names.includes(name?.split('.')[0] ?? '');
+  const views = new Views({ isDropped: ({ steps }) => names.includes(steps[0]!), added: names });
   let hasRemarked = false;
 
-  function computedRow(row: TableRow, unknown: ProblemSummary): TableRow {
-    const { values = [] } = row;
+  /** A flat row stays flat, unless one of its fields is unknown or an empty text. */
+  function computedRow(row: TableRow, unknown: ProblemSummary, fill: ReturnType<Views['filler']>): TableRow {
+    const { line, flat, values = [] } = row;
     if (row.problems.some(({ field }) => field === null) || (kindIn(row) ?? set.kind) !== set.kind) return row;
     const record = withComputed(reader.of(row), set, values);
+    const cells = record.cells(columns);
+    if (flat !== undefined && cells.every((cell) => typeof cell !== 'object' && cell !== '')) {
+      const place = fill(flat, cells);
+      return Object.assign(new FlatTableRow(line, place.block, place.row), { values });
+    }
     const data = { ...row.data };
     const problems = row.problems.filter(({ field }) => !isReplaced(field));
     for (const [i, { name, reads }] of fields.entries()) {
       // An unreadable cell is absent from the data, but the field must not take it as missing.
       const unread = row.problems.find(({ field }) => reads.some(({ path }) => path === field));
-      const value = record.value(columns[i]!);
+      const value = cells[i];
       delete data[name];
       if (unread !== undefined) problems.push({ ...unread, field: name });
       else if (!(value instanceof Unusable)) Object.assign(data, value !== undefined && { [name]: value });
@@ -47,7 +55,10 @@ export function withComputedColumns(
 
   async function* batches(): AsyncGenerator<TableRow[]> {
     const unknown = new ProblemSummary();
-    for await (const batch of table.batches()) yield batch.map((row) => computedRow(row, unknown));
+    for await (const batch of table.batches()) {
+      const fill = views.filler((cell) => cell);
+      yield batch.map((row) => computedRow(row, unknown, fill));
+    }
     if (!hasRemarked) remark?.(unknown.lines());
     hasRemarked = true;
   }

@@ -2,9 +2,8 @@
 
 import { UsageError } from '../../common/errors.ts';
 import { NEW_NETWORK_KEEP_MS } from '../../home/new-genesis.ts';
-import type { FlatBlock, FlatRow } from '../../records/flat-fields.ts';
+import type { FlatRow } from '../../records/flat-fields.ts';
 import type { RecordReader } from '../../records/reader.ts';
-import { type Vector, vectorOf } from '../../records/vector.ts';
 import {
   type Outcome,
   readWindowSets,
@@ -40,7 +39,7 @@ export class CountedRow implements TableRow {
   readonly envelope: TableRow['envelope'];
   readonly problems: TableRow['problems'];
   readonly values: readonly WindowValue[];
-  /** It is set once the rows around this one are counted. */
+  /** Its place in a view with one vector for each window. It is set once the rows around this one are counted. */
   flat: FlatRow | undefined;
   readonly #own: TableRow;
   readonly #set: WindowSet;
@@ -67,25 +66,6 @@ export class CountedRow implements TableRow {
   get data(): TableRow['data'] {
     this.#data ??= dataWithWindows(this.#own.data, this.#set, this.values);
     return this.#data;
-  }
-}
-
-/** Gives the counted rows of each block a view with one vector for each window. */
-function flatten(rows: readonly TableRow[], views: Views): void {
-  let values: (readonly WindowValue[])[] = [];
-  let last: { readonly block: FlatBlock; readonly view: FlatBlock } | undefined;
-  for (const row of rows) {
-    if (!(row instanceof CountedRow) || row.own.flat === undefined) continue;
-    const { block, row: place } = row.own.flat;
-    if (block !== last?.block) {
-      const own = new Array<readonly WindowValue[]>(block.count);
-      const windowAt = (i: number): Vector =>
-        vectorOf(block.count, (at) => decidedOf(own[at]?.[i] ?? null) ?? undefined);
-      last = { block, view: views.of(block, undefined, windowAt) };
-      values = own;
-    }
-    values[place] = row.values;
-    row.flat = { block: last.view, row: place };
   }
 }
 
@@ -272,7 +252,8 @@ async function* countedIn(windows: TableWindows, counting: Counting): AsyncGener
       turn.result = withValues(row, values);
     }
     const results = turns.takeResults();
-    flatten(results, views);
+    const fill = views.filler((value: WindowValue) => decidedOf(value) ?? undefined);
+    for (const row of results) if (row instanceof CountedRow && row.own.flat) row.flat = fill(row.own.flat, row.values);
     yield results;
   }
   if (remarks !== undefined && !counting.hasRemarked) receiver?.remark(remarks.lines());
