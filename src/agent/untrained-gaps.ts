@@ -16,7 +16,10 @@ export function untrainedGapsOf(
 ): readonly string[] {
   const own = model.absentIn?.(item) ?? NONE;
   if (own.length > 0 || item.absenceOf === undefined || model.reader === undefined) return own;
-  for (const { path, isOptional } of model.reader.fields)
+  const { fields } = model.reader;
+  for (let i = 0; i < fields.length; i++) {
+    const { path, isOptional } = fields[i]!;
     if (isOptional && item.absenceOf(path) === 'feigned' && fieldValue(item, path) === undefined) return [path];
+  }
   return NONE;
 }
