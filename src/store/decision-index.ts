@@ -6,6 +6,7 @@
  */
 
 import { concatBytes, copyBytes } from '../common/bytes.ts';
+import { sortedOrder } from '../common/sorted-order.ts';
 import { bisect } from './bisect.ts';
 import * as keys from './keys.ts';
 import { idAt, LEAF_BYTES, LEAVES_PER_CHUNK } from './leaves.ts';
@@ -127,19 +128,18 @@ function entriesOf({ key, value }: WrittenOperation): Uint8Array {
 function sort(parts: readonly Uint8Array[], firstCommit: number): Uint8Array {
   const all = concatBytes(...parts);
   const view = viewOf(all);
-  const order = new Float64Array(all.length / ENTRY_BYTES);
-  let kept = 0;
+  const firstWords = new Uint32Array(all.length / ENTRY_BYTES);
+  for (let i = 0; i < firstWords.length; i++) firstWords[i] = view.getUint32(i * ENTRY_BYTES);
+  const order = sortedOrder(firstWords);
+  const from = new Uint32Array(all.buffer);
+  const to = new Uint32Array(order.length * ENTRY_WORDS);
+  let end = 0;
   for (let i = 0; i < order.length; i++) {
-    if (keys.readU64(all, i * ENTRY_BYTES + 8) < firstCommit) continue;
-    order[kept++] = view.getUint32(i * ENTRY_BYTES) * MAX_ENTRIES + i;
+    const at = order[i]! * ENTRY_WORDS;
+    if (view.getUint32(4 * at + 8) * 2 ** 32 + view.getUint32(4 * at + 12) < firstCommit) continue;
+    for (let word = 0; word < ENTRY_WORDS; word++) to[end++] = from[at + word]!;
   }
-  order.subarray(0, kept).sort();
-  const [from, to] = [new Uint32Array(all.buffer), new Uint32Array(kept * ENTRY_WORDS)];
-  for (let i = 0; i < kept; i++) {
-    const at = (order[i]! % MAX_ENTRIES) * ENTRY_WORDS;
-    for (let word = 0; word < ENTRY_WORDS; word++) to[i * ENTRY_WORDS + word] = from[at + word]!;
-  }
-  return new Uint8Array(to.buffer);
+  return new Uint8Array(to.buffer, 0, 4 * end);
 }
 
 /** The number of first bits of an id that name its bucket. */

@@ -7,6 +7,7 @@
  */
 
 import { crc32 } from 'node:zlib';
+import { sortedOrder } from '../common/sorted-order.ts';
 import { type ArchiveDisk, archiveDamaged } from './archive-disk.ts';
 import { correctBit } from './changed-bit.ts';
 
@@ -18,7 +19,7 @@ const STEP_BLOCKS = 256;
 const GUESSES = 5;
 /** The records in memory are chained by this many first bits of their hashes. */
 const CHAIN_BITS = 15;
-/** The most records that may wait in memory. A record's number and four bytes of its hash must fit into a safe integer. */
+/** The most records that may wait in memory. */
 const MAX_WAITING = 2 ** 21;
 const PREFIXES = 2 ** 32;
 /** A filter has this many bits for each record, so about one in 200 searches without a result reads its run. Longer runs get no filter. */
@@ -175,14 +176,12 @@ export class HashIndex {
   /** Writes the records in memory as a run. */
   flush(): void {
     if (this.#count === 0) return;
-    const order = new Float64Array(this.#count);
-    for (let i = 0; i < order.length; i++) order[i] = prefixOf(this.#waiting, i * this.#recordBytes) * MAX_WAITING + i;
-    order.sort();
+    const prefixes = new Uint32Array(this.#count);
+    for (let i = 0; i < prefixes.length; i++) prefixes[i] = prefixOf(this.#waiting, i * this.#recordBytes);
+    const order = sortedOrder(prefixes);
     const writer = this.#newRun(this.#count);
     const words = new Uint32Array(this.#waiting.buffer);
-    for (let i = 0; i < order.length; i++) {
-      writer.add(words, ((order[i]! % MAX_WAITING) * this.#recordBytes) / 4);
-    }
+    for (let i = 0; i < order.length; i++) writer.add(words, (order[i]! * this.#recordBytes) / 4);
     this.#runs = [...this.#runs, this.#finish(writer)];
     this.#dropWaiting();
   }
