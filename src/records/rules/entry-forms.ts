@@ -6,7 +6,8 @@ import { MAX_HOST_LENGTH } from './limits.ts';
 /** A host name. It may have a scheme or a mailbox before it, and a port or a path after it. */
 const HOSTED = /^([a-z]+:\/\/)?([^\s/@]*@)?([^\s/@:?#,]*\.(?:\p{L}[\p{L}\p{M}]+|xn--[a-z\d-]+))\.?([:/?#]\S*)?$/iu;
 /** Letters, with the signs of `O'Neil`, `Al-Amin` and `(Jr.)`. */
-const WORD = /^['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*$/u;
+const WORD = /['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*/u.source;
+const SEVERAL_WORDS = new RegExp(`^[\\s,]*${WORD}(?:[\\s,]+${WORD})+[\\s,]*$`, 'u');
 /** Passports and payment systems write these letters as two (ICAO 9303). */
 const DIGRAPHS: Readonly<Record<string, string>> = { ä: 'ae', ö: 'oe', ü: 'ue', ø: 'oe', å: 'aa' };
 const WITH_DIGRAPH = /[äöüøå]/giu;
@@ -43,8 +44,8 @@ export function isName(id: string): boolean {
 
 /** The id, and its spelling with `oe` for `ö` if it has such letters. So `ö` matches `o` and `oe`, but these two do not match each other. */
 export function transliterationsOf(id: string): string[] {
-  const expanded = id.replace(WITH_DIGRAPH, (letter) => DIGRAPHS[letter.toLowerCase()]!);
-  return expanded === id ? [id] : [id, expanded];
+  if (id.search(WITH_DIGRAPH) < 0) return [id];
+  return [id, id.replace(WITH_DIGRAPH, (letter) => DIGRAPHS[letter.toLowerCase()]!)];
 }
 
 /**
@@ -52,8 +53,8 @@ export function transliterationsOf(id: string): string[] {
  * so that `AL-AMIN, Omar` is `Omar Al Amin` too.
  */
 export function nameFormsOf(id: string): string[] {
-  const words = id.match(/[^\s,]+/g) ?? [];
-  if (words.length < 2 || !words.every((word) => WORD.test(word))) return [];
+  if (!SEVERAL_WORDS.test(id)) return [];
+  const words = id.match(/[^\s,]+/g)!;
   const loose = words.map((word) => (/^[a-z]+$/i.test(word) ? word.toUpperCase() : looseForm(word)));
   const family = id.slice(0, id.indexOf(',') + 1).match(/[^\s,]+/g)?.length ?? 0;
   const givenFirst = loose.slice(family).join('') + loose.slice(0, family).join('');
