@@ -109,7 +109,7 @@ test('expired files are no loss, and a file is watched from its creation', async
   const disk = new ArchiveDirectory(homePaths(a).policies, new Inventory(a));
   const votes = new VoteLog(disk, () => 2);
   votes.deleteBefore(2 * NOW);
-  votes.add(idOf(0), [], 2 * NOW);
+  votes.add(idOf(0), { records: [], p: [], details: [], windows: [] }, 2 * NOW);
   disk.close();
   expect(await named(a)).toEqual([]);
   remove(a, `data/policies/${readdirSync(homePaths(a).policies)[0]}`);

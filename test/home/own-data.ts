@@ -124,7 +124,13 @@ export const OWN_DATA = {
   forests: rows('forest-reports'),
   reasons: {
     give: (home, _, n) =>
-      withVotes(home, (votes) => votes.add(idOf(0), [{ ids: bytesOf(n), idAt: 0, verdict: 1, p: 0 }], NOW + n)),
+      withVotes(home, (votes) =>
+        votes.add(
+          idOf(0),
+          { records: [{ payload: { ids: bytesOf(n) }, position: 0, verdict: 1 }], p: [0], details: [], windows: [] },
+          NOW + n,
+        ),
+      ),
     held: (home) => withVotes(home, (votes) => counted((n) => votes.near(bytesOf(n), 1) !== undefined)),
   },
   owners: {

@@ -83,6 +83,12 @@ export class Causes {
     this.#newerFrom = this.#parts.commit();
   }
 
+  /** True if {@link of} finds the cause in memory, whoever has proposed the record. */
+  remembers(id: Uint8Array): boolean {
+    const hex = toHex(id);
+    return this.#newer.has(hex) || this.#older.has(hex);
+  }
+
   /** The cause of a decision that was not carried out. Undefined for a record of another member. */
   of(decision: ArchivedDecision): Cause | undefined {
     const { decided, entry, kind, proposer } = decision;

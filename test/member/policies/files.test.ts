@@ -5,6 +5,7 @@ import { VERDICT } from '../../../src/agent/opinion.ts';
 import { Agent, SimpleModel } from '../../../src/index.ts';
 import { Policies, policyFilesIn } from '../../../src/member/policies/policies.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
+import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { judgedRecord } from '../../support/proposal-lists.ts';
 
@@ -12,7 +13,7 @@ const [HOUR, DAY] = [3_600_000, 86_400_000];
 const model = (bias) => SimpleModel.of({ kind: 'loan', input: ['x'], weights: [1], bias });
 const idOf = (n) => Uint8Array.from(Buffer.from(String(n).padStart(16, '0').repeat(2)));
 
-function policiesOf() {
+function policiesOf(more = {}) {
   const [folder, agent, logs] = [temporaryDirectory(), new Agent(), []];
   agent.addModel(model(0));
   const state = { nowMs: Date.now(), commit: 0, oldestMs: 0, timer: () => {} };
@@ -23,7 +24,7 @@ function policiesOf() {
   const clock = { now: () => state.nowMs, systemMs: () => state.nowMs, after };
   const files = policyFilesIn(folder);
   const parts = { agent, clock, log: ({ code }) => logs.push(code), commit: () => state.commit };
-  const policies = new Policies({ ...files, ...parts, oldestMs: () => state.oldestMs });
+  const policies = new Policies({ ...files, ...parts, oldestMs: () => state.oldestMs, ...more });
   onTestFinished(() => policies.close());
   agent.onPolicy(() => policies.notePolicy());
   policies.notePolicy();
@@ -38,7 +39,7 @@ function policiesOf() {
     return policies.settled();
   };
   const find = (n, commit) => Array.fromAsync(policies.votes.find(idOf(n), commit));
-  return { folder, agent, state, files, logs, vote, pass, find };
+  return { policies, folder, agent, state, files, logs, vote, pass, find };
 }
 
 test('each opinion is found by the commit of its decision, among many files', async () => {
@@ -91,4 +92,18 @@ test('a full disk gives one warning, and later opinions are kept again', async (
   await vote([5]);
   expect(logs).toEqual(['REASONS_NOT_KEPT']);
   expect((await Promise.all([1, 2, 5].map((n) => find(n, 0)))).map(({ length }) => length)).toEqual([1, 0, 1]);
+});
+
+test("counting causes reads the archive only for stopped records that may be this member's own", () => {
+  const read = [];
+  const { policies } = policiesOf({ mayBeSelf: (_, author) => author === 0, archived: (id) => void read.push(id) });
+  policies.causes.remember(idOf(3), { code: 'MODEL_REJECTS' });
+  const decisions = ['APPROVED', 'REJECTED', 'REJECTED', 'REJECTED'].map((decision, n) => ({
+    id: idOf(n),
+    decision,
+    reason: 'QUORUM',
+    confidence: 0,
+  }));
+  policies.countCauses(0, DecisionList.of(decisions), [0, 0, 1, 1]);
+  expect(read).toEqual([idOf(1), idOf(3)]);
 });

@@ -25,10 +25,19 @@ test('the log of votes gives back known, missing and unknown windows', () => {
   const disk = new SimArchiveDisk();
   new VoteLog(disk, () => 1).add(
     POLICY,
-    VOTES.map(({ id, ...vote }) => ({ ...vote, ids: id, idAt: 0 })),
+    {
+      records: VOTES.map(({ id, verdict }) => ({ payload: { ids: id }, position: 0, verdict })),
+      p: VOTES.map(({ p }) => p),
+      details: VOTES.map(({ details }) => details),
+      windows: VOTES.map(({ windows }) => windows),
+    },
     5,
   );
   expectVotesOn(disk);
+  const [name] = disk.names();
+  const file = Buffer.alloc(disk.size(name));
+  disk.read(name, 0, file);
+  expect(file.toString('base64')).toBe(FILES.pqv2);
 });
 
 test.each(Object.entries(FILES))('a file of votes in the format %s is read whole', (_, base64) => {
