@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Columns } from '../../src/records/vector.ts';
+import { Columns, IN_NUMBERS } from '../../src/records/vector.ts';
 
 const value = fc.oneof(fc.double(), fc.string(), fc.constantFrom(undefined, true, 'a', 2 ** 60));
 const rows = fc.array(fc.tuple(value, fc.integer(), fc.string()), { minLength: 1, maxLength: 200, size: 'max' });
@@ -23,4 +23,16 @@ test('a few rows of a long column do not take the texts of the others along', ()
   const columns = Columns.of(Array.from({ length: 1000 }, (_, i) => [`id ${i}`]));
   expect(columns.slice(5, 7).vectors[0].words).toEqual(['id 5', 'id 6']);
   expect(columns.only([9, 3]).vectors[0].words).toEqual(['id 9', 'id 3']);
+});
+
+test('a number beside its row gets into the column, between the words of other rows', () => {
+  const columns = Columns.from(3, 2, (row, numbers) => {
+    numbers[1] = row + 0.5;
+    return [row, row === 1 ? 'text' : IN_NUMBERS];
+  });
+  expect(columns.rows()).toStrictEqual([
+    [0, 0.5],
+    [1, 'text'],
+    [2, 2.5],
+  ]);
 });
