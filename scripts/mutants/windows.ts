@@ -31,7 +31,7 @@ export const WINDOW_MUTANTS: readonly Mutant[] = [
   {
     name: 'pages: a borrowed page reaches a file',
     file: 'member/windows/pages/entry-table.ts',
-    from: "if (this.stateOf(page) !== 'own') return true;",
+    from: "if (this.stateOf(page) !== 'own') continue;",
     to: '',
     tests: STORE,
   },

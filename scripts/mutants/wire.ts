@@ -13,7 +13,7 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
   {
     name: 'the signature is not in the id',
     file: 'protocol/blocks/proposal.ts',
-    from: 'buffer.set(bytes.subarray(bodyAt + body.length), at);',
+    from: 'copyBytes(bytes, bodyAt + body.length, bytes.length, buffer, at);',
     to: '',
     tests: ['protocol/blocks/proposal'],
   },

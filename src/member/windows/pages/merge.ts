@@ -16,9 +16,11 @@ export class NewestEntries {
   /** The cursor at the next entry. Give it to {@link pass} afterwards. */
   peek(): RunCursor | undefined {
     let least: RunCursor | undefined;
-    for (const cursor of this.#cursors)
+    for (let i = 0; i < this.#cursors.length; i++) {
+      const cursor = this.#cursors[i]!;
       if (least === undefined || compareKeys(cursor.bytes.buffer, cursor.at, least.bytes.buffer, least.at) < 0)
         least = cursor;
+    }
     return least;
   }
 
