@@ -11,6 +11,7 @@ import { Windows } from '../../../src/member/windows/windows.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { encodeProposal, identifyProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { listOf } from '../../support/proposal-lists.ts';
 
 const kernels = loadKernels();
 const SPENT = { by: 'card', over: '1d', value: 'sum(amount)', only: 'approved' };
@@ -32,7 +33,8 @@ async function start(file = { windows: { spent: SPENT } }, rules = [LIMIT], sett
     identifyProposal(kernels, encodeProposal(recordProposal(kernels, record, new Uint8Array(16).fill(salt), 1)));
   return {
     node,
-    see: (occasion, record, salt?) => windows.see([identified(record, salt)], [recordData(record)], false, occasion)[0],
+    see: (occasion, record, salt?) =>
+      windows.see(listOf([identified(record, salt)]), [recordData(record)], false, occasion)[0],
     hold: (record) => windows.hold(identified(record), agent.readers.one(recordData(record))),
     release: (record) => windows.release('card', identified(record).id),
   };

@@ -14,6 +14,8 @@ import { Windows } from '../../../src/member/windows/windows.ts';
 import { Counter } from '../../../src/records/windows/counter.ts';
 import { parseWindowSet } from '../../../src/records/windows/window-set.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { listOf } from '../../support/proposal-lists.ts';
+import { proposalOf } from './block-draws.ts';
 import { numbersOf } from './pages.ts';
 
 const [HOUR, NOW] = [3_600_000, Date.parse('2025-01-01')];
@@ -147,7 +149,9 @@ test('if the database cannot be opened, the windows are unknown and the operator
     log: ({ code }) => logs.push(code),
   });
   await windows.configure([SET]);
-  expect(windows.see([{}], [{ kind: 'card', data: { card: 7 } }], true)[0].values).toEqual(['unknown']);
+  expect(windows.see(listOf([proposalOf({ card: 7 })]), [{ kind: 'card', data: { card: 7 } }], true)[0].values).toEqual(
+    ['unknown'],
+  );
   expect([logs, windows.problems()]).toEqual([['WINDOWS_UNKNOWN'], [expect.stringContaining('no disk')]]);
 });
 

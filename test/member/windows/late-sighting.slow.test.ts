@@ -6,6 +6,7 @@ import { Agent, startNode } from '../../../src/index.ts';
 import { Windows } from '../../../src/member/windows/windows.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { listOf } from '../../support/proposal-lists.ts';
 import { proposalOf } from './block-draws.ts';
 
 const SPENT = { by: 'customer', over: '1d', value: 'sum(amount)', only: 'approved' };
@@ -22,8 +23,8 @@ async function start(windows) {
   onTestFinished(() => node.stop());
   return {
     decide: async (record) => (await node.propose(record)).decision,
-    lastSeen: () => see.mock.calls.findLast(([proposals]) => proposals.length > 0)[0][0],
-    see: (proposal, record) => see.mock.contexts[0].see([proposal], [recordData(record)], false),
+    lastSeen: () => see.mock.calls.findLast(([proposals]) => proposals.length > 0)[0].at(0),
+    see: (proposal, record) => see.mock.contexts[0].see(listOf([proposal]), [recordData(record)], false),
   };
 }
 
