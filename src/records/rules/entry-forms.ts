@@ -5,9 +5,8 @@ import { MAX_HOST_LENGTH } from './limits.ts';
 
 /** A host name. It may have a scheme or a mailbox before it, and a port or a path after it. */
 const HOSTED = /^([a-z]+:\/\/)?([^\s/@]*@)?([^\s/@:?#,]*\.(?:\p{L}[\p{L}\p{M}]+|xn--[a-z\d-]+))\.?([:/?#]\S*)?$/iu;
-/** Letters, with the signs of `O'Neil`, `Al-Amin` and `(Jr.)`. */
-const WORD = /['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*/u.source;
-const SEVERAL_WORDS = new RegExp(`^[\\s,]*${WORD}(?:[\\s,]+${WORD})+[\\s,]*$`, 'u');
+/** Two or more words. Each has letters, and may have the signs of `O'Neil`, `Al-Amin` and `(Jr.)`. */
+const SEVERAL_WORDS = /^[\s,]*(?:['‘’(-]*\p{L}[\p{L}\p{M}'‘’`.()-]*(?:[\s,]+|$)){2,}$/u;
 /** Passports and payment systems write these letters as two (ICAO 9303). */
 const DIGRAPHS: Readonly<Record<string, string>> = { ä: 'ae', ö: 'oe', ü: 'ue', ø: 'oe', å: 'aa' };
 const WITH_DIGRAPH = /[äöüøå]/giu;
