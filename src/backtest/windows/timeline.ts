@@ -46,7 +46,7 @@ export class Timeline {
       if (time === undefined) continue;
       const late = {
         code: 'RECORD_LATE',
-        message: `${time} lies more than ${lateMs / 1000} s back, which the node's windows do not accept. Check its zone (--zone). The operator allows replays with "late": "any" in the file of windows.`,
+        message: `${time} lies more than ${lateMs / 1000} s back, which the node's windows do not accept. Check its zone (--zone). The operator allows replays with "late": "any" in the file of windows, but each older date then gets a new limit: never use it for live records.`,
       };
       const ahead = { code: 'RECORD_TIME', message: `${time} lies in the future: check its zone (--zone).` };
       this.#kinds.set(kind, {
