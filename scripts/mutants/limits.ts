@@ -51,10 +51,17 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     tests: OPEN_LIMITS,
   },
   {
-    name: 'a check gets no total for a record without its id',
+    name: 'a check computes with the missing total of a record without its id',
     file: 'records/windows/window-values.ts',
-    from: 'if (!this.#values.includes(null)) return',
-    to: 'if (true) return',
+    from: 'if (!lacksId && !lacksSummand(window, this))',
+    to: 'if (!lacksSummand(window, this))',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a check adds a missing amount to a total',
+    file: 'records/windows/window-values.ts',
+    from: 'if (!lacksId && !lacksSummand(window, this))',
+    to: 'if (!lacksId)',
     tests: OPEN_LIMITS,
   },
   {

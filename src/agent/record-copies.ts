@@ -1,5 +1,5 @@
 /**
- * Asks users' code about a record. A window may have several values, because of records in flight, other spellings or a missing id. None of them
+ * Asks users' code about a record. A window may have several values, because of records in flight or other spellings of an id. None of them
  * may help the record to pass, so the strictest answer counts. The code may call a slow service, so it is asked again only for the windows
  * that it has read.
  */
@@ -15,15 +15,23 @@ export class RecordCopies {
   readonly #first: ProposalData;
   readonly #role: 'module' | 'check';
   readonly #open: { variantsFor: NonNullable<RuleRecord['variantsFor']>; read: Set<string> } | undefined;
+  readonly #unknown: object | undefined;
   #byText: Map<string, ProposalData> | undefined;
 
   constructor(given: ProposalData, role: 'module' | 'check') {
-    const { record, variantsFor, added } = forCode(given);
+    const { record, variantsFor, added, unknown } = forCode(given);
     const item = record as ProposalData;
     // A copy cannot notice that a missing field is read.
     this.#open = variantsFor && { variantsFor, read: new Set(added!.filter((name) => item.data[name] === undefined)) };
-    this.#first = this.#open ? watchedCopyOf(item, this.#open.read) : copyOfItem(item);
+    this.#unknown = unknown;
+    this.#first = this.#copyOf(item);
     this.#role = role;
+  }
+
+  #copyOf(item: ProposalData): ProposalData {
+    const copy = this.#open ? watchedCopyOf(item, this.#open.read) : copyOfItem(item);
+    Object.assign(copy.data, this.#unknown);
+    return copy;
   }
 
   ask(code: Asking): ReturnType<Module> {
@@ -38,7 +46,7 @@ export class RecordCopies {
       known = read.size;
       for (const variant of variantsFor(Array.from(read, (path) => ({ path })))) {
         if (this.#role === 'check' && strictest.verdict === 'reject') return strictest;
-        const answer = await code(this.#byText.getOrInsertComputed(variant.text, () => watchedCopyOf(variant, read)));
+        const answer = await code(this.#byText.getOrInsertComputed(variant.text, () => this.#copyOf(variant)));
         if (strictnessOf(answer) > strictnessOf(strictest)) strictest = answer;
       }
     }

@@ -344,10 +344,29 @@ describe.each([
   test.each([
     ['a check', [APPROVE], (agent) => agent.addCheck('limit', (item) => !isOver(item), ['card'])],
     ['a module', [], (agent) => agent.addModule('limit', asModule, ['card'])],
-  ])('judges a record without its id as a first one, in %s', async (_name, rules, code) => {
-    const payments = [900_000, 20].map((amount) => payment(amount, { card: null }));
-    expect(await inTurn(await start(fileOf(window), rules, { code }), payments)).toEqual([NO_YES, 'YES']);
+  ])('passes no record without its id, in %s', async (_name, rules, code) => {
+    const payments = [payment(900_000, { card: null }), payment(20, { card: '' }), 20];
+    expect(await inTurn(await start(fileOf(window), rules, { code }), payments)).toEqual([NO_YES, NO_YES, 'YES']);
   });
+});
+
+test('a check on a sum of approved records passes no record that counts and has no amount', async () => {
+  const isOver = ({ data }) => data.spent + data.amount > 1000;
+  const code = (agent) => agent.addCheck('limit', (item) => !isOver(item), ['card']);
+  const node = await start(fileOf({ ...APPROVED, where: 'type == "pay"' }), [APPROVE], { code });
+  const { amount: _, ...without } = payment(0);
+  const payments = [without, payment(null), payment(''), { ...without, type: 'login' }];
+  expect(await inTurn(node, payments)).toEqual([NO_YES, NO_YES, NO_YES, 'YES']);
+});
+
+test.each([
+  ['a test of the id', {}, ({ data }) => (data.card ? data.spent : 0) + data.amount <= 1000],
+  ['a computed field', { used: '(has(spent) ? spent : 0) + amount' }, ({ data }) => data.used <= 1000],
+])('with %s, a check judges a record without its id as a first one', async (_, fields, fits) => {
+  const code = (agent) => agent.addCheck('limit', fits, ['card']);
+  const node = await start(fileOf(APPROVED, { fields }), [APPROVE], { code });
+  const payments = [payment(900_000, { card: null }), payment(20, { card: null }), 600, 401];
+  expect(await inTurn(node, payments)).toEqual([NO_YES, 'YES', 'YES', NO_YES]);
 });
 
 test('a check or module that is added to a running validator needs late too', async () => {

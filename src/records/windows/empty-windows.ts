@@ -21,13 +21,10 @@ export function absenceOf(set: WindowSet, name: string, record: ReadRecord): Win
   return sources.canBeEmpty ? 'feigned' : undefined;
 }
 
-/** The value of a total if nothing came before this record. Null for other windows. */
-export function firstTotalOf(window: Window, record: ReadRecord): number | null {
-  const { measure, field, where } = window;
-  if (!TOTALS.includes(measure)) return null;
-  if (window.only || window.for || (where && testOf(where)(record) === false)) return 0;
-  const own = measure === 'sum' ? record.value(new Column(field!, 'number')) : 1;
-  return typeof own === 'number' ? own : null;
+/** True if a limit must add the record's amount to this sum, and the record has none. */
+export function lacksSummand({ measure, field, only, where, for: lookups }: Window, record: ReadRecord): boolean {
+  if (measure !== 'sum' || only !== 'approved' || lookups !== undefined) return false;
+  return record.value(new Column(field!, 'number')) === undefined && (!where || testOf(where)(record) !== false);
 }
 
 /** Returns the fields that a window is made from, or a field that is computed from one. The time is not among them. */
