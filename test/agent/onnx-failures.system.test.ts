@@ -11,6 +11,7 @@ import { slowForBigAmounts, torchMlp, transaction, write } from './fixtures.ts';
 
 const QUICK = transaction({ amount: 0.1 });
 const SLOW = transaction({ amount: 1e12 });
+const hasSlow = (columns) => columns.rows().some(([amount]) => amount === 1e12);
 
 async function setUp(limitMs: number) {
   const pool = await ModelPool.start();
@@ -52,8 +53,7 @@ test('a row that crashes its process costs only itself', async () => {
   const { ask } = ModelChild.prototype;
   const spy = vi.spyOn(ModelChild.prototype, 'ask').mockImplementation(function (this: ModelChild, question, onStep) {
     const answer = ask.call(this, question, onStep);
-    if (question.op === 'score' && question.rows.some(([amount]) => amount === 1e12))
-      process.kill(this.pid!, 'SIGKILL');
+    if (question.op === 'score' && hasSlow(question.rows)) process.kill(this.pid!, 'SIGKILL');
     return answer;
   });
   onTestFinished(() => spy.mockRestore());
@@ -165,7 +165,7 @@ test.for(['never ends', 'crashes the process'])(
   async (fault) => {
     const { scoreAll, failures } = await setUpShared(500);
     const runs = spyOnRuns((child, rows) => {
-      if (fault !== 'never ends' && rows.some(([amount]) => amount === 1e12)) process.kill(child.pid, 'SIGKILL');
+      if (fault !== 'never ends' && hasSlow(rows)) process.kill(child.pid, 'SIGKILL');
     });
     expect(await scoreAll([SLOW])).toEqual([HONEST, [Number.NaN], HONEST, HONEST]);
     expect(failures).toHaveLength(1);
@@ -185,7 +185,7 @@ test('an author whose row was late never gets the last child, so the others are 
   await score([SLOW], { owner: 9 });
   const { late } = pool.stats();
   const childrenAtHangs = [];
-  spyOnRuns((_, rows) => rows.some(([amount]) => amount === 1e12) && childrenAtHangs.push(pool.stats().children));
+  spyOnRuns((_, rows) => hasSlow(rows) && childrenAtHangs.push(pool.stats().children));
   // These rows hang until the pool is closed. With a short limit, the other answer would have to win a race against it.
   for (const _ of [0, 1, 2]) void score([SLOW], { owner: 9, limitMs: 120_000 });
   await expect.poll(() => childrenAtHangs, { timeout: 30_000 }).toEqual([2]);

@@ -74,7 +74,7 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
         .toMatch(/POLICY_CHANGED: .*config\.yaml/);
     const reloaded = await pq('model reload --home alice');
     expect(reloaded).toContain('A restart is needed');
-    expect(reloaded).toMatch(/^warn POLICY_DOUBTFUL: Rules limit windows of lease/m);
+    expect(reloaded).toMatch(/^warn POLICY_DOUBTFUL: Rules or your code may limit windows of lease/m);
     await node.says(/"warn","code":"POLICY_DOUBTFUL".*windows of lease /);
     expect(await pq('status --home alice')).not.toContain('POLICY_CHANGED');
     expect(await pq('doctor --home alice')).toContain('gone.json');

@@ -29,6 +29,7 @@ test.for(['p', '--policy p', '--home p'])(
 test('a refused test reaches all vetoes that fire on it, and no other rule', async () => {
   const { code, stdout } = await runPq(folderOf('P-666,XA,2000,veto\nP-1,DE,5,reject\n'), 'policy test --json p');
   expect(JSON.parse(stdout)).toEqual({
+    policy: expect.stringMatching(/^[0-9a-f]{64}$/),
     tests: 3,
     passed: 2,
     failures: [{ kind: 'payment', line: 4, expected: 'reject', state: 'approved', text: expect.any(String) }],

@@ -134,7 +134,8 @@ test('a run that hangs without processor time costs only its record, and the nex
   const spy = vi.spyOn(ModelChild.prototype, 'ask').mockImplementation(function (question, onStep) {
     asked.set(this, [...(asked.get(this) ?? []), question.op]);
     // A stopped process looks like one that waits for its graphics card.
-    if (question.op === 'score' && question.rows.some(([amount]) => amount === 13)) process.kill(this.pid, 'SIGSTOP');
+    if (question.op === 'score' && question.rows.rows().some(([amount]) => amount === 13))
+      process.kill(this.pid, 'SIGSTOP');
     return ask.call(this, question, onStep);
   });
   onTestFinished(() => spy.mockRestore());

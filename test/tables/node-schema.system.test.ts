@@ -17,7 +17,7 @@ P-1,2026-03-02 11:00,+1555,400,A,Ann
 `;
 
 test("an import and a table follow the node's schema, and a veto costs only its row", async () => {
-  const spent = { by: 'card', over: '1d', value: 'sum(amount)' };
+  const spent = { by: 'card', over: '1d', value: 'sum(amount)', match: 'exact' };
   const windows = fileOf(JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows: { spent } }));
   const schema = await firstSchema(fileOf(NEWEST_FIRST), { windows, without: ['ref', 'name'] }, () => {});
   const rules = [

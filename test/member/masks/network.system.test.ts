@@ -17,6 +17,8 @@ const WINDOWS = {
   visits: { by: 'customer', over: '1d', value: 'count' },
   takings: { by: 'terminal', over: '1d', value: 'sum(amount)' },
 };
+/** The schema allows several spellings of a customer, whose own pseudonyms no window can join. */
+const EXACT = { ...WINDOWS, visits: { ...WINDOWS.visits, match: 'exact' } };
 const RULES = [
   { when: 'visits > 2 || takings > 500', verdict: 'reject' },
   { when: 'amount == 77', verdict: 'review' },
@@ -48,7 +50,9 @@ async function start(released) {
         [KIND]: write(`schema-${index}.json`, index === RELEASED ? document : CARD_SCHEMA),
         card: write('plain.json', CARD_SCHEMA),
       },
-      windows: KINDS.map((kind) => write(`${kind}.json`, { kind, windows: WINDOWS })),
+      windows: KINDS.map((kind) =>
+        write(`${kind}-${index}.json`, { kind, windows: index === RELEASED ? WINDOWS : EXACT }),
+      ),
       rules: { [KIND]: index === 0 ? [VETO, ...RULES] : RULES, card: RULES, 'maskd.card': [{ otherwise: 'approve' }] },
       review: { [KIND]: {} },
     }),
