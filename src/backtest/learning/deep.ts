@@ -24,7 +24,7 @@ interface DeepOptions {
 /** As `specOf`. The `notes` tell the user of the parts that are left out. */
 export function deepSpecOf(
   items: readonly TrainingItem[],
-  columns: readonly Pick<Column, 'path' | 'isText'>[],
+  columns: readonly Omit<Column, 'values'>[],
   { layers, isPrivate }: DeepOptions = {},
 ): { readonly spec: SharedModelSpec; readonly notes: readonly string[] } {
   const measured = measuredColumns(items, columns);
@@ -36,7 +36,10 @@ export function deepSpecOf(
     hidden === layers || hidden[0] === LAYERS[0]
       ? []
       : [`--deep narrows the layers ${LAYERS}, because the columns leave no room for them.`];
-  const texts = coarse.parts.flatMap((part) => (part.type === 'ngrams' ? [part.field] : []));
+  // The model reads private categories as n-grams too, but they are no free text.
+  const named = measured.map((column) => ({ ...column, isPrivate: false }));
+  const { parts } = featuresOf(named, items.length, LAYERED_BINS, layers ?? LAYERS);
+  const texts = parts.flatMap((part) => (part.type === 'ngrams' ? [part.field] : []));
   const causes = [
     isPrivate && '--epsilon adds its noise to single gradients',
     items.length < LEAST_RECORDS &&
