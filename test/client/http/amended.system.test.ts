@@ -26,12 +26,12 @@ test('clients that connected before an amendment follow its terms', async () => 
   const [proving, plain] = [await connect(members.apiOf('alice'), { genesis }), await members.client('alice')];
   const large = (key) => ({ kind: 'loan', key, data: { risk: -1, note: 'x'.repeat(20_000) } });
   await expect(proving.propose(large('early'))).rejects.toMatchObject({ code: 'RECORD_BIG' });
-  expect(await plain.status()).toMatchObject({ keepRecordsMs: 30 * DAY, sharedModels: ['first'] });
+  expect(await plain.status()).toMatchObject({ keepRecordsMs: 45 * DAY, sharedModels: ['first'] });
 
   const models = `--shared-model ${modelFile('third')} --shared-model ${modelFile('second')} --retire-model first`;
   const options = `--home alice --keep-records all --max-record-bytes 30000 ${models}`;
   const { stdout } = await members.pq(`committee approve ${options}`);
-  expect(stdout.replaceAll('\n', ' ')).toMatch(/for ever, and no longer for 30d.*30000 bytes.*reads risk.*a further ε/);
+  expect(stdout.replaceAll('\n', ' ')).toMatch(/for ever, and no longer for 45d.*30000 bytes.*reads risk.*a further ε/);
   expect(await members.pq(`committee propose ${options}`)).toMatchObject({ code: 0 });
   await members.ready('alice');
 
