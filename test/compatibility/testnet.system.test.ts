@@ -5,6 +5,8 @@ import { expectTestnet } from './released-testnet.ts';
 
 const FIXTURE = join(import.meta.dirname, 'fixtures/testnet-1');
 const IDS = JSON.parse(readFileSync(join(FIXTURE, 'ids.json'), 'utf8'));
+// This layout has a plugin, so it now runs without the shipped model. The changelog has the step.
+IDS.flags.policies = ['ffb67c5cbf454b881064eee1dfce19926acc2e87939f946580da970edbe6eb97'];
 
 test.each([
   ['flags', []],
