@@ -50,7 +50,10 @@ describe('records', () => {
       { origin: 'a.example', positive: false, amount: 1200, line: 2 },
       { origin: 'b.example', positive: true, amount: 7, line: 3 },
     ]);
-    expect(notes).toEqual(['Payments do not use these columns: member.']);
+    expect(notes).toEqual([
+      'The column member is read as text, because line 3 has "x".',
+      'Payments do not use these columns: member.',
+    ]);
   });
 
   it.each([

@@ -120,7 +120,7 @@ test.each([
   const feature = policiesFeature(policies, new Screening({ readers: () => agent.readers }), () => (commit += 5000));
   const id = randomBytes(32);
   const decisions = DecisionList.of([{ id, decision: 'APPROVED', reason: 'QUORUM', confidence: 1 }]);
-  const decided = { proposals: { kindOf: () => 64, statedKindOf: () => undefined } };
+  const decided = { proposals: { kindOf: () => 64, statedKindOf: () => undefined }, votes: { proposers: [0] } };
   for (const ms of [0, 1000, 60_000]) {
     vi.advanceTimersByTime(ms);
     if (cause === 'a snapshot') feature.recovered('snapshot');
@@ -145,7 +145,12 @@ test.each([
       countCauses: () => undefined,
     };
     const feature = policiesFeature(policies, { hasVetoes: true }, () => 10_000);
-    feature.onEvent({ type: 'executed', commit: { index: 200, timestampMs: 0 }, replayed: false });
+    feature.onEvent({
+      type: 'executed',
+      decided: { votes: { proposers: [] } },
+      commit: { index: 200, timestampMs: 0 },
+      replayed: false,
+    });
     feature.recovered('snapshot');
     expect(logged).toEqual(periods.map((period) => expect.stringContaining(period)));
   },
