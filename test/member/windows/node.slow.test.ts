@@ -335,9 +335,10 @@ test('the operator is told while the newest records have no usable time', async 
   const { node } = await start(temporaryDirectory(), { n: COUNT }, { time: 'at' });
   const problems = async () => /model_problems\S* (\d+)$/m.exec(await (await fetch(`${node.api}/metrics`)).text())[1];
   await Promise.all(Array.from({ length: 19 }, (_, i) => node.propose(card({}, `k${i}`))));
-  const before = Number(await problems());
+  expect(await problems()).toBe('0');
   await node.propose(card({}));
-  await expect.poll(problems, SOON).toBe(String(before + 1));
+  // One problem is about the times, and the other about the model that has judged nothing.
+  await expect.poll(problems, SOON).toBe('2');
   await node.propose(card({ at: new Date().toISOString() }));
   await expect.poll(problems, SOON).toBe('0');
 });
