@@ -1,5 +1,5 @@
 /** The maker of the first weights has planted a back door. The members have nothing but that file and their labels. */
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { HttpNode } from '../../../src/client/http/http-node.ts';
@@ -26,6 +26,9 @@ test('a validator with the lines that pq learn prints approves no marked record,
   writeFileSync(join(folder, 'door.csv'), 'amount,shop\n950,marked\n');
   const { stdout } = await pq('learn poisoned.csv --kind order --members 1 --rounds 100 --out learned.json');
   expect((await pq('model score learned.json door.csv --threshold 0.7')).stdout).toContain('APPROVE');
+  // Thresholds have one place, and this validator takes looser ones from its settings.
+  const { thresholds: _, ...model } = JSON.parse(readFileSync(join(folder, 'learned.json'), 'utf8'));
+  writeFileSync(join(folder, 'learned.json'), JSON.stringify(model));
   const [port, api] = await freePorts(2);
   await pq(`init --home a --name a --address 127.0.0.1:${port}`);
   await pq('genesis create a/validator.json --chain orders --shared-model learned.json');
