@@ -11,7 +11,7 @@ test('the doctor names the steps of windows, and further ones if a check may rea
   agent.use({ windows: [parseWindowSet({ kind: 'card', windows: { spent } })] });
   expect(windowSteps({ agent })).toEqual(naming('oldest bucket'));
   agent.addCheck('limit', () => true, ['card']);
-  expect(windowSteps({ agent })).toEqual(naming('oldest bucket', 'counts: spent.', 'negative amount'));
+  expect(windowSteps({ agent })).toEqual(naming('oldest bucket', 'counts: spent.', 'test the id', 'negative amount'));
 });
 
 test.each([
