@@ -86,10 +86,12 @@ export class ProblemSummary {
   }
 
   lines(): string[] {
-    const lines = [...this.#kinds.values()].map(({ first, lines: at, count }) => {
+    const all = [...this.#kinds.values()].map(({ first, lines: at, count }) => {
       const where = first.cause === undefined ? '' : `: lines ${at.join(', ')}${count > at.length ? ' and more' : ''}`;
       return `${first.code}: ${first.message}${count > 1 ? ` ${count} rows have this problem${where}.` : ''}`;
     });
+    // A computed field repeats the problem of the cell that it reads.
+    const lines = [...new Set(all)];
     return this.#others === 0 ? lines : [...lines, `There are ${this.#others} further problems.`];
   }
 }

@@ -229,3 +229,17 @@ test('a first schema declares a grouped amount as a number, and has a comment on
   expect(notes.join()).not.toContain('card');
   expect($comment).toContain('without card');
 });
+
+test.each([
+  [1, 20, true],
+  [3, 400, true],
+  [2, 20, false],
+  [150, 400, false],
+])('a column with %i other texts among %i holds times: %s', async (strays, count, isTime) => {
+  const cells = Array.from({ length: count }, (_, i) => (i < strays ? 'yesterday' : '2026-03-27T00:05:31Z'));
+  const notes = [];
+  const file = fileOf(`at,amount\n${cells.join(',5\n')},5\n`);
+  const { properties } = await firstSchema(file, { label: false }, (note) => notes.push(note));
+  expect(properties.at.format).toBe(isTime ? 'date-time' : undefined);
+  expect(notes).toEqual(isTime ? [expect.stringContaining('but also "yesterday"')] : []);
+});

@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest';
+import { read } from './files.ts';
+
+function tableWith(remarks, count = 50, delimiter = ',', end = '\n') {
+  const rows = Array.from({ length: count }, (_, i) => [`P${i}`, remarks[i] ?? 'none', 10 + i].join(delimiter));
+  return read([['ref', 'remark', 'amount'].join(delimiter), ...rows, ''].join(end));
+}
+
+test.each([
+  [9, 10, 50, ',', '\n'],
+  [0, 40, 50, ';', '\r\n'],
+  [47, 49, 50, ',', '\n'],
+  [4000, 4500, 9000, '\t', '\n'],
+])('stray quotes in the rows %i and %i make one bad row', async (first, last, count, delimiter, end) => {
+  const { problems, rows } = await tableWith({ [first]: '"urgent', [last]: 'screen 27"' }, count, delimiter, end);
+  const message = expect.stringContaining(`lines ${first + 2} to ${last + 2}`);
+  expect(problems).toMatchObject([{ code: 'RECORD_QUOTE', line: first + 2, column: 2, field: null, message }]);
+  expect(rows).toHaveLength(count - (last - first));
+});
+
+test.each([
+  'Main Street 1,\nHull',
+  'first\nsecond',
+  'Main Street 1, Flat 2\nHull, UK',
+  'Ann Lee,\nMain Street, 1,\nHull, UK',
+])('the text %j of several lines is read as it is', async (text) => {
+  const { problems, data } = await tableWith({ 3: `"${text}"` });
+  expect(problems).toEqual([]);
+  expect(data[3].remark).toBe(text);
+});
+
+test.each([
+  ['"Big" shop', 0, ','],
+  ['"Big"shop', 49, ';'],
+  ['"He said "hi" to me"', 9, ','],
+  ['""Big"" shop', 5000, '\t'],
+])('the cell %s costs only its row', async (cell, at, delimiter) => {
+  const count = Math.max(50, at + 100 * Number(at > 50));
+  const { problems, data } = await tableWith({ [at]: cell }, count, delimiter);
+  expect(problems).toMatchObject([{ code: 'RECORD_QUOTE', line: at + 2, column: 2, field: null }]);
+  expect(data).toEqual((await tableWith({}, count, delimiter)).data.with(at, {}));
+});
+
+test('the advice for text after a quote gives the text that was meant', async () => {
+  expect((await tableWith({ 3: '"""Big"" shop"' })).data[3].remark).toBe('"Big" shop');
+});
+
+test('blanks behind a closing quote are no fault, and blanks inside of it stay', async () => {
+  expect((await tableWith({ 3: ' "Big, old "  ' })).data[3]).toEqual({ ref: 'P3', remark: 'Big, old ', amount: 13 });
+});
+
+test.each([
+  ['a quote lacks its partner in its line', 'a,b,c\n1,2,3\n4,"He said "hi" to me\n7,8,9\nbye",6', 3],
+  ['the header has text after a quote', 'a,"b" x,c\n1,2,3\n4,5,6', 1],
+])('a file is refused if %s', async (_, content, line) => {
+  await expect(read(content)).rejects.toMatchObject({ code: 'RECORD_QUOTE', data: { line, column: 2 } });
+});
