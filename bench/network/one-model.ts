@@ -119,8 +119,8 @@ class Turns {
   }
 
   async #load(client: RecordsClient, when: string, rate: number, seconds: number): Promise<void> {
-    const { latencyMs, submitted, approved, cpuUs, others } = await client.load(rate, seconds);
-    const loaded = { 'p99 ms': latencyMs.p99, 'CPU µs a record': cpuUs / 4, 'not approved': submitted - approved };
+    const { latencyMs, refused, lost, cpuUs, others } = await client.load(rate, seconds);
+    const loaded = { 'p99 ms': latencyMs.p99, 'CPU µs a record': cpuUs / 4, refused, 'expired or lost': lost };
     this.#note(client, `${when}, ${rate} a second`, { 'median ms': latencyMs.p50, ...(rate > LONE_RATE && loaded) });
     console.error(`  ${loadText(others)}`);
   }
