@@ -6,7 +6,7 @@ import { pause } from './overload.ts';
 import { isRepeatedAtProxy, proxyError } from './proxy-answers.ts';
 
 /** Milliseconds that a node may take beyond the time that the request lets it wait. After that, the request fails. */
-const GRACE_MS = 5_000;
+export const GRACE_MS = 5_000;
 /** A stream counts as lost after so many milliseconds without a byte. A node sends a heartbeat every 15 s. */
 export const SILENCE_MS = 45_000;
 /** This header has a digest of the kinds that have a veto at the node, as far as the caller may see them. */

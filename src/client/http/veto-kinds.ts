@@ -1,15 +1,15 @@
 /**
  * The kinds that go only to the first node, even with `failover`. It has a veto for them, which another member would not apply. Or it has
  * masks and does not know them, so they may be masked kinds that are misspelt.
+ *
+ * A reload can add a veto at any time. So before a record goes to another node, the client asks the first one for its status. Only a node
+ * that has just let such a call time out is asked in the background, or else each record would wait for it.
  */
 
 import { isPqError } from '../../common/errors.ts';
-import type { HttpNode } from './http-node.ts';
-
-/** A record waits so long for the status of the first node. Its answer holds for as long. Milliseconds. */
-const STATUS_MS = 1000;
-/** The pause after a failed call is so many times as long as that call, so a dead node costs little. */
-const PAUSE_FACTOR = 20;
+import { GRACE_MS, type HttpNode } from './http-node.ts';
+import { isRateLimited } from './proxy-answers.ts';
+import { REAL_CLOCK, within } from './reader-clock.ts';
 
 interface Status {
   readonly vetoKinds?: readonly string[];
@@ -28,8 +28,10 @@ export class VetoKinds {
   /** The node's digest of its vetoes when it told them. */
   #digest: string | undefined;
   #asking: Promise<void> | undefined;
-  /** By `performance.now()`. */
-  #nextMs = 0;
+  /** Records do not wait for the node before this time, by `performance.now()`. */
+  #silentUntilMs = 0;
+  /** True if a proxy's rate limit has refused the last call for the status. The node behind it may be well. */
+  #isHidden = false;
 
   constructor(node: HttpNode) {
     this.#node = node;
@@ -39,11 +41,12 @@ export class VetoKinds {
     this.#kinds = new Set(status.vetoKinds);
     this.#status = status;
     this.#digest = this.#node.vetoesDigest;
+    this.#isHidden = false;
   }
 
   /** True while the node may have a veto that it has not told. Any kind may have one then. */
   get #areUnknown(): boolean {
-    return this.#node.vetoesDigest !== this.#digest;
+    return this.#isHidden || this.#node.vetoesDigest !== this.#digest;
   }
 
   /** Takes the status of another node. Members agree on their masks, so it counts until the first node answers. */
@@ -56,27 +59,28 @@ export class VetoKinds {
     if (isPqError(error, 'RECORD_VETOED') || isPqError(error, 'VETO_UNKNOWN')) this.#kinds.add(kind);
   }
 
-  /** `isAway`: calls go to another node now, so the first one cannot refuse them. It is asked for its vetoes then. */
-  async has(kind: string, isAway: boolean): Promise<boolean> {
-    if (isAway || this.#areUnknown) await this.update(isAway);
+  /** `isAway`: calls go to another node now, so the first one cannot refuse them. Throws the reason of `signal`. */
+  async has(kind: string, isAway: boolean, signal?: AbortSignal): Promise<boolean> {
+    const asking = this.update(isAway);
+    if (asking && performance.now() >= this.#silentUntilMs) await within(REAL_CLOCK, GRACE_MS, signal, asking);
     return this.#areUnknown || this.#kinds.has(kind) || isUndeclared(kind, this.#status ?? {});
   }
 
   /** Asks the node for its vetoes if they are unknown, or if calls go to another node. Never rejects. */
   update(isAway = false): Promise<void> | undefined {
-    if ((isAway || this.#areUnknown) && performance.now() >= this.#nextMs) this.#asking ??= this.#ask();
+    if (isAway || this.#areUnknown) this.#asking ??= this.#ask();
     return this.#asking;
   }
 
   async #ask(): Promise<void> {
-    const beganMs = performance.now();
+    const timeout = AbortSignal.timeout(GRACE_MS);
     try {
-      this.told(await this.#node.call<Status>('Status', {}, 0, AbortSignal.timeout(STATUS_MS)));
-      this.#nextMs = performance.now() + STATUS_MS;
-    } catch {
-      // The node is still down, and the other nodes take the record.
-      this.#nextMs = beganMs + PAUSE_FACTOR * (performance.now() - beganMs);
+      this.told(await this.#node.call<Status>('Status', {}, 0, timeout));
+    } catch (error) {
+      // The node is down, unless it is behind a rate limit.
+      this.#isHidden = isRateLimited(error);
     }
+    this.#silentUntilMs = timeout.aborted ? performance.now() + GRACE_MS : 0;
     this.#asking = undefined;
   }
 }

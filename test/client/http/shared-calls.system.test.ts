@@ -1,4 +1,7 @@
+import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { GRACE_MS } from '../../../src/client/http/http-node.ts';
 import { Agent, type ConnectOptions, connect } from '../../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../../src/testing.ts';
 
@@ -261,6 +264,41 @@ test('a kind stays at the first URL once any answer has shown that the vetoes ha
   state = 'reloaded';
   await expect(sent).resolves.toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
   expect(new Set(calls.map(({ host }) => host))).toEqual(new Set(['first.test']));
+});
+
+test.for([
+  ['is slow', (send) => delay(1500).then(send)],
+  ['comes at once', (send) => send()],
+  ['is hidden by a rate limit', async () => page(429)],
+])('a client that has failed over applies a later veto if the status %s', async ([, status]) => {
+  let isReloaded = false;
+  let failures = 1;
+  const { connection, calls } = await watched(async (method, send, host) => {
+    if (host !== 'first.test') return send();
+    if (method !== 'Status') return failures-- > 0 ? page(502) : send();
+    if (isReloaded) return status(send);
+    return Response.json({ ...(await (await send()).json()), vetoKinds: [] });
+  });
+  await connection.propose({ kind: 'order', data: { amount: 1 } });
+  expect(calls.splice(0).map(({ host }) => host)).toEqual(['first.test', 'second.test']);
+  isReloaded = true;
+  expect(await connection.propose({ kind: 'order', data: { amount: 5000 } })).toMatchObject(VETOED);
+  expect(calls.map(({ host }) => host)).toEqual(['first.test']);
+});
+
+test('only the first record waits for the status of a node that has fallen silent', async () => {
+  let isSilent = false;
+  const send = (url, init) => {
+    const { host, pathname } = new URL(url);
+    if (!isSilent || host !== 'first.test') return fetch(network.urls[0] + pathname, init);
+    if (!pathname.endsWith('Status')) return Promise.resolve(page(504));
+    return once(init.signal, 'abort').then(() => Promise.reject(init.signal.reason));
+  };
+  const { connection } = await watched(undefined, { fetch: send });
+  isSilent = true;
+  expect(await connection.propose(order('waits', 1, 'loan'))).toMatchObject(YES);
+  const signal = AbortSignal.timeout(GRACE_MS - 500);
+  expect(await connection.propose(order('does not wait', 1, 'loan'), { signal })).toMatchObject(YES);
 });
 
 test('a client asks for changed vetoes at once, so that other kinds can still fail over', async () => {
