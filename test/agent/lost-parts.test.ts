@@ -1,10 +1,13 @@
 /** No part of a policy drops out of a vote in silence. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { DRIFT_PROPOSALS } from '../../src/agent/pooling/track-record.ts';
 import { Agent, EnsembleModel, SimpleModel } from '../../src/index.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { Checks } from '../../src/validator/checks.ts';
 import { equipAgent } from '../../src/validator/policy/equip.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
 
 const APPROVE = { verdict: 'approve', weight: 1 };
 const BLOCK = { when: "payee == 'X'", verdict: 'veto' };
@@ -79,6 +82,28 @@ test.for([
   ['second model', (agent) => agent.addModel(modelOf({ kind: 'orders' }))],
 ])('the misspelt kind of a %s is refused', async ([, addCode]) => {
   await expect(agentOf([modelOf()], {}, addCode)).rejects.toMatchObject({ code: 'POLICY_IGNORED' });
+});
+
+/** A check of `order` that limits a window. The file of windows names `kind`. */
+function agentWithWindowsOf(kind, settings = {}) {
+  const file = join(temporaryDirectory(), 'windows.json');
+  const spent = { by: 'card', over: '1d', value: 'sum(amount)', only: 'approved' };
+  writeFileSync(file, JSON.stringify({ kind, windows: { spent } }));
+  const limit = ({ data }) => !(data.spent + data.amount > 1000);
+  return agentOf([modelOf()], { windows: [file], ...settings }, (agent) => agent.addCheck('limit', limit, ['order']));
+}
+
+test('windows under a misspelt kind are refused, because a check would compute without them', async () => {
+  const refusal = { code: 'POLICY_IGNORED', message: expect.stringContaining('Write order.') };
+  const vote = agentWithWindowsOf('orders').then((agent) => verdictOf(agent, { risk: 0, card: 'A', amount: 9000 }));
+  await expect(vote).rejects.toMatchObject(refusal);
+});
+
+test.for([
+  ['refund', {}],
+  ['orders', { rules: { order: [], orders: [{ otherwise: 'approve' }] } }],
+])('a check of order can stand beside windows of %s with %j', async ([kind, settings]) => {
+  expect(await verdictOf(await agentWithWindowsOf(kind, settings), { risk: 0, amount: 5 })).toBe('approve');
 });
 
 test.for([

@@ -6,6 +6,7 @@ import { singleModelsOf } from '../../agent/policy.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { ANY_KIND, entryFor } from '../../records/proposals.ts';
 
+/** For a rehearsal without a policy's folder. A validator refuses a misspelt kind. */
 export function guardWarnings({ combine = {} }: Partial<AgentConfig>, models: readonly Model[]): string[] {
   const byKind = Map.groupBy(models, ({ kind }) => kind);
   const unused = Object.keys(combine).find((kind) => kind !== ANY_KIND && !byKind.has(kind));
