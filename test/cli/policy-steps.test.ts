@@ -1,7 +1,10 @@
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { policySteps } from '../../src/cli/operator/policy-steps.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, SimpleModel, TreeModel } from '../../src/index.ts';
+import { withPeriods } from '../../src/member/policies/periods.ts';
 import { folderWith } from './plugins/files.ts';
 
 const APPROVE = { verdict: 'approve', weight: 1 };
@@ -34,4 +37,17 @@ test.for([
 test('the doctor says that LightGBM now approves new categories', async () => {
   const trees = await TreeModel.open(join(import.meta.dirname, '../agent/fixtures/trees/000-lightgbm-plain/model.txt'));
   expect(stepsFor({}, (agent) => agent.addModel(trees))).toEqual([expect.stringContaining('new category')]);
+});
+
+test('the doctor names the parts of the last start that its settings lack', () => {
+  const home = folderWith({});
+  const { policies } = homePaths(home);
+  const last = new Agent();
+  last.addCheck('limit', () => true, ['order']);
+  last.addModule('no-model', { verdict: 'abstain', weight: 0 }, []);
+  mkdirSync(policies, { recursive: true });
+  withPeriods(policies, (periods) => periods.begin(last.policy, 1));
+  const stepsOf = (agent) => policySteps({ agent, settings: {}, home });
+  expect(stepsOf(new Agent())).toEqual([expect.stringContaining('lack: the check or module limit. ')]);
+  expect(stepsOf(last)).toEqual([]);
 });
