@@ -7,6 +7,11 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { withPeriods } from '../../member/policies/periods.ts';
 import { entryFor } from '../../records/proposals.ts';
 
+const OF_ONE =
+  "Remove that setting. Only if it was chosen for this very model, remove the thresholds of the model's card instead.";
+const OF_SEVERAL =
+  "If that setting was chosen for this kind's models together, remove the thresholds of the model's card. Otherwise remove the setting.";
+
 const pairText = ({ approveBelow, rejectAbove }: Thresholds): string => `${approveBelow} to ${rejectAbove}`;
 
 /** The kinds whose models the setting `thresholds` counts for, each with its pair. */
@@ -21,10 +26,10 @@ function configuredIn({ models, thresholds }: Policy): (readonly [string, Thresh
 /** One message for each model that has one pair in its file, and another in the settings. */
 export function doubleThresholdsIn(policy: Policy): string[] {
   return configuredIn(policy).flatMap(([kind, pair]) =>
-    modelsFor(policy, kind).flatMap(({ name, thresholds: own }) =>
+    modelsFor(policy, kind).flatMap(({ name, thresholds: own }, _, { length }) =>
       own === undefined || pairText(own) === pairText(pair)
         ? []
-        : `The model ${name} has the thresholds ${pairText(own)}, and the setting thresholds has ${pairText(pair)} for ${kind}. Remove that setting. Only if it was chosen for this very model, remove the thresholds of the model's card instead.`,
+        : `The model ${name} has the thresholds ${pairText(own)}, and the setting thresholds has ${pairText(pair)} for ${kind}. ${length > 1 ? OF_SEVERAL : OF_ONE}`,
     ),
   );
 }
