@@ -13,10 +13,10 @@ import { consensusFor } from '../rules.ts';
 import { openDistance } from './distance.ts';
 import { writeNativeTrees, writeSchema, writeTrees, writeWindows } from './workload.ts';
 
-const environment = (): NodeJS.ProcessEnv => ({
+export const environment = (needsTokens = false): NodeJS.ProcessEnv => ({
   ...process.env,
   PQ_PASSWORD: 'only for the benchmark',
-  PQ_OPEN_API: 'true',
+  PQ_OPEN_API: String(!needsTokens),
 });
 const START_MS = 180_000;
 
@@ -35,6 +35,8 @@ export interface NetworkOptions {
   readonly isNative?: boolean;
   /** True for a schema of the records. */
   readonly hasSchema?: boolean;
+  /** True if the APIs ask for a client's token. */
+  readonly needsTokens?: boolean;
   /** The `pq.js` of each validator, for a network of several releases. */
   readonly pqOf?: (validator: number) => string;
   /** Proxies add this time to each round trip between validators. */
@@ -59,9 +61,11 @@ export class RecordsNetwork {
   readonly folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
   readonly #processes = new ChildProcesses();
   readonly #children: ChildProcess[] = [];
+  readonly #env: NodeJS.ProcessEnv;
 
-  private constructor(ports: readonly number[]) {
+  private constructor(ports: readonly number[], env: NodeJS.ProcessEnv) {
     this.ports = ports;
+    this.#env = env;
   }
 
   /** Runs `work` with a network whose validators are all ready, and stops the network afterwards. */
@@ -72,7 +76,7 @@ export class RecordsNetwork {
     const { validators, roundTripMs, firstPort } = options;
     const length = 3 * validators;
     const ports = firstPort === undefined ? await freePorts(length) : Array.from({ length }, (_, i) => firstPort + i);
-    const network = new RecordsNetwork(ports.splice(0, validators));
+    const network = new RecordsNetwork(ports.splice(0, validators), environment(options.needsTokens));
     const peerPorts = ports.splice(0, validators);
     const proxies = roundTripMs === undefined ? [] : await openDistance(peerPorts, ports, roundTripMs);
     try {
@@ -129,12 +133,12 @@ export class RecordsNetwork {
     await once(child, 'exit');
   }
 
-  /** Stops a validator, and starts it again with the same options and this `pq.js`. Resolves when it is ready. */
-  async restart(validator: number, pq: string): Promise<void> {
+  /** Stops a validator, and starts it again with this `pq.js`, the same options and `more`. Resolves when it is ready. */
+  async restart(validator: number, pq: string, more: readonly string[] = []): Promise<void> {
     const child = this.#children[validator]!;
     await this.#processes.stop('SIGTERM', [child]);
     const at = child.spawnargs.indexOf('start') - 1;
-    await this.#launch(validator, child.spawnargs.with(at, pq).slice(1));
+    await this.#launch(validator, [...child.spawnargs.with(at, pq).slice(1), ...more]);
     await this.#untilReady();
   }
 
@@ -148,8 +152,7 @@ export class RecordsNetwork {
     listenPorts: readonly number[],
   ): Promise<void> {
     const cwd = this.folder;
-    const run = (...args: string[]) =>
-      promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: environment() });
+    const run = (...args: string[]) => promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: this.#env });
     const homes = peerPorts.map((_, i) => `v${i}`);
     const model = options.model ?? (isNative ? 'model.txt' : 'model.onnx');
     const windows = hasWindows ? writeWindows(join(cwd, 'windows.json')) : [];
@@ -195,7 +198,7 @@ export class RecordsNetwork {
 
   async #launch(validator: number, args: readonly string[]): Promise<void> {
     const log = openSync(join(this.folder, 'log'), 'a');
-    const child = spawn(process.execPath, args, { cwd: this.folder, env: environment(), stdio: ['ignore', log, log] });
+    const child = spawn(process.execPath, args, { cwd: this.folder, env: this.#env, stdio: ['ignore', log, log] });
     closeSync(log);
     this.#children[validator] = this.#processes.add(child);
     await once(child, 'spawn');
