@@ -51,6 +51,7 @@ test('cases end beside a member of the last release, and wait for their sender o
   expect(await actOf('before the upgrade')).toBe('NOT_YET');
   await members.stop('dave');
   members.start('dave', 'dave', mainFile());
+  await members.ready('dave');
   await approve(later, ['dave']);
   await expect.poll(() => actOf('before the upgrade'), SOON).toBe('YES');
 }, 600_000);
