@@ -14,12 +14,11 @@ import {
   fullestOf,
   hasLeft,
   newestOver,
-  placesReadBy,
   valueOver,
   widthOf,
+  widthReadBy,
 } from '../../records/windows/buckets.ts';
 import { type Counter, spanOf } from '../../records/windows/counter.ts';
-import { type OpenPage, Rows } from '../../records/windows/page.ts';
 import { bucketMsOf, reachMsOf, type Series } from '../../records/windows/series.ts';
 import { BUCKETS, emptyValueOf, type Measure } from '../../records/windows/window-set.ts';
 import type { PlainValue, WindowValue } from '../../records/windows/window-values.ts';
@@ -59,9 +58,7 @@ class SeriesWindows {
   readonly series: Series;
   readonly columns: SeriesColumns;
   readonly windows: readonly SeriesWindow[];
-  readonly stored: GroupBuckets;
-  /** The rows of the open group. Rows of sums are a copy, because they are stored without the numbers that no window reads. */
-  readonly rows: OpenPage;
+  readonly rows: GroupBuckets;
   first = 0;
   last = 0;
   isFirstGone = false;
@@ -70,24 +67,18 @@ class SeriesWindows {
   values: Float64Array = new Float64Array(0);
   at = 0;
   readonly #bucketMs: number;
-  readonly #width: number;
-  /** The places of the stored numbers in a row of sums. */
-  readonly #kept: Int32Array;
   #entry: Entry | undefined;
   #group = -1;
 
   constructor({ counter, series }: WindowColumns, place: number) {
-    this.series = counter.series[place]!;
     this.columns = series[place]!;
     this.windows = counter.places.flatMap(({ window: at, series: own, column }, i) => {
       const window = counter.set.windows[at]!;
       return own === place ? { place: i, measure: window.measure, column, empty: emptyValueOf(window) } : [];
     });
-    const isSums = this.series.type === 'sums';
-    this.#width = widthOf(this.series);
-    this.#kept = Int32Array.from(new Set(this.windows.flatMap(({ measure, column }) => placesReadBy(measure, column))));
-    this.stored = new GroupBuckets(isSums ? this.#kept.length : this.#width);
-    this.rows = isSums ? new Rows() : this.stored;
+    const cutWidth = Math.max(...this.windows.map(({ measure, column }) => widthReadBy(measure, column)));
+    this.series = { ...counter.series[place]!, cutWidth };
+    this.rows = new GroupBuckets(widthOf(this.series));
     this.#bucketMs = bucketMsOf(this.series);
   }
 
@@ -95,10 +86,10 @@ class SeriesWindows {
   open(entry: Entry, group: number, passedMs: number, sorting: Sorting): boolean {
     if (entry === this.#entry && group === this.#group) return true;
     const { timeMs, values, at } = entry;
-    const { stored } = this;
+    const { rows } = this;
     const bucket = Math.floor(timeMs / this.#bucketMs);
-    stored.oldest = Math.floor(passedMs / this.#bucketMs) - BUCKETS;
-    if (bucket < stored.oldest) return false;
+    rows.oldest = Math.floor(passedMs / this.#bucketMs) - BUCKETS;
+    if (bucket < rows.oldest) return false;
     this.#entry = entry;
     this.#group = group;
     this.bucket = bucket;
@@ -107,30 +98,8 @@ class SeriesWindows {
     this.timeMs = timeMs;
     this.values = values;
     this.at = at + this.columns.numbers;
-    stored.open(group, sorting === 'none' ? stored.oldest : Math.max(stored.oldest, this.first));
-    if (this.rows !== stored) this.#load();
+    rows.open(group, sorting === 'none' ? rows.oldest : Math.max(rows.oldest, this.first));
     return true;
-  }
-
-  #load(): void {
-    const { rows } = this;
-    const { numbers, from, to } = this.stored;
-    const kept = this.#kept;
-    const width = this.#width;
-    rows.resize(((to - from) / kept.length) * width);
-    const whole = rows.numbers;
-    for (let at = from, row = 0; at < to; row += width)
-      for (let i = 0; i < kept.length; i++) whole[row + kept[i]!] = numbers[at++]!;
-  }
-
-  /** Stores the row of sums at `first`, and all behind it. */
-  #store(first: number): void {
-    const { stored, rows } = this;
-    const kept = this.#kept;
-    const width = this.#width;
-    stored.resize((rows.to / width) * kept.length);
-    for (let row = first, at = stored.from + (first / width) * kept.length; row < rows.to; row += width)
-      for (let i = 0; i < kept.length; i++) stored.numbers[at++] = rows.numbers[row + kept[i]!]!;
   }
 
   /** Writes the values of the open entry. `hasOwn`: true if it lies in its own windows. */
@@ -158,19 +127,18 @@ class SeriesWindows {
   count(): void {
     const { rows, series } = this;
     addToPage(rows, series, this);
-    if (rows === this.stored) return;
-    const width = this.#width;
-    const { numbers, to } = rows;
+    if (series.type !== 'sums') return;
+    const width = widthOf(series);
+    const { numbers, from, to } = rows;
     let own = to - width;
     while (numbers[own] !== this.bucket) own -= width;
     // A history may be in any order. A counter adds up the buckets of an earlier span first, and the last bits of a sum depend on that.
     let at = own;
-    while (at > 0 && spanOf(numbers[at - width]!) > spanOf(this.bucket)) at -= width;
+    while (at > from && spanOf(numbers[at - width]!) > spanOf(this.bucket)) at -= width;
     if (at < own) {
       const row = numbers.slice(own, own + width);
       numbers.copyWithin(at + width, at, own).set(row, at);
     }
-    this.#store(at);
   }
 }
 
@@ -215,7 +183,7 @@ export class TableWindows {
     const tables = this.#tables;
     for (const [group, same] of Map.groupBy(this.#series, (each) => each.columns.group)) {
       const reachMs = Math.max(...same.map((each) => reachMsOf(each.series)));
-      const stores = same.map(({ stored }) => stored);
+      const stores = same.map(({ rows }) => rows);
       tables.set(group, new LiveGroups(reachMs, stores));
     }
     const placeOf = (column: number, groups: LiveGroups): number => {
@@ -234,7 +202,7 @@ export class TableWindows {
     this.#labels.showUpTo(entry.timeMs);
     const numbers = this.#numbersOf(entry);
     for (let place = 0; place < this.#series.length; place++)
-      this.#series[place]!.stored.prefetch(Math.max(0, numbers[this.#keyPlaces[place]!.lookup]!));
+      this.#series[place]!.rows.prefetch(Math.max(0, numbers[this.#keyPlaces[place]!.lookup]!));
     const values = this.#missing.slice();
     for (let place = 0; place < this.#series.length; place++) {
       const own = this.#series[place]!;

@@ -14,6 +14,7 @@ import type { Measure } from './window-set.ts';
 export const MAX_DISTINCT = 64;
 const SUMS_HEAD = 4;
 const PER_FIELD = 4;
+const EMPTY_FIELD = Float64Array.of(0, 0, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY);
 
 /** The first and the last bucket of a window, and rows that may lie in it. */
 export interface Span {
@@ -24,15 +25,14 @@ export interface Span {
   readonly isFirstGone?: boolean;
 }
 
-export function widthOf({ type, fields }: Series): number {
-  return type === 'sums' ? SUMS_HEAD + PER_FIELD * fields.length : type === 'distinct' ? 2 : 3;
+export function widthOf({ type, fields, cutWidth }: Series): number {
+  return type === 'sums' ? (cutWidth ?? SUMS_HEAD + PER_FIELD * fields.length) : type === 'distinct' ? 2 : 3;
 }
 
-/** The places in a row of sums that a measure needs. `column`: see {@link sumOver}. */
-export function placesReadBy(measure: Measure, column: number): number[] {
-  if (measure === 'count' || measure === 'since') return measure === 'count' ? [0, 1, 2] : [0, 2, 3];
-  const at = SUMS_HEAD + PER_FIELD * column;
-  return [0, 1, 2, at, at + (measure === 'min' ? 2 : measure === 'max' ? 3 : 1)];
+/** A measure needs so many first numbers of a row of sums. `column`: see {@link sumOver}. */
+export function widthReadBy(measure: Measure, column: number): number {
+  if (measure === 'count' || measure === 'since') return measure === 'count' ? SUMS_HEAD - 1 : SUMS_HEAD;
+  return SUMS_HEAD + PER_FIELD * column + (measure === 'min' || measure === 'max' ? PER_FIELD : 2);
 }
 
 function rowOf({ numbers, from, to }: Page, width: number, bucket: number, second?: number): number {
@@ -53,8 +53,9 @@ export interface Single {
 /** Counts a record in the row of its bucket. */
 export function addToPage(page: OpenPage, series: Series, single: Single): void {
   if (series.type === 'sums') {
-    const row = rowOf(page, widthOf(series), single.bucket);
-    return row < 0 ? addRow(page, series, single) : addSums(page.numbers, row, series.fields.length, single);
+    const width = widthOf(series);
+    const row = rowOf(page, width, single.bucket);
+    return row < 0 ? addRow(page, series, single) : addSums(page.numbers, row, row + width, single);
   }
   const { numbers, from, to } = page;
   for (let at = from, count = 0; at < to; at += 2) {
@@ -66,22 +67,15 @@ export function addToPage(page: OpenPage, series: Series, single: Single): void 
 
 /** Gives a record a row of its own. */
 export function addRow(page: OpenPage, series: Series, single: Single): void {
-  const { type, fields } = series;
+  const { type } = series;
   if (type === 'distinct' && Number.isNaN(single.values[single.at])) return;
   const row = extend(page, widthOf(series));
   const { numbers, to } = page;
   numbers[row] = single.bucket;
   numbers[row + 1] = type === 'distinct' ? single.values[single.at]! : 0;
   if (type === 'distinct') return;
-  numbers[row + 2] = -1;
-  numbers[row + 3] = -1;
-  for (let at = row + SUMS_HEAD; at < to; at += PER_FIELD) {
-    numbers[at] = 0;
-    numbers[at + 1] = 0;
-    numbers[at + 2] = Number.POSITIVE_INFINITY;
-    numbers[at + 3] = Number.NEGATIVE_INFINITY;
-  }
-  addSums(numbers, row, fields.length, single);
+  for (let i = 2; row + i < to; i++) numbers[row + i] = i < SUMS_HEAD ? -1 : EMPTY_FIELD[(i - SUMS_HEAD) % PER_FIELD]!;
+  addSums(numbers, row, to, single);
 }
 
 /** Adds a row that cancels a record's count and sums. Extremes and distinct values cannot be taken back. */
@@ -97,15 +91,16 @@ export function addCancellingRow(page: OpenPage, series: Series, single: Single)
   }
 }
 
-function addSums(numbers: Float64Array, row: number, fields: number, { timeMs, values, at }: Single): void {
+function addSums(numbers: Float64Array, row: number, end: number, { timeMs, values, at }: Single): void {
   numbers[row + 1]!++;
-  numbers[row + 3] = Math.max(numbers[row + 3]!, Math.min(numbers[row + 2]!, timeMs));
+  if (row + 3 < end) numbers[row + 3] = Math.max(numbers[row + 3]!, Math.min(numbers[row + 2]!, timeMs));
   numbers[row + 2] = Math.max(numbers[row + 2]!, timeMs);
-  for (let i = 0, to = row + SUMS_HEAD; i < fields; i++, to += PER_FIELD) {
+  for (let i = 0, to = row + SUMS_HEAD; to < end; i++, to += PER_FIELD) {
     const value = values[at + i]!;
     if (Number.isNaN(value)) continue;
     numbers[to]!++;
     numbers[to + 1]! += value;
+    if (to + 2 === end) break;
     numbers[to + 2] = Math.min(numbers[to + 2]!, value);
     numbers[to + 3] = Math.max(numbers[to + 3]!, value);
   }

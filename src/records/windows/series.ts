@@ -25,6 +25,8 @@ export interface Series extends Pick<Window, 'only' | 'for' | 'computed' | 'read
   /** See `buckets.ts`. */
   readonly type: 'sums' | 'distinct' | 'labels';
   readonly fields: readonly string[];
+  /** Rows of sums end after so many numbers. Only a table cuts them, because its windows never change. */
+  readonly cutWidth?: number;
 }
 
 /** For each form of ids: its entry in a series, the start of the text that names a group, and the conversion. */
