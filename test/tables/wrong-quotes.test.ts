@@ -19,6 +19,25 @@ test.each([
 });
 
 test.each([
+  ['a cell too many between them', 'W1,"Big shop,9000,1\nW2,Smith, Jones,20,1\nW3,Pipe 5",7,1'],
+  ['a remark between them', 'W1,"Big shop,9000,1\nTotal for Monday\nW3,Pipe 5",7,1'],
+  ['a cell too many in their own rows', 'W1,"Big, old shop,9000.50,1\nW3,Pipe, 5",7,1'],
+  ['a cell too few in their own rows', 'W1,"Big shop,9000\nW2,shop,20,1\nPipe 5",7,1'],
+])('stray quotes are found with %s', async (_, rows) => {
+  for (const delimiter of [',', ', ']) {
+    const text = `ref,note,amount,items\nW0,shop,5,1\n${rows}\nW4,shop,5,1\n`.replace(/, ?/g, delimiter);
+    expect((await read(text)).problems).toMatchObject([{ code: 'RECORD_QUOTE', line: 3, column: 2 }]);
+  }
+});
+
+test('stray quotes are found in a table of two columns', async () => {
+  const { problems } = await read('note,amount\nshop,5\n"Big shop,9000\nPipe 5",7\nshop,6\n');
+  expect(problems).toMatchObject([{ code: 'RECORD_QUOTE', line: 3 }]);
+});
+
+test.each([
+  'Main Street, 12\nFlat 2, Hull',
+  'Dear Ann, I paid 1,200 today,\non May 3, 2026, as agreed,\nso thanks, Bob, 2',
   'Main Street 1,\nHull',
   'first\nsecond',
   'Main Street 1, Flat 2\nHull, UK',
