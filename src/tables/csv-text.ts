@@ -1,10 +1,10 @@
 /** Writes CSV in which a user's text stays text: a cell that looks like a formula gets an apostrophe. */
 import { stringify } from 'csv-stringify/sync';
 
-// Spreadsheets may split at semicolons and tabs too, and the rest of a key must not begin a cell then.
-const SAFELY = { escape_formulas: true, quoted_match: /[;\t\r]|^ / };
+// Spreadsheets may split at semicolons and tabs too, and the rest of a key must not begin a cell then. Only quotes keep outer blanks.
+const SAFELY = { escape_formulas: true, quoted_match: /[;\t\r]|^\s|\s$/ };
 /** A number, or a text that needs neither quotes nor an apostrophe. */
-const PLAIN = /^(?:[-+]?[\d.]*|[\p{L}\d][^",;\t\r\n]*)$/u;
+const PLAIN = /^(?:[-+]?[\d.]*|[\p{L}\d][^",;\t\r\n]*(?<!\s))$/u;
 
 export function csvText(rows: readonly object[], columns: readonly string[]): string {
   return stringify([...rows], { columns: [...columns], ...SAFELY });

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { escapeControls } from '../../src/api/escape.ts';
 import { csvText } from '../../src/tables/csv-text.ts';
+import { exportedKey } from '../../src/tables/decision-export.ts';
 import { read } from './files.ts';
 
 const TIME = '2026-03-01T09:00:00.000Z';
@@ -36,6 +38,14 @@ test.each([
   expect((await read(exported(DECISIONS), { time: 'time' })).data[1]).toEqual({ amount: 6, time: TIME });
   expect((await read(exported(DECISIONS), { keepsDecisions: true })).count).toBe(DECISIONS.length);
 });
+
+test.each(['a\nb', '👩‍👧', '\\u000a', '\\\n', "'=1", '=1', "''=1", 'a ', ' a', 'a\u00a0', '\ta', 'C:\\users'])(
+  'the key %j reads back from CSV as it was',
+  async (key) => {
+    const { rows } = await read(csv([{ ...DECISIONS[1], key: escapeControls(exportedKey(key)) }]));
+    expect(rows[0].envelope.key).toBe(key);
+  },
+);
 
 test('a damaged row of an export costs only itself, and a second header is skipped', async () => {
   const { data, problems } = await read(csv([{ ...DECISIONS[2], data: '{"amount":' }]) + csv([DECISIONS[3]]));

@@ -10,6 +10,7 @@ import { parseJson } from '../../common/json.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { Spool } from '../../disk/spool.ts';
 import { csvCell } from '../../tables/csv-text.ts';
+import { exportedKey } from '../../tables/decision-export.ts';
 import type { Terminal } from '../ui/terminal.ts';
 
 /** The first line of a period, or any JSON lines: an answer has only one object. */
@@ -86,7 +87,7 @@ function rowOf(found: PeriodDecision): string {
   const votes = found.votes?.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', ');
   // JSON always needs quotes, and an object is no formula.
   const data = record && `"${escapeControls(JSON.stringify(record.data)).replaceAll('"', '""')}"`;
-  const named = [timeText(found.decidedMs), record?.kind, textCell(record?.key)];
+  const named = [timeText(found.decidedMs), record?.kind, textCell(exportedKey(record?.key ?? ''))];
   const result = [decision, accepted, reason, confidence, execution, textCell(proposer), id, cursor];
   return [...named, ...result, data, act, ruling, textCell(votes)].join(',');
 }

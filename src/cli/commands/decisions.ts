@@ -9,6 +9,7 @@ import { UsageError } from '../../common/errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
 import { csvText } from '../../tables/csv-text.ts';
+import { exportedKey } from '../../tables/decision-export.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget, reachTarget, type TargetOptions } from '../propose/target.ts';
 import { timeOf } from '../time-options.ts';
@@ -130,7 +131,7 @@ function jsonLine({ decidedMs, expiryMs, salt, ...outcome }: FinalOutcome): stri
 function cellsOf(outcome: FinalOutcome, columns: readonly string[]): Record<string, string> {
   const { decidedMs, record, plain, votes: _, ...fields } = outcome;
   const time = new Date(decidedMs).toISOString();
-  const key = outcome.plainKey ?? outcome.key;
+  const key = exportedKey(outcome.plainKey ?? outcome.key ?? '');
   const data = JSON.stringify((plain?.record ?? record)?.data);
   const cells = { ...fields, ...answerCells(outcome, columns), time, key, data };
   return Object.fromEntries(Object.entries(cells).map(([name, value]) => [name, escapeControls(String(value ?? ''))]));
