@@ -120,3 +120,11 @@ test('answers are written as the library writes them', async () => {
     { ...RUNS, numRuns: 200 },
   );
 });
+
+test.each([{ kind: 'loan', key: 17 }, { kind: 'loan', note: 1 }, { kind: 'loan', data: [] }, null, 'loan'])(
+  'the refusal of a batch names the place of the record %j',
+  (record) => {
+    const text = JSON.stringify({ records: [{ kind: 'loan', data: {} }, record] });
+    expect(() => readJson(ProposeManyRequestSchema, text)).toThrow(/^records\[1\]: /);
+  },
+);
