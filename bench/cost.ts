@@ -41,12 +41,15 @@ interface Costs {
 }
 
 const command = new Command('npm run bench -- cost')
+  .description(
+    'Runs this build and another one in one network, for some minutes. Prints the microseconds of CPU time and the bytes of garbage\nfor one record, right after the start (cold) and later (warm). bench/cost/README.md describes the loads.',
+  )
   .requiredOption('--against <commit>', 'the other build: a commit, or the folder of a built package')
   .option('--filter <text>', `only loads that have this in their name: ${LOADS.map(({ name }) => name).join('; ')}`, '')
   .option('--functions <n>', 'show so many functions with the most garbage', integer('functions', 0, 10_000), 20)
   .option('--profiles <folder>', "keep this build's samples there, for a browser's developer tools")
   .option('--json <file>', 'write the figures to this file')
-  .option('--quick', 'short turns, whose figures say little')
+  .option('--quick', 'send a tenth of the records; the figures then say little')
   .showHelpAfterError();
 await command.parseAsync().catch((error: Error) => command.error(error.message));
 const options = command.opts<Options>();
