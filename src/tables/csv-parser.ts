@@ -38,7 +38,8 @@ export class RowParser extends Parser {
     super({ ...DIALECT, delimiter, ltrim: true });
     this.#delimiter = delimiter;
     this.#padded = padded;
-    const [blank, edge] = [`[^\\S\\r\\n${delimiter}]`, `[\\r\\n${delimiter}]`];
+    const blank = `[^\\S\\r\\n${delimiter}]`;
+    const edge = `[\\r\\n${delimiter}]`;
     this.#outerBlank = new RegExp(`(?:^|${edge})${blank}|${blank}(?:${edge}|$)`);
     this.#line = firstLine;
     // `feed` returns the error.

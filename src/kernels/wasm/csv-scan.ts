@@ -1,4 +1,4 @@
-/** Splits CSV that can be read in only one way, with `assembly/csv-scan.ts`. Its twin is csv-parse, in `src/tables/csv.ts`. */
+/** Splits CSV that can be read in only one way, with `assembly/csv-scan.ts`. Its twin is csv-parse, in `src/tables/csv-parser.ts`. */
 import type { WasmInstance } from './instance.ts';
 
 const QUOTE = 0x22;
