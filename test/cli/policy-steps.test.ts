@@ -48,6 +48,6 @@ test('the doctor names the parts of the last start that its settings lack', () =
   mkdirSync(policies, { recursive: true });
   withPeriods(policies, (periods) => periods.begin(last.policy, 1));
   const stepsOf = (agent) => policySteps({ agent, settings: {}, home });
-  expect(stepsOf(new Agent())).toEqual([expect.stringContaining('lack: the check or module limit. ')]);
+  expect(stepsOf(new Agent())).toEqual([expect.stringContaining('lacks: the check or module limit. ')]);
   expect(stepsOf(last)).toEqual([]);
 });

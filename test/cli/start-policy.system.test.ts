@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/devnet/ports.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { authority } from '../api/certificates.ts';
+import { releasedProgram } from '../support/released-program.ts';
 import { runPq, SOON } from './members.ts';
 import { folderWith } from './plugins/files.ts';
 import { PATIENCE, Running } from './running.ts';
@@ -40,9 +41,9 @@ async function memberWith(files) {
   const pq = (words) => runPq(folder, words, undefined, ENVIRONMENT);
   await pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
   await pq('genesis create alice/validator.json --chain orders');
-  const launch = (flags) => {
+  const launch = (flags, program) => {
     const words = `start --home alice --genesis genesis.json --api ${api} ${flags}`.trim().split(' ');
-    const node = new Running(words, folder, undefined, {
+    const node = new Running(words, folder, program, {
       ...ENVIRONMENT,
       PQ_OPEN_API: flags.includes('--api-cert') ? 'false' : 'true',
     });
@@ -127,6 +128,29 @@ test('neither a forgotten flag nor old thresholds pass a start, and the advice o
   await start(await adviceOn('THRESHOLDS_STALE'));
   write({ 'v1/model.json': modelOf() });
   expect(await pq('model reload --home alice')).toMatchObject({ code: 0 });
+});
+
+test('a flag of release 0.12.0 cannot be forgotten at the upgrade', PATIENCE, async ({ skip }) => {
+  const { pq, launch, start, actOn } = await memberWith({
+    'alice/config.yaml': { models: ['model.json'] },
+    'model.json': modelOf(),
+    'rules.yaml': { rules: { order: [{ name: 'no-x', when: "payee == 'X'", verdict: 'veto' }] } },
+  });
+  const old = launch('--rules rules.yaml', releasedProgram('186db699', skip));
+  await old.says(/"STARTED"/);
+  await old.stop();
+
+  const refused = launch('');
+  expect(await refused.code()).toBe(2);
+  expect(refused.output).toMatch(/POLICY_PART_GONE/);
+  expect(refused.output).toMatch(/the\s+rule\s+no-x\s+of\s+order/);
+  const option = /--replace-policy \w+/.exec(refused.output.replace(/\s+/g, ' '))[0];
+  expect((await pq('doctor --home alice')).stdout).toContain('no-x');
+  expect((await pq(`doctor --home alice ${option}`)).stdout).not.toContain('no-x');
+
+  await start('--rules rules.yaml');
+  expect(await actOn({ risk: 0, payee: 'X' })).not.toBe('YES');
+  expect(await actOn({ risk: 0, payee: 'A' })).toBe('YES');
 });
 
 test("startNode adds its options to the home's rules, and to a folder with its plugin", PATIENCE, async () => {

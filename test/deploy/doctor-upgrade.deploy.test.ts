@@ -142,7 +142,7 @@ async function followDoctor(home, flags) {
 
   expect(await doctor()).toContainEqual(
     expect.stringMatching(
-      /lack: the model laundering.json, the model fraud.json, the rule limit of card, .* to pq doctor/,
+      /lacks: the model laundering.json, the model fraud.json, the rule limit of card, .* Give their flags/,
     ),
   );
 

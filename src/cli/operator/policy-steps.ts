@@ -1,16 +1,15 @@
 /** The steps of `pq doctor` for a policy that an earlier release has voted by. */
 import { existsSync } from 'node:fs';
-import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Agent } from '../../agent/agent.ts';
 import { isAsked } from '../../agent/modules.ts';
 import { strayTestOf } from '../../agent/own-kinds.ts';
-import { type Policy, singleModelsOf } from '../../agent/policy.ts';
+import { singleModelsOf } from '../../agent/policy.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { lastPolicyIn } from '../../member/policies/periods.ts';
 import { ANY_KIND, judgesOf } from '../../records/proposals.ts';
 import { readPolicyFolder } from '../../validator/given-settings.ts';
+import { unnotedPartsGone } from '../../validator/policy/sources.ts';
 import { addsUp, POLICY_SETTINGS, type Settings } from '../../validator/settings.ts';
 
 const ADDING = POLICY_SETTINGS.filter((name) => addsUp(name) && name !== 'rules');
@@ -44,11 +43,8 @@ export function policySteps({
   const hasSeveral = new Set(policy.models.map(({ kind }) => kind)).size < policy.models.length;
   const own = existsSync(homePaths(home).config) ? readPolicyFolder(home) : {};
   const added = ADDING.filter((name) => own[name] !== undefined && !isDeepStrictEqual(own[name], settings[name]));
-  const present = new Set(partsOf(policy));
-  const gone = partsOf(lastPolicyIn(homePaths(home).policies) ?? policy).filter((part) => !present.has(part));
   return [
-    gone.length > 0 &&
-      `The last start had parts of the policy that these settings lack: ${gone.join(', ')}. If they came from flags or variables such as --rules, give the same ones to pq doctor and pq start. Otherwise the validator runs without these parts.`,
+    ...unnotedPartsGone(home, policy, settings),
     added.length > 0 &&
       `Flags and variables now add to these settings of config.yaml, and no longer replace them: ${added.join(', ')}. Delete the entries that you do not want.`,
     models.some(
@@ -59,16 +55,4 @@ export function policySteps({
     approved.some((kind) => judgesOf(policy.models, kind).some((model) => model.kind === ANY_KIND)) && SILENT,
     voting.some(({ kinds }) => kinds === null) && strayTestOf(policy)('an-unnamed-kind') && STRAY,
   ].filter((step) => typeof step === 'string');
-}
-
-/** An earlier release has noted its policy, but not its flags. A module for no kind is the placeholder that a start without models adds. */
-function partsOf({ models, modules, rules = [], windows = [], schemas = {}, thresholds }: Policy): string[] {
-  return [
-    ...models.map(({ name }) => `the model ${basename(name)}`),
-    ...modules.flatMap(({ name, kinds }) => (kinds?.length === 0 ? [] : `the check or module ${name}`)),
-    ...rules.map(({ kind, name }) => `the rule ${name} of ${kind}`),
-    ...windows.map(({ kind }) => `the windows of ${kind}`),
-    ...Object.keys(schemas).map((kind) => `the schema of ${kind}`),
-    ...Object.keys(thresholds).map((kind) => `the thresholds of ${kind}`),
-  ];
 }

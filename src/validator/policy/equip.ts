@@ -24,10 +24,11 @@ import { loadPolicy } from './policy.ts';
 import { requireWholeLists } from './policy-change.ts';
 import { openReviews } from './review-models.ts';
 import { rulebookOf, rulesText } from './rules.ts';
+import { unnotedPartsGone } from './sources.ts';
 import { lastPolicyOf } from './tests.ts';
 import { doubleThresholdsIn, requireFreshThresholds } from './thresholds.ts';
 
-interface Equipment extends Pick<PreflightConfig, 'settings' | 'genesis' | 'agent' | 'log'> {
+interface Equipment extends Pick<PreflightConfig, 'settings' | 'genesis' | 'agent' | 'log' | 'isWhole'> {
   readonly home?: string;
   /** Default: the newest terms that the home knows. */
   readonly terms?: KnownTerms | undefined;
@@ -68,7 +69,7 @@ export async function withPolicy<Result>(
 
 /** Gives the agent the policy of the settings. Without a home, masks get throwaway secrets, and no earlier policy counts. */
 export async function equipAgent(
-  { home, settings, genesis, agent, log, isPart, terms = genesis && knownTerms(genesis, home) }: Equipment,
+  { home, settings, genesis, agent, log, isPart, isWhole, terms = genesis && knownTerms(genesis, home) }: Equipment,
   checks: Checks,
 ): Promise<void> {
   const errors = checks.errors;
@@ -118,6 +119,7 @@ export async function equipAgent(
   if (windows.length > 0)
     await checks.run('windows', () => requireKeptFor(windows, keepMsOf(settings, strict), keepMsOf({}, strict)));
   if (home === undefined) return;
+  if (isWhole) checks.refuse('POLICY_PART_GONE', 'parts', unnotedPartsGone(home, agent.policy, settings));
   await checks.run('changes of the policy', () => {
     const last = lastPolicyIn(homePaths(home).policies);
     agent.requireWindows(last?.windows ?? []);

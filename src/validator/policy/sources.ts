@@ -1,11 +1,13 @@
 /** The sources of one validator's policy, from its start through its reloads. The home keeps a note of them. */
 import { basename, isAbsolute, relative, resolve } from 'node:path';
+import type { Policy } from '../../agent/policy.ts';
 import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { keepPolicyNote, type PolicyNote, policyNoteOf, replaceAdvice } from '../../home/policy-note.ts';
+import { lastPolicyIn } from '../../member/policies/periods.ts';
 import { isFlag } from '../rules-option.ts';
 import { IN_HOME } from '../setting-files.ts';
-import { addsUp, type Given, parseSettings, type SettingName } from '../settings.ts';
+import { addsUp, type Given, parseSettings, type SettingName, type Settings } from '../settings.ts';
 
 /** The source of a program's options. */
 export const OF_PROGRAM = 'startNode';
@@ -25,11 +27,34 @@ export function requireLastParts(home: string, given: readonly Given[]): void {
       present.every((each) => each.part !== part) &&
       (isFlag(source) || given.every((each) => placeOf(each.source) !== source)),
   );
-  if (gone.length === 0) return;
-  const shown = gone.slice(0, MAX_SHOWN).map(({ part, source }) => `${part} (from ${source})`);
-  const more = gone.length > MAX_SHOWN ? `, and ${gone.length - MAX_SHOWN} more` : '';
-  const message = `The last start had parts of the policy that this one lacks: ${shown.join(', ')}${more}. Give them again, or write them into config.yaml. To remove them on purpose, ${replaceAdvice(note.id)}.`;
-  throw new PqError('POLICY_PART_GONE', message, { home });
+  const names = gone.map(({ part, source }) => `${part} (from ${source})`);
+  if (names.length > 0) throw new PqError('POLICY_PART_GONE', goneText(names, note.id), { home });
+}
+
+/** A home of an earlier release has no note. Its last policy shows the parts, but not their sources. Returns at most one message. */
+export function unnotedPartsGone(home: string, policy: Policy, { replacePolicy }: Settings): string[] {
+  const last = policyNoteOf(home) === undefined ? lastPolicyIn(homePaths(home).policies) : undefined;
+  const id = last?.id.slice(0, 16);
+  if (last === undefined || id === replacePolicy) return [];
+  const gone = partsOf(last).difference(partsOf(policy));
+  return gone.size === 0 ? [] : [goneText([...gone], id!)];
+}
+
+function goneText(parts: readonly string[], id: string): string {
+  const more = parts.length > MAX_SHOWN ? `, and ${parts.length - MAX_SHOWN} more` : '';
+  return `The last start had parts of the policy that this one lacks: ${parts.slice(0, MAX_SHOWN).join(', ')}${more}. Give their flags or variables again, or write the parts into config.yaml. To remove them on purpose, ${replaceAdvice(id)}.`;
+}
+
+/** A module for no kind is the placeholder that a start without models adds. */
+function partsOf({ models, modules, rules = [], windows = [], schemas = {}, thresholds }: Policy): Set<string> {
+  return new Set([
+    ...models.map(({ name }) => `the model ${basename(name)}`),
+    ...modules.flatMap(({ name, kinds }) => (kinds?.length === 0 ? [] : `the check or module ${name}`)),
+    ...rules.map(({ kind, name }) => `the rule ${name} of ${kind}`),
+    ...windows.map(({ kind }) => `the windows of ${kind}`),
+    ...Object.keys(schemas).map((kind) => `the schema of ${kind}`),
+    ...Object.keys(thresholds).map((kind) => `the thresholds of ${kind}`),
+  ]);
 }
 
 /** Call it when the validator has taken the policy of these settings. */
