@@ -93,7 +93,9 @@ test("the guide's commands gate tool calls with a real language model", { timeou
   await run(take('mkdir'));
   const callTool = await connectGate(take('gate.ts').replace('http://localhost:8101', api), clone);
   const write = (name) => callTool('write_file', { path: join(clone, 'files', name), content: 'Lunch is on Tuesday.' });
-  expect(await write('run.sh')).toMatchObject({ isError: true, content: [{ text: expect.stringContaining('VETO') }] });
+  const vetoed = await write('run.sh');
+  expect(vetoed).toMatchObject({ isError: true, content: [{ text: expect.stringContaining('VETO') }] });
+  expect(vetoed._meta?.['photon-quasar/decision']).toBeUndefined();
   expect(existsSync(join(clone, 'files/run.sh'))).toBe(false);
   const id = (await write('notes.md'))._meta['photon-quasar/decision'];
   const node = new HttpNode(api);
