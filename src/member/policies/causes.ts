@@ -1,4 +1,5 @@
 /** Knows why the records of this member's clients have no `YES`, counts these causes, and warns of one that stops many records. */
+import { VERDICT } from '../../agent/opinion.ts';
 import { RECEIPT } from '../../app/application.ts';
 import { BoundedMap } from '../../common/bounded-map.ts';
 import { toHex } from '../../common/bytes.ts';
@@ -102,10 +103,12 @@ export class Causes {
     if (known !== undefined) return known;
     const counted = decision.votes.find(({ validator }) => validator === name);
     const isForgotten = counted ? counted.verdict !== 'APPROVE' : entry.commit <= this.#olderFrom;
-    const logged = isForgotten ? this.#votes.near(decided.id, entry.commit)?.details?.cause : undefined;
-    if (logged !== undefined) return logged;
+    const logged = isForgotten ? this.#votes.near(decided.id, entry.commit) : undefined;
+    if (logged?.details?.cause !== undefined) return logged.details.cause;
     if (decided.decision === 'EXPIRED' && decided.reason !== 'SPLIT') return { code: 'TIMEOUT' };
-    return counted && isForgotten ? undefined : { code: 'OUTVOTED' };
+    // Release 0.12.0 has logged its objections without a cause.
+    const hasObjected = counted ? isForgotten : logged !== undefined && logged.verdict !== VERDICT.APPROVE;
+    return hasObjected ? undefined : { code: 'OUTVOTED' };
   }
 
   /** Counts a record of this member's clients that a decision or a veto has stopped. */

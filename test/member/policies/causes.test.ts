@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { VERDICT } from '../../../src/agent/opinion.ts';
+import { Causes } from '../../../src/member/policies/causes.ts';
+
+const REJECTED_BY_OTHERS = {
+  decided: { id: new Uint8Array(32), decision: 'REJECTED' },
+  entry: { commit: 5 },
+  kind: 'loan',
+  proposer: 'bob',
+  votes: [],
+};
+
+test.for([
+  [{ verdict: VERDICT.APPROVE }, { code: 'OUTVOTED' }],
+  [{ verdict: VERDICT.REJECT, details: { cause: { code: 'RULE_REJECTS' } } }, { code: 'RULE_REJECTS' }],
+  // Release 0.12.0 has logged no causes.
+  [{ verdict: VERDICT.REJECT }, undefined],
+])('after a restart, the late vote %j gives the cause %j', ([logged, cause]) => {
+  const causes = new Causes({ name: () => 'bob', commit: () => 9 }, { near: () => logged });
+  expect(causes.of(REJECTED_BY_OTHERS)).toEqual(cause);
+});
