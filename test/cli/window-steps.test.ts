@@ -9,6 +9,9 @@ test('the doctor names the steps of windows, and further ones if a check may rea
   expect(windowSteps({ agent })).toEqual([]);
   const spent = { by: 'card', over: '1d', value: 'sum(amount)' };
   agent.use({ windows: [parseWindowSet({ kind: 'card', windows: { spent } })] });
+  agent.addModel(SimpleModel.of({ kind: 'card', input: ['amount'], weights: [1], bias: 0 }));
+  expect(windowSteps({ agent })).toEqual([]);
+  agent.addModel(SimpleModel.of({ kind: 'card', input: ['spent'], weights: [1], bias: 0 }));
   expect(windowSteps({ agent })).toEqual(naming('oldest bucket'));
   agent.addCheck('limit', () => true, ['card']);
   expect(windowSteps({ agent })).toEqual(naming('oldest bucket', 'counts: spent.', 'test the id', 'negative amount'));

@@ -62,10 +62,9 @@ const BAD = [
 ];
 const ROUND = [...GOOD.map((data) => ({ data, end: 'YES' })), ...BAD];
 
-/** These steps only inform this set-up: it has no labels, refunds, look-alike ids, or code and models that read a window. */
+/** These steps only inform this set-up: it has no labels, refunds, look-alike ids, or code that reads a window. */
 const NOTES = [
   /^warn +upgrade: A model that has drifted/,
-  /^warn +upgrade: The oldest bucket/,
   /^warn +upgrade: .* loose form.* restart one member at a time/,
   /^warn +upgrade: A check or module now fails/,
   /^warn +upgrade: A record of card with a negative amount/,
