@@ -1,4 +1,5 @@
 /** A home remembers where its policy came from, so that a start which forgets a flag loses no part of it. */
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { PqError } from '../common/errors.ts';
 import { homePaths } from '../disk/home-layout.ts';
@@ -30,6 +31,13 @@ export function keepPolicyNote(home: string, note: PolicyNote): void {
   replaceFile(homePaths(home).policyNote, jsonFileOf(note));
 }
 
-/** The way past each refusal that compares a start with the home's last policy. */
-export const replaceAdvice = (id: string): string =>
-  `start once with --replace-policy ${id}, or with the setting replacePolicy: "${id}"`;
+/**
+ * The way past each refusal that compares a start with the home's last policy. Undefined if `agreed` has the id of this change. That id
+ * covers all of `change`, so an option that stays in a script lets no other change pass.
+ */
+export function replaceAdvice(change: readonly string[], agreed: readonly string[] = []): string | undefined {
+  const id = hash('sha256', JSON.stringify(change)).slice(0, 16);
+  if (agreed.includes(id)) return undefined;
+  const ids = [...agreed, id];
+  return `start once with ${ids.map((each) => `--replace-policy ${each}`).join(' ')}, or with the setting replacePolicy: ${JSON.stringify(ids)}`;
+}

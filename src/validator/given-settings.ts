@@ -97,9 +97,10 @@ function givenInPolicy(folder: string, read: typeof readTextSync, home: string |
     throw new UsageError('CONFIG_FILE', `The folder of the policy, ${folder}, ${problem}.`, { path: folder });
   };
   if (!existsSync(homePaths(folder).config)) {
-    const id = home && policyNoteOf(home)?.id;
+    const note = home === undefined ? undefined : policyNoteOf(home);
+    const advice = note?.folder && replaceAdvice([note.id, note.folder]);
     refuse(
-      `has no config.yaml: correct its name, or put it back${id ? `. To go on without its models, rules and checks, ${replaceAdvice(id)}` : ''}`,
+      `has no config.yaml: correct its name, or put it back${advice ? `. To go on without its models, rules and checks, ${advice}` : ''}`,
     );
   }
   const given = givenInFolder(folder, read);
@@ -124,11 +125,13 @@ function policyFolderOf(home: string | undefined, given: readonly Given[], chose
   const note = policyNoteOf(home);
   const pathOf = (noted: string): string =>
     resolve(noted.startsWith(IN_HOME) ? join(home, noted.slice(IN_HOME.length)) : noted);
-  const isReplaced = parseSettings(given.filter(({ name }) => name === 'replacePolicy')).replacePolicy === note?.id;
+  const { replacePolicy } = parseSettings(given.filter(({ name }) => name === 'replacePolicy'));
   const isAsNoted =
     paths.length === 0 || (note?.configured !== undefined && pathOf(note.configured) === resolve(paths[0]!));
-  // The option also answers other refusals, so it must not drop a folder that exists.
-  const isDropped = isReplaced && note?.folder !== undefined && !existsSync(homePaths(pathOf(note.folder)).config);
+  const isDropped =
+    note?.folder !== undefined &&
+    replaceAdvice([note.id, note.folder], replacePolicy) === undefined &&
+    !existsSync(homePaths(pathOf(note.folder)).config);
   const folder = chosen ?? (isAsNoted && !isDropped ? note?.folder : undefined);
   if (folder === undefined || (paths.length > 0 && pathOf(folder) === resolve(paths[0]!))) return named.at(-1);
   return { name: 'policy', values: [pathOf(folder)], source: homePaths(home).policyNote, insteadOf: paths[0] };

@@ -44,7 +44,7 @@ export function policySteps({
   const own = existsSync(homePaths(home).config) ? readPolicyFolder(home) : {};
   const added = ADDING.filter((name) => own[name] !== undefined && !isDeepStrictEqual(own[name], settings[name]));
   return [
-    ...unnotedPartsGone(home, policy, settings),
+    ...unnotedPartsGone(home, policy, settings).map((text) => `pq start refuses these settings. ${text}`),
     added.length > 0 &&
       `Flags and variables now add to these settings of config.yaml, and no longer replace them: ${added.join(', ')}. Delete the entries that you do not want.`,
     models.some(

@@ -6,7 +6,7 @@ import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { type KnownTerms, knownTerms } from '../../home/known-terms.ts';
 import { checkMasks } from '../../home/mask-notes.ts';
-import { policyNoteOf, replaceAdvice } from '../../home/policy-note.ts';
+import { replaceAdvice } from '../../home/policy-note.ts';
 import { openModelFile } from '../../member/learning/learned-model.ts';
 import { lastPolicyIn } from '../../member/policies/periods.ts';
 import type { Problem } from '../../node/problem.ts';
@@ -108,8 +108,10 @@ export async function equipAgent(
   if (home !== undefined && agent.readers.hasMasks) await checks.run('masks', () => checkMasks(home, schemas));
   if (rulebook.rules.length > 0)
     log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
-  // A part that could not be loaded would look like a misfit.
+  // A part that could not be loaded would look like a misfit. So would a forgotten one.
   if (checks.errors > errors || isPart) return;
+  if (isWhole && home !== undefined)
+    checks.refuse('POLICY_PART_GONE', 'parts', unnotedPartsGone(home, agent.policy, settings));
   await checks.run('fields of records', () => checkWith(agent.models(), agent.policy.modules));
   checks.refuse('POLICY_IGNORED', 'thresholds', doubleThresholdsIn(agent.policy));
   for (const shadow of agent.shadowModels())
@@ -119,14 +121,13 @@ export async function equipAgent(
   if (windows.length > 0)
     await checks.run('windows', () => requireKeptFor(windows, keepMsOf(settings, strict), keepMsOf({}, strict)));
   if (home === undefined) return;
-  if (isWhole) checks.refuse('POLICY_PART_GONE', 'parts', unnotedPartsGone(home, agent.policy, settings));
   await checks.run('changes of the policy', () => {
     const last = lastPolicyIn(homePaths(home).policies);
     agent.requireWindows(last?.windows ?? []);
     if (last === undefined) return;
     requireWholeLists(last, rulebook, settings);
-    const id = policyNoteOf(home)?.id ?? last.id.slice(0, 16);
-    if (existsSync(homePaths(home).keystore) && settings.replacePolicy !== id)
-      requireFreshThresholds(home, last, agent.policy, ` If they fit the new models too, ${replaceAdvice(id)}.`);
+    const advice = replaceAdvice([last.filesId, agent.policy.filesId], settings.replacePolicy);
+    if (existsSync(homePaths(home).keystore) && advice !== undefined)
+      requireFreshThresholds(home, last, agent.policy, ` If they fit the new models too, ${advice}.`);
   });
 }

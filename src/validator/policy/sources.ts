@@ -5,6 +5,7 @@ import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { keepPolicyNote, type PolicyNote, policyNoteOf, replaceAdvice } from '../../home/policy-note.ts';
 import { lastPolicyIn } from '../../member/policies/periods.ts';
+import type { PolicyRule } from '../../records/rules/rulebook.ts';
 import { isFlag } from '../rules-option.ts';
 import { IN_HOME } from '../setting-files.ts';
 import { addsUp, type Given, parseSettings, type SettingName, type Settings } from '../settings.ts';
@@ -14,12 +15,12 @@ export const OF_PROGRAM = 'startNode';
 /** Without these, no record is approved that was stopped before. */
 const HARMLESS: readonly SettingName[] = ['shadowModels', 'allowOperator'];
 /** A message names so many parts. */
-const MAX_SHOWN = 5;
+const MAX_SHOWN = 50;
 
 /** Throws `POLICY_PART_GONE` if the last start has got a part from flags that these settings lack. */
 export function requireLastParts(home: string, given: readonly Given[]): void {
   const note = policyNoteOf(home);
-  if (note === undefined || parseSettings(given).replacePolicy === note.id) return;
+  if (note === undefined) return;
   const present = given.flatMap(partsIn);
   // A file of rules and a program may be edited, as config.yaml may.
   const gone = note.parts.filter(
@@ -28,30 +29,41 @@ export function requireLastParts(home: string, given: readonly Given[]): void {
       (isFlag(source) || given.every((each) => placeOf(each.source) !== source)),
   );
   const names = gone.map(({ part, source }) => `${part} (from ${source})`);
-  if (names.length > 0) throw new PqError('POLICY_PART_GONE', goneText(names, note.id), { home });
+  const [message] = refusalsOf(names, note.id, parseSettings(given));
+  if (message !== undefined) throw new PqError('POLICY_PART_GONE', message, { home });
 }
 
 /** A home of an earlier release has no note. Its last policy shows the parts, but not their sources. Returns at most one message. */
-export function unnotedPartsGone(home: string, policy: Policy, { replacePolicy }: Settings): string[] {
+export function unnotedPartsGone(home: string, policy: Policy, settings: Settings): string[] {
   const last = policyNoteOf(home) === undefined ? lastPolicyIn(homePaths(home).policies) : undefined;
-  const id = last?.id.slice(0, 16);
-  if (last === undefined || id === replacePolicy) return [];
-  const gone = partsOf(last).difference(partsOf(policy));
-  return gone.size === 0 ? [] : [goneText([...gone], id!)];
+  if (last === undefined) return [];
+  // Forests join a policy only after its start.
+  const present = partsOf(policy, Object.keys(settings.forests ?? {}));
+  const before = partsOf(last, last.forests?.map(({ kind }) => kind) ?? []);
+  return refusalsOf([...before.difference(present)], last.id, settings);
 }
 
-function goneText(parts: readonly string[], id: string): string {
-  const more = parts.length > MAX_SHOWN ? `, and ${parts.length - MAX_SHOWN} more` : '';
-  return `The last start had parts of the policy that this one lacks: ${parts.slice(0, MAX_SHOWN).join(', ')}${more}. Give their flags or variables again, or write the parts into config.yaml. To remove them on purpose, ${replaceAdvice(id)}.`;
+function refusalsOf(gone: readonly string[], lastId: string, { replacePolicy }: Settings): string[] {
+  const advice = replaceAdvice([lastId, ...gone], replacePolicy);
+  if (gone.length === 0 || advice === undefined) return [];
+  const more = gone.length > MAX_SHOWN ? `, and ${gone.length - MAX_SHOWN} more` : '';
+  return [
+    `The last start had parts of the policy that this one lacks: ${gone.slice(0, MAX_SHOWN).join(', ')}${more}. Give their flags or variables again, or write the parts into config.yaml. To remove them on purpose, ${advice}.`,
+  ];
 }
 
-/** A module for no kind is the placeholder that a start without models adds. */
-function partsOf({ models, modules, rules = [], windows = [], schemas = {}, thresholds }: Policy): Set<string> {
+function partsOf(policy: Policy, forestKinds: readonly string[]): Set<string> {
+  const { models, modules, rules = [], windows = [], schemas = {}, thresholds } = policy;
+  // A rule without a name of its own has its number, which another rule takes over.
+  const ruleText = ({ kind, name, when, verdict }: PolicyRule): string =>
+    name.startsWith(`${kind}.`) ? `the rule for ${kind} "${when}: ${verdict}"` : `the rule ${name} of ${kind}`;
   return new Set([
     ...models.map(({ name }) => `the model ${basename(name)}`),
+    // A module for no kind is the placeholder that a start without models adds.
     ...modules.flatMap(({ name, kinds }) => (kinds?.length === 0 ? [] : `the check or module ${name}`)),
-    ...rules.map(({ kind, name }) => `the rule ${name} of ${kind}`),
+    ...rules.map(ruleText),
     ...windows.map(({ kind }) => `the windows of ${kind}`),
+    ...forestKinds.map((kind) => `the forests of ${kind}`),
     ...Object.keys(schemas).map((kind) => `the schema of ${kind}`),
     ...Object.keys(thresholds).map((kind) => `the thresholds of ${kind}`),
   ]);

@@ -1,10 +1,14 @@
-import { renameSync } from 'node:fs';
+import { mkdirSync, renameSync } from 'node:fs';
 /** The sources of a policy add up, or they are refused. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { homePaths } from '../../../src/disk/home-layout.ts';
 import { policyNoteOf } from '../../../src/home/policy-note.ts';
+import { Agent } from '../../../src/index.ts';
+import { withPeriods } from '../../../src/member/policies/periods.ts';
 import { givenSettings } from '../../../src/validator/given-settings.ts';
-import { notePolicy, requireLastParts } from '../../../src/validator/policy/sources.ts';
+import { namedRules } from '../../../src/validator/policy/rule-settings.ts';
+import { notePolicy, requireLastParts, unnotedPartsGone } from '../../../src/validator/policy/sources.ts';
 import { parseSettings } from '../../../src/validator/settings.ts';
 import { folderWith } from '../../cli/plugins/files.ts';
 
@@ -12,6 +16,16 @@ const BLOCK = { when: "payee == 'X'", verdict: 'veto' };
 const LIMIT = { when: 'amount > 100', verdict: 'reject' };
 const ID = 'ab'.repeat(8);
 const failsWith = (code) => expect.objectContaining({ code });
+
+/** The flags that the refusal of this start advises. */
+function advisedBy(start) {
+  try {
+    start();
+  } catch ({ message }) {
+    return { replacePolicy: message.match(/(?<=--replace-policy )\w+/g) };
+  }
+  throw new Error('The start was not refused.');
+}
 
 function homeWith(files) {
   const texts = Object.entries(files).map(([name, content]) => [name, JSON.stringify(content)]);
@@ -60,14 +74,44 @@ test.for([
   { rules: JSON.stringify({ order: [BLOCK] }) },
   { schemas: '{order: a.json}' },
   { confidenceThreshold: '0.9' },
-])('a start without the flags %j of the last one is refused, until it names the last policy', (flags) => {
+])('a start without the flags %j of the last one is refused, until it follows the advice', (flags) => {
   const { start } = homeWith({});
   start(flags);
   start(flags);
   expect(() => start({ models: ['other.json'] })).toThrow(failsWith('POLICY_PART_GONE'));
-  expect(() => start({ replacePolicy: 'cd'.repeat(8) })).toThrow(`--replace-policy ${ID}`);
-  start({ replacePolicy: ID });
+  start(advisedBy(() => start({ replacePolicy: ID })));
   expect(start({})).toEqual({});
+});
+
+test('the id of a refusal drops no other part, in that start or a later one', () => {
+  const { start } = homeWith({});
+  const plugins = ['check.mjs'];
+  start({ models: ['a.json'], plugins });
+  const renamed = { models: ['b.json'], ...advisedBy(() => start({ models: ['b.json'], plugins })) };
+  expect(() => start(renamed)).toThrow('check.mjs');
+  start({ ...renamed, plugins });
+  expect(() => start(renamed)).toThrow('check.mjs');
+});
+
+test('a start without its folder and without a flag needs both ids', () => {
+  const { at, start } = homeWith({ 'v1/config.yaml': {} });
+  start({ policy: at('v1'), plugins: ['check.mjs'] });
+  renameSync(at('v1'), at('gone'));
+  const both = advisedBy(() => start(advisedBy(() => start({}))));
+  expect(both.replacePolicy).toHaveLength(2);
+  expect(start(both)).toEqual(both);
+});
+
+test('a home without a note names the missing rule by its text, and its forests', () => {
+  const { home } = homeWith({});
+  const policyWith = (rules, forests) => ({ ...new Agent().policy, rules: namedRules({ order: rules }), forests });
+  const last = policyWith([BLOCK, LIMIT], [{ kind: 'order' }]);
+  mkdirSync(homePaths(home).policies, { recursive: true });
+  withPeriods(homePaths(home).policies, (periods) => periods.begin(last, 1));
+  expect(unnotedPartsGone(home, policyWith([LIMIT]), {})).toEqual([
+    expect.stringContaining(`lacks: the rule for order "payee == 'X': veto", the forests of order. `),
+  ]);
+  expect(unnotedPartsGone(home, policyWith([LIMIT, BLOCK]), { forests: { order: {} } })).toEqual([]);
 });
 
 test('the file of --rules may be edited, and the parts of flags may move into a folder', () => {
@@ -93,10 +137,13 @@ test('the folder of a reload lasts until a start names a third one, or until it 
   expect(start({ policy: at('v3') }).policy).toBe(at('v3'));
   expect(start(first).policy).toBe(at('v1'));
   reload(first, at('v2'));
-  for (const flags of [first, {}]) expect(start({ ...flags, replacePolicy: ID }).policy).toBe(at('v2'));
   renameSync(at('v2'), at('gone'));
   expect(() => start({})).toThrow('without its models, rules and checks');
-  expect(start({ replacePolicy: ID }).policy).toBeUndefined();
+  const advised = advisedBy(() => start({}));
+  renameSync(at('gone'), at('v2'));
+  for (const flags of [first, {}]) expect(start({ ...flags, ...advised }).policy).toBe(at('v2'));
+  renameSync(at('v2'), at('gone'));
+  expect(start(advised).policy).toBeUndefined();
   expect(start({}).policy).toBeUndefined();
 });
 
