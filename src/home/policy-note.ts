@@ -9,6 +9,8 @@ import { contentOf, jsonFileOf } from '../store/json-file.ts';
 export interface PolicyNote {
   /** The first 16 digits of the policy's id, after the last start or reload. */
   readonly id: string;
+  /** Counts the starts and reloads. */
+  readonly serial?: number;
   /** The folder in use: an absolute path, or one that begins with `home:`. */
   readonly folder?: string | undefined;
   /** The folder that the settings have named. It differs if a reload has chosen another one. */
@@ -33,11 +35,12 @@ export function keepPolicyNote(home: string, note: PolicyNote): void {
 
 /**
  * The way past each refusal that compares a start with the home's last policy. Undefined if `agreed` has the id of this change. That id
- * covers all of `change`, so an option that stays in a script lets no other change pass.
+ * covers all of `change` and lasts until the next note, so an option that stays in a script lets nothing else pass.
  */
-export function replaceAdvice(change: readonly string[], agreed: readonly string[] = []): string | undefined {
-  const id = hash('sha256', JSON.stringify(change)).slice(0, 16);
+export function replaceAdvice(home: string, change: unknown, agreed: readonly string[] = []): string | undefined {
+  const prefix = hash('sha256', String(policyNoteOf(home)?.serial)).slice(0, 8);
+  const id = prefix + hash('sha256', JSON.stringify(change)).slice(0, 8);
   if (agreed.includes(id)) return undefined;
-  const ids = [...agreed, id];
-  return `start once with ${ids.map((each) => `--replace-policy ${each}`).join(' ')}, or with the setting replacePolicy: ${JSON.stringify(ids)}`;
+  const ids = [...agreed.filter((each) => each.startsWith(prefix)), id];
+  return `start once with --replace-policy ${ids.join(' --replace-policy ')}, or with the setting replacePolicy: ['${ids.join("', '")}']`;
 }

@@ -98,7 +98,7 @@ function givenInPolicy(folder: string, read: typeof readTextSync, home: string |
   };
   if (!existsSync(homePaths(folder).config)) {
     const note = home === undefined ? undefined : policyNoteOf(home);
-    const advice = note?.folder && replaceAdvice([note.id, note.folder]);
+    const advice = note?.folder && replaceAdvice(home!, note.folder);
     refuse(
       `has no config.yaml: correct its name, or put it back${advice ? `. To go on without its models, rules and checks, ${advice}` : ''}`,
     );
@@ -130,7 +130,7 @@ function policyFolderOf(home: string | undefined, given: readonly Given[], chose
     paths.length === 0 || (note?.configured !== undefined && pathOf(note.configured) === resolve(paths[0]!));
   const isDropped =
     note?.folder !== undefined &&
-    replaceAdvice([note.id, note.folder], replacePolicy) === undefined &&
+    replaceAdvice(home, note.folder, replacePolicy) === undefined &&
     !existsSync(homePaths(pathOf(note.folder)).config);
   const folder = chosen ?? (isAsNoted && !isDropped ? note?.folder : undefined);
   if (folder === undefined || (paths.length > 0 && pathOf(folder) === resolve(paths[0]!))) return named.at(-1);

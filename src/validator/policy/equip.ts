@@ -126,7 +126,7 @@ export async function equipAgent(
     agent.requireWindows(last?.windows ?? []);
     if (last === undefined) return;
     requireWholeLists(last, rulebook, settings);
-    const advice = replaceAdvice([last.filesId, agent.policy.filesId], settings.replacePolicy);
+    const advice = replaceAdvice(home, [last.filesId, agent.policy.filesId], settings.replacePolicy);
     if (existsSync(homePaths(home).keystore) && advice !== undefined)
       requireFreshThresholds(home, last, agent.policy, ` If they fit the new models too, ${advice}.`);
   });

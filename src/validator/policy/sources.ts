@@ -29,22 +29,29 @@ export function requireLastParts(home: string, given: readonly Given[]): void {
       (isFlag(source) || given.every((each) => placeOf(each.source) !== source)),
   );
   const names = gone.map(({ part, source }) => `${part} (from ${source})`);
-  const [message] = refusalsOf(names, note.id, parseSettings(given));
+  const [message] = refusalsOf(home, { gone: names, present: present.map(({ part }) => part) }, parseSettings(given));
   if (message !== undefined) throw new PqError('POLICY_PART_GONE', message, { home });
 }
 
-/** A home of an earlier release has no note. Its last policy shows the parts, but not their sources. Returns at most one message. */
+/** A home of an earlier release has no note, and no note has the parts of a folder that is dropped. The last policy shows them. */
 export function unnotedPartsGone(home: string, policy: Policy, settings: Settings): string[] {
-  const last = policyNoteOf(home) === undefined ? lastPolicyIn(homePaths(home).policies) : undefined;
+  const note = policyNoteOf(home);
+  const isUnnoted = note === undefined || (note.folder !== undefined && settings.policy === undefined);
+  const last = isUnnoted ? lastPolicyIn(homePaths(home).policies) : undefined;
   if (last === undefined) return [];
   // Forests join a policy only after its start.
   const present = partsOf(policy, Object.keys(settings.forests ?? {}));
   const before = partsOf(last, last.forests?.map(({ kind }) => kind) ?? []);
-  return refusalsOf([...before.difference(present)], last.id, settings);
+  return refusalsOf(home, { gone: [...before.difference(present)], present: [...present] }, settings);
 }
 
-function refusalsOf(gone: readonly string[], lastId: string, { replacePolicy }: Settings): string[] {
-  const advice = replaceAdvice([lastId, ...gone], replacePolicy);
+/** At most one message. The id covers the present parts too, because one of them may replace a missing one. */
+function refusalsOf(
+  home: string,
+  { gone, present }: Readonly<Record<'gone' | 'present', readonly string[]>>,
+  { replacePolicy }: Settings,
+): string[] {
+  const advice = replaceAdvice(home, [gone, present.toSorted()], replacePolicy);
   if (gone.length === 0 || advice === undefined) return [];
   const more = gone.length > MAX_SHOWN ? `, and ${gone.length - MAX_SHOWN} more` : '';
   return [
@@ -81,6 +88,7 @@ export function notePolicy(home: string, given: readonly Given[], id: string): v
   };
   keepPolicyNote(home, {
     id: id.slice(0, 16),
+    serial: (policyNoteOf(home)?.serial ?? 0) + 1,
     folder: folder && noted(folder),
     configured: configured === undefined ? folder && policyNoteOf(home)?.configured : noted(configured),
     parts: given.filter(({ source }) => !files.includes(source)).flatMap(partsIn),

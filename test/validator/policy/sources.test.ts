@@ -93,6 +93,23 @@ test('the id of a refusal drops no other part, in that start or a later one', ()
   expect(() => start(renamed)).toThrow('check.mjs');
 });
 
+test('the id for a renamed model does not allow a start without that model', () => {
+  const { start } = homeWith({});
+  start({ models: ['a.json'] });
+  const advised = advisedBy(() => start({ models: ['b.json'] }));
+  expect(() => start(advised)).toThrow('a.json');
+});
+
+test('a used id does not work again, and later advice leaves it out', () => {
+  const { start } = homeWith({});
+  const plugins = ['check.mjs'];
+  start({ plugins });
+  const used = advisedBy(() => start({}));
+  start(used);
+  start({ ...used, plugins });
+  expect(advisedBy(() => start(used)).replacePolicy).toEqual([expect.not.stringMatching(used.replacePolicy[0])]);
+});
+
 test('a start without its folder and without a flag needs both ids', () => {
   const { at, start } = homeWith({ 'v1/config.yaml': {} });
   start({ policy: at('v1'), plugins: ['check.mjs'] });
@@ -102,17 +119,21 @@ test('a start without its folder and without a flag needs both ids', () => {
   expect(start(both)).toEqual(both);
 });
 
-test('a home without a note names the missing rule by its text, and its forests', () => {
-  const { home } = homeWith({});
-  const policyWith = (rules, forests) => ({ ...new Agent().policy, rules: namedRules({ order: rules }), forests });
-  const last = policyWith([BLOCK, LIMIT], [{ kind: 'order' }]);
-  mkdirSync(homePaths(home).policies, { recursive: true });
-  withPeriods(homePaths(home).policies, (periods) => periods.begin(last, 1));
-  expect(unnotedPartsGone(home, policyWith([LIMIT]), {})).toEqual([
-    expect.stringContaining(`lacks: the rule for order "payee == 'X': veto", the forests of order. `),
-  ]);
-  expect(unnotedPartsGone(home, policyWith([LIMIT, BLOCK]), { forests: { order: {} } })).toEqual([]);
-});
+test.for([['a home without a note'], ['a start that drops its folder', (at) => ({ policy: at('v1') })]])(
+  '%s names the missing rule by its text, and its forests',
+  ([, flagsOf]) => {
+    const { home, at, start } = homeWith({ 'v1/config.yaml': {} });
+    if (flagsOf) start(flagsOf(at));
+    const policyWith = (rules, forests) => ({ ...new Agent().policy, rules: namedRules({ order: rules }), forests });
+    const last = policyWith([BLOCK, LIMIT], [{ kind: 'order' }]);
+    mkdirSync(homePaths(home).policies, { recursive: true });
+    withPeriods(homePaths(home).policies, (periods) => periods.begin(last, 1));
+    expect(unnotedPartsGone(home, policyWith([LIMIT]), {})).toEqual([
+      expect.stringContaining(`lacks: the rule for order "payee == 'X': veto", the forests of order. `),
+    ]);
+    expect(unnotedPartsGone(home, policyWith([LIMIT, BLOCK]), { forests: { order: {} } })).toEqual([]);
+  },
+);
 
 test('the file of --rules may be edited, and the parts of flags may move into a folder', () => {
   const { at, start } = homeWith({
@@ -143,7 +164,7 @@ test('the folder of a reload lasts until a start names a third one, or until it 
   renameSync(at('gone'), at('v2'));
   for (const flags of [first, {}]) expect(start({ ...flags, ...advised }).policy).toBe(at('v2'));
   renameSync(at('v2'), at('gone'));
-  expect(start(advised).policy).toBeUndefined();
+  expect(start(advisedBy(() => start(advised))).policy).toBeUndefined();
   expect(start({}).policy).toBeUndefined();
 });
 
