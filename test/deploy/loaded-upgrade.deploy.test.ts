@@ -12,6 +12,8 @@ import { releasedProgram } from '../support/released-program.ts';
 import { POLL } from './processes.ts';
 
 const UNDER_WAY = 50;
+/** An upgraded validator counts all earlier records again. On shared cores, a flood would add records almost as fast as it counts them. */
+const PAUSE_MS = 1000;
 /** Each validator must approve this many records in each stage of the upgrade. */
 const RECORDS_PER_STAGE = 500;
 const MAX_TRIES = 200;
@@ -35,7 +37,10 @@ function startLoad(clients) {
   }
   const loops = clients.flatMap((client, i) =>
     Array.from({ length: UNDER_WAY }, async () => {
-      while (isLoaded) approved[i].push(await approve(client, JSON.parse(recordJson(made++, true))));
+      while (isLoaded) {
+        approved[i].push(await approve(client, JSON.parse(recordJson(made++, true))));
+        await delay(PAUSE_MS);
+      }
     }),
   );
   return {
