@@ -184,7 +184,10 @@ test('damaged windows are named and rebuilt, and the advice brings back every co
     output: expect.stringMatching(/WINDOWS_DAMAGED: .*delete only that folder.*pq windows import/),
   };
   fs.rmSync(join(home, 'clients.json'));
-  const examined = await pq('doctor', '--review', '{card: {within: 30d}}', '--keep-decisions', '8d');
+  const config = join(home, 'config.yaml');
+  fs.writeFileSync(config, fs.readFileSync(config, 'utf8').replace('{card: {}', '{card: {within: 30d}'));
+  const examined = await pq('doctor', '--keep-decisions', '8d');
+  fs.cpSync(join(whole, 'config.yaml'), config);
   fs.cpSync(join(whole, 'clients.json'), join(home, 'clients.json'));
   expect(examined).toEqual(named);
   expect(examined.output).toMatch(/FILES_DELETED: .*clients\.json/);
