@@ -45,7 +45,6 @@ async function startAlone(rules) {
     },
     async expectToSignWith(key) {
       const agent = new Agent();
-      await agent.loadModel(join(members.folder, 'alice.json'));
       const warnings = [];
       const log = (line) => line.level !== 'info' && warnings.push(line);
       const node = await startNode({ agent, home, password: process.env.PQ_PASSWORD, log });
