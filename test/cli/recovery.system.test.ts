@@ -18,7 +18,7 @@ test('two of four members lose their disks under load, follow the manual, and ke
     if (command.includes('--to carol-2')) {
       await refuses('start --home bob', 'RECOVERY_REPORTED');
       expect((await members.pq('doctor --home bob')).stdout).toMatch(/wrong +recovery: .*pq recover cancel/);
-      await refuses('recover report --home carol --out carol.json', 'RECOVERY_NO_DATA');
+      await refuses('recover report --home carol --out carol-report.json', 'RECOVERY_NO_DATA');
     }
     if (command === `recover sign plan.json --id ${id} --home alice`) {
       expect((await members.pq('recover show plan.json --home bob')).stdout).toContain(
