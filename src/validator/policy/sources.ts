@@ -1,4 +1,5 @@
 /** The sources of one validator's policy, from its start through its reloads. The home keeps a note of them. */
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, isAbsolute, relative, resolve } from 'node:path';
 import type { Policy } from '../../agent/policy.ts';
 import { PqError } from '../../common/errors.ts';
@@ -16,6 +17,8 @@ export const OF_PROGRAM = 'startNode';
 const HARMLESS: readonly SettingName[] = ['shadowModels', 'allowOperator'];
 /** A message names so many parts. */
 const MAX_SHOWN = 50;
+/** This release keeps no note, so a home that has gone back to it has an outdated one. */
+const LAST_WITHOUT_NOTE = '0.12.0';
 
 /** Throws `POLICY_PART_GONE` if the last start has got a part from flags that these settings lack. */
 export function requireLastParts(home: string, given: readonly Given[]): void {
@@ -36,8 +39,10 @@ export function requireLastParts(home: string, given: readonly Given[]): void {
 /** A home of an earlier release has no note, and no note has the parts of a folder that is dropped. The last policy shows them. */
 export function unnotedPartsGone(home: string, policy: Policy, settings: Settings): string[] {
   const note = policyNoteOf(home);
-  const isUnnoted = note === undefined || (note.folder !== undefined && settings.policy === undefined);
-  const last = isUnnoted ? lastPolicyIn(homePaths(home).policies) : undefined;
+  const { release, policies } = homePaths(home);
+  const isOutdated = existsSync(release) && readFileSync(release, 'utf8') === LAST_WITHOUT_NOTE;
+  const isUnnoted = note === undefined || isOutdated || (note.folder !== undefined && settings.policy === undefined);
+  const last = isUnnoted ? lastPolicyIn(policies) : undefined;
   if (last === undefined) return [];
   // Forests join a policy only after its start.
   const present = partsOf(policy, Object.keys(settings.forests ?? {}));

@@ -1,4 +1,4 @@
-import { mkdirSync, renameSync } from 'node:fs';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 /** The sources of a policy add up, or they are refused. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -119,21 +119,23 @@ test('a start without its folder and without a flag needs both ids', () => {
   expect(start(both)).toEqual(both);
 });
 
-test.for([['a home without a note'], ['a start that drops its folder', (at) => ({ policy: at('v1') })]])(
-  '%s names the missing rule by its text, and its forests',
-  ([, flagsOf]) => {
-    const { home, at, start } = homeWith({ 'v1/config.yaml': {} });
-    if (flagsOf) start(flagsOf(at));
-    const policyWith = (rules, forests) => ({ ...new Agent().policy, rules: namedRules({ order: rules }), forests });
-    const last = policyWith([BLOCK, LIMIT], [{ kind: 'order' }]);
-    mkdirSync(homePaths(home).policies, { recursive: true });
-    withPeriods(homePaths(home).policies, (periods) => periods.begin(last, 1));
-    expect(unnotedPartsGone(home, policyWith([LIMIT]), {})).toEqual([
-      expect.stringContaining(`lacks: the rule for order "payee == 'X': veto", the forests of order. `),
-    ]);
-    expect(unnotedPartsGone(home, policyWith([LIMIT, BLOCK]), { forests: { order: {} } })).toEqual([]);
-  },
-);
+test.for([
+  ['a home without a note'],
+  ['a start that drops its folder', (at) => ({ policy: at('v1') })],
+  ['a home that has gone back to 0.12.0', () => ({}), '0.12.0'],
+])('%s names the missing rule by its text, and its forests', ([, flagsOf, release]) => {
+  const { home, at, start } = homeWith({ 'v1/config.yaml': {} });
+  if (flagsOf) start(flagsOf(at));
+  const policyWith = (rules, forests) => ({ ...new Agent().policy, rules: namedRules({ order: rules }), forests });
+  const last = policyWith([BLOCK, LIMIT], [{ kind: 'order' }]);
+  mkdirSync(homePaths(home).policies, { recursive: true });
+  if (release) writeFileSync(homePaths(home).release, release);
+  withPeriods(homePaths(home).policies, (periods) => periods.begin(last, 1));
+  expect(unnotedPartsGone(home, policyWith([LIMIT]), {})).toEqual([
+    expect.stringContaining(`lacks: the rule for order "payee == 'X': veto", the forests of order. `),
+  ]);
+  expect(unnotedPartsGone(home, policyWith([LIMIT, BLOCK]), { forests: { order: {} } })).toEqual([]);
+});
 
 test('the file of --rules may be edited, and the parts of flags may move into a folder', () => {
   const { at, start } = homeWith({
