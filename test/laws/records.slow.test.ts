@@ -108,12 +108,15 @@ law('law 8: a higher score never helps', [], (drawn, holds) =>
 
 law('law 8: a further item never helps', ['the first scored item'], (drawn, holds) => {
   const harmless = Object.fromEntries(FIELDS.map((name) => [name, -8.1]));
-  const scored = LISTS.filter((name) => readersOf(drawn.policy, name).length > 0);
-  return neverHelps(drawn, holds, (record) =>
+  // Few drawn policies score two lists, and only there can one list dilute another.
+  const models = drawn.turn % 4 ? drawn.policy.models : LISTS.map((each) => ({ type: 'simple', field: 'x', each }));
+  const policy = { ...drawn.policy, models };
+  const scored = LISTS.filter((name) => readersOf(policy, name).length > 0);
+  return neverHelps({ ...drawn, policy }, holds, (record) =>
     scored.map((name) => ({
       data: { ...record, [name]: [...record[name], harmless] },
       exception:
-        scored.every((list) => record[list].length === 0 || isFirstOfEnsemble(drawn.policy, record)) &&
+        scored.every((list) => record[list].length === 0 || isFirstOfEnsemble(policy, record)) &&
         'the first scored item',
     })),
   );
