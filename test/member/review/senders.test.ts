@@ -3,8 +3,7 @@ import { Senders } from '../../../src/member/review/senders.ts';
 
 const validators = ['alice', 'bob'].map((name, index) => ({ name, index }));
 
-function sendersOfAlice(terms) {
-  const stored = new Map();
+function sendersOfAlice(terms, stored = new Map()) {
   const store = { getMeta: (name) => stored.get(name), setMeta: (name, bytes) => stored.set(name, bytes) };
   const consensus = { committee: { validators }, self: 0, authorsOf: (peers) => peers };
   return new Senders({ store, consensus, terms: () => ({ loan: terms }) });
@@ -28,4 +27,10 @@ test.for([undefined, true, false])(
 test.for([undefined, true])('with `sender: %s`, a case needs no sender that has left the committee', (needsSender) => {
   const open = { kind: 'loan', proposer: 'carol' };
   expect(sendersOfAlice({ needsSender }).isNeededFor(open, { needsSender })).toBe(false);
+});
+
+test('a restart remembers that a member has given up its say', () => {
+  const stored = new Map();
+  sendersOfAlice({}, stored).note(1, ['loan', 'loan:any']);
+  expect(sendersOfAlice({}, stored).isNeededFor({ kind: 'loan', proposer: 'bob' }, {})).toBe(false);
 });
