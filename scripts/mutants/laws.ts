@@ -280,7 +280,7 @@ export const LAW_MUTANTS: readonly Mutant[] = [
     file: 'member/learning/node-learning.ts',
     from: '    await this.#table;\n',
     to: '',
-    tests: ['member/learning/private-copy.system'],
+    tests: ['member/learning/first-table'],
   },
   {
     name: 'the status is silent on a weak own model',

@@ -195,7 +195,7 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     file: 'node/admission/screening.ts',
     from: 'if (now && this.#onlyCompetes(',
     to: 'if (false && this.#onlyCompetes(',
-    tests: ['sim/limits'],
+    tests: ['client/temporary-vetoes.system'],
   },
   {
     name: 'a record that only competes is refused for good',

@@ -55,3 +55,14 @@ test('pq propose gives up on a row that competes with an open case, and decides 
   const { stdout, stderr } = await proposeRows(network.urls[0], PAYMENTS.toSpliced(1, 2));
   expect(rowsOf(stdout), stderr).toMatchObject([{ decision: 'REFUSED', reason: 'VETO_UNKNOWN' }, { act: 'YES' }]);
 });
+
+test('a case that only competes with an approved one cannot be approved yet, and is not rejected for good', async () => {
+  const policy = { windows: [jsonFile(WINDOWS)], rules: { card: RULES }, review: { card: {} } };
+  const network = await startTestNetwork({ validators: 2, agent: () => new Agent(), ...policy });
+  onTestFinished(() => network.stop());
+  const node = network.node(0);
+  const [first, second] = [await node.propose(payment(['A', 900], 0)), await node.propose(payment(['A', 900], 1))];
+  await expect.poll(async () => (await node.listReviews()).cases, SOON).toHaveLength(2);
+  await node.answerReview(first.id, 'APPROVE');
+  await expect(node.answerReview(second.id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
+});
