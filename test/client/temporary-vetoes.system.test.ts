@@ -61,7 +61,8 @@ test('a case that only competes with an approved one cannot be approved yet, and
   const network = await startTestNetwork({ validators: 2, agent: () => new Agent(), ...policy });
   onTestFinished(() => network.stop());
   const node = network.node(0);
-  const [first, second] = [await node.propose(payment(['A', 900], 0)), await node.propose(payment(['A', 900], 1))];
+  const first = await node.propose(payment(['A', 900], 0));
+  const second = await node.propose(payment(['A', 900], 1));
   await expect.poll(async () => (await node.listReviews()).cases, SOON).toHaveLength(2);
   await node.answerReview(first.id, 'APPROVE');
   await expect(node.answerReview(second.id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
