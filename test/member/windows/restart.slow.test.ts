@@ -10,36 +10,48 @@ const WINDOWS = { kind: 'card', windows: { n: { by: 'customer', over: '1h', valu
 const SOON = { timeout: 30_000 };
 const card = (name) => ({ kind: 'card', data: { customer: 'Ada', name } });
 
-test.each([2, 3])(
-  'under rules %i, an undecided record still counts after its voter has restarted',
-  async (consensus) => {
+// Only the first kind of window is a limit, whose records are also counted at their commit.
+test.each([
+  [2, 'all members', {}, 1],
+  [3, 'all members', {}, 1],
+  [2, 'one member', { from: 'own' }, 0],
+  [3, 'one member', { from: 'own' }, 0],
+])(
+  'under rules %i, an undecided record still counts in a window of %s after its voter has restarted',
+  async (consensus, _, more, sender) => {
     const file = join(temporaryDirectory(), 'windows.json');
-    writeFileSync(file, JSON.stringify(WINDOWS));
+    writeFileSync(file, JSON.stringify({ ...WINDOWS, windows: { n: { ...WINDOWS.windows.n, ...more } } }));
     const release = Promise.withResolvers();
-    const counts = {};
+    const counts = [];
     function agent(validator) {
       const made = new Agent();
-      made.configure({ timeoutPhase: 10_000 });
+      made.configure({ timeoutPhase: 30_000 });
       async function judge({ data }) {
-        if (validator === 0) counts[data.name] = data.n;
+        if (validator === 0) counts.push([data.name, data.n]);
         else if (data.name === 'open') await release.promise;
         return { verdict: 'approve', weight: 1 };
       }
       made.addModule('slow', judge, ['card']);
+      made.addModule('fast', () => ({ verdict: 'approve', weight: 1 }), ['note']);
       return made;
     }
-    const network = await startTestNetwork({ agent, consensus, windows: [file], openMs: 20_000, log: () => {} });
+    const network = await startTestNetwork({ agent, consensus, windows: [file], openMs: 60_000, log: () => {} });
     onTestFinished(() => network.stop());
-    const open = network.node(1).propose(card('open'));
-    await expect.poll(() => counts.open, SOON).toBe(1);
-    // The block with this record carries the vote on the open one.
-    await network.node(0).propose(card('before'));
+    onTestFinished(release.resolve);
+    const open = network.node(sender).propose(card('open'));
+    await expect.poll(() => counts, SOON).toEqual([['open', 1]]);
+    // The vote on the open record is cast before this one is decided. A card would wait behind the open one.
+    await network.node(0).propose({ kind: 'note', data: {} });
     await network.stop(0);
     await network.restart(0);
-    await network.node(0).propose(card('after'));
+    const after = network.node(0).propose(card('after'));
+    await expect.poll(() => counts.length, SOON).toBe(2);
     release.resolve();
-    await open;
-    await expect.poll(() => counts, SOON).toEqual({ open: 1, before: 2, after: 3 });
+    await Promise.all([open, after]);
+    expect(counts).toEqual([
+      ['open', 1],
+      ['after', 2],
+    ]);
   },
   120_000,
 );
