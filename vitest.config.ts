@@ -1,14 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { HEAP_GROWTH_FLAG } from './src/cli/heap.ts';
-import { TIERS } from './test/tiers.ts';
+import { sourceOf, TIERS } from './test/tiers.ts';
 
-const CHANGES_GLOBALS = /\bvi\.(?:useFakeTimers|spyOn|stub)|sendDoubtsTo|setFlagsFromString/;
-/** Quick files share their processes, unless they change global state. Some tests of the store also fail after other files. */
-const ISOLATED = TIERS.quick.filter((file) => file.startsWith('test/store/') || CHANGES_GLOBALS.test(sourceOf(file)));
-const SHARING = TIERS.quick.filter((file) => !ISOLATED.includes(file));
 /** Matches the source of a test that replaces or reloads a module, or spies on an export. */
 const CHANGES_MODULES = /\bvi\.(?:mock|doMock|resetModules)\(|import \* as (\w+).*\bspyOn\(\s*\1\b/s;
 
@@ -51,13 +45,8 @@ function tier(name: string, files: string[], options: TestUserConfig) {
   ];
 }
 
-function sourceOf(file: string): string {
-  return readFileSync(join(import.meta.dirname, file), 'utf8');
-}
-
 const PROJECTS = [
-  ...tier('quick', SHARING, { ...FIRST_QUEUE, isolate: false }),
-  ...tier('quick-isolated', ISOLATED, FIRST_QUEUE),
+  ...tier('quick', TIERS.quick, { ...FIRST_QUEUE, isolate: false }),
   ...tier('slow', TIERS.slow, FIRST_QUEUE),
   ...tier('core', TIERS.core, SLOW_QUEUE),
   ...tier('system', TIERS.system, SLOW_QUEUE),
