@@ -10,7 +10,7 @@ const WINDOWS = { kind: 'card', windows: { n: { by: 'customer', over: '1h', valu
 const SOON = { timeout: 30_000 };
 const card = (name) => ({ kind: 'card', data: { customer: 'Ada', name } });
 
-// Only the first kind of window is a limit, whose records are also counted at their commit.
+// A window of all members also counts a record at its commit. A window of one member depends on the recount alone.
 test.each([
   [2, 'all members', {}, 1],
   [3, 'all members', {}, 1],
@@ -40,7 +40,7 @@ test.each([
     onTestFinished(release.resolve);
     const open = network.node(sender).propose(card('open'));
     await expect.poll(() => counts, SOON).toEqual([['open', 1]]);
-    // The vote on the open record is cast before this one is decided. A card would wait behind the open one.
+    // Once this note is decided, the vote on the open record has been cast. Another card would wait behind the open one.
     await network.node(0).propose({ kind: 'note', data: {} });
     await network.stop(0);
     await network.restart(0);
