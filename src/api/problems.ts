@@ -5,6 +5,7 @@ import { clientMessageOf } from '../client/file-names.ts';
 import type { Refusal } from '../client/messages.ts';
 import { descriptionOf } from '../common/codes.ts';
 import { isPqError, PqError } from '../common/errors.ts';
+import { parseJson } from '../common/json.ts';
 import type { Log } from '../node/log.ts';
 import { escapeControls } from './escape.ts';
 
@@ -12,7 +13,7 @@ const GRPC_TYPE = /^application\/grpc(?:\+|$)/i;
 const RETRY_SECONDS = '1';
 
 /** The headers that an error may have. A page of another origin can read only those that are listed here. */
-export const ERROR_HEADERS = ['pq-code', 'pq-oldest', 'pq-rule', 'pq-winner', 'retry-after'] as const;
+export const ERROR_HEADERS = ['pq-code', 'pq-limit', 'pq-oldest', 'pq-rule', 'pq-winner', 'retry-after'] as const;
 type ErrorHeaders = Partial<Record<(typeof ERROR_HEADERS)[number], string>>;
 
 /**
@@ -33,6 +34,7 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
   if (name === 'CURSOR_PRUNED') headers['pq-oldest'] = String(data.oldest);
   if (typeof data.winner === 'string') headers['pq-winner'] = data.winner;
   if (name === 'RECORD_VETOED' && typeof data.rule === 'string') headers['pq-rule'] = encodeURI(data.rule);
+  if (name === 'RECORD_VETOED' && data.limit) headers['pq-limit'] = JSON.stringify(data.limit);
   return new ConnectError(`${name}: ${escapeControls(clientMessageOf(problem))}`, code, headers);
 }
 
@@ -66,7 +68,9 @@ export function refuse(request: IncomingMessage, response: ServerResponse, error
   const headers = { ...Object.fromEntries(error.metadata), 'content-type': 'application/json' };
   response.writeHead(httpStatusOf(name, error.code), headers);
   const rule = error.metadata.get('pq-rule');
-  const body = { ...errorToJson(error, undefined), ...(rule && { rule: decodeURI(rule) }) };
+  const limit = error.metadata.get('pq-limit');
+  const veto = { ...(rule && { rule: decodeURI(rule) }), ...(limit && { limit: parseJson(limit) }) };
+  const body = { ...errorToJson(error, undefined), ...veto };
   const end = (): void => void response.end(`${JSON.stringify(body)}\n`);
   if (request.readableEnded) return end();
   // A connection that closes while the client still sends would take the answer with it.

@@ -18,6 +18,14 @@ export type CauseCode =
   | 'KEY_TAKEN'
   | 'INVALID';
 
+/** A declared limit that has too little room for a record. */
+export interface LimitState {
+  /** The amount or number that would still fit. Only for a caller that may see all records. */
+  readonly room?: number;
+  /** The start of the next period, such as `2027-01-10T23:00:00Z`. A sliding limit has none. */
+  readonly resets?: string;
+}
+
 /** It is only this member's word, which no proof covers. It has no score, and no value of a record or list. */
 export interface Cause {
   readonly code: CauseCode;
@@ -29,6 +37,8 @@ export interface Cause {
   readonly model?: string;
   /** For a veto: a sentence with the rule's `reason`. */
   readonly message?: string;
+  /** If the veto is a declared limit. */
+  readonly limit?: LimitState;
 }
 
 /** Such as `GAP amount`. Records are counted by this text. */

@@ -3,7 +3,7 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from ._answers import Answer, Cause, Verifier
+from ._answers import Answer, Cause, LimitState, Verifier
 from ._client import Connection, connect
 from ._errors import PqError
 from ._period import Period
@@ -12,6 +12,7 @@ __all__ = [
     "Answer",
     "Cause",
     "Connection",
+    "LimitState",
     "Period",
     "PqError",
     "Verifier",

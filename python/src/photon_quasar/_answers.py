@@ -35,6 +35,17 @@ HEAD = struct.Struct("<BHQIII")
 
 
 @dataclass(frozen=True)
+class LimitState:
+    """A declared limit that has too little room for a record.
+
+    Only a caller that may see all records gets `room`. `resets` is the start of the next period, in ISO 8601.
+    """
+
+    room: float | None = None
+    resets: str | None = None
+
+
+@dataclass(frozen=True)
 class Cause:
     """Why a record has no YES. It is the word of the member that took the record, and no proof covers it."""
 
@@ -43,6 +54,7 @@ class Cause:
     rule: str | None = None
     model: str | None = None
     message: str | None = None
+    limit: LimitState | None = None
 
 
 @dataclass(frozen=True)
@@ -79,12 +91,17 @@ def shown_in(raw: Json) -> Json:
 
 def cause_in(raw: Json) -> Cause | None:
     said = raw.get("cause") if raw.get("act") != "YES" else None
-    return Cause(said["code"], *map(said.get, ("field", "rule", "model", "message"))) if said else None
+    if not said:
+        return None
+    limit = LimitState(*map(said["limit"].get, ("room", "resets"))) if "limit" in said else None
+    return Cause(said["code"], *map(said.get, ("field", "rule", "model", "message")), limit)
 
 
-def vetoed(record: Json, rule: str | None, message: str) -> Answer:
+def vetoed(record: Json, refused: Json) -> Answer:
     """A veto is the member's own NO. The record is no proposal then."""
-    cause = {"code": "VETO", "rule": rule, "message": message}
+    cause = {"code": "VETO", "rule": refused.get("rule"), "message": refused["message"]}
+    if "limit" in refused:
+        cause["limit"] = refused["limit"]
     raw = {"id": "", "state": "FINAL", "act": "NO", "decision": "REFUSED", "cause": cause}
     return unverified(raw | {name: record[name] for name in ("kind", "key") if name in record})
 

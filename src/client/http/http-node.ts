@@ -145,6 +145,7 @@ export class HttpNode {
       url: this.url,
       status: response.status,
       ...(rule && { rule }),
+      ...(body?.limit !== undefined && { limit: body.limit }),
       ...(winner && { winner }),
       ...(oldest && { oldest }),
     };
@@ -173,7 +174,7 @@ function remedyFor(url: string, code: string): string {
   return 'start this node and wait until it is ready, or check the address of its API';
 }
 
-function parse(text: string): { readonly message?: unknown; readonly rule?: unknown } | undefined {
+function parse(text: string): Partial<Record<'message' | 'rule' | 'limit', unknown>> | undefined {
   try {
     return parseJson(text) as { readonly message?: unknown };
   } catch {
