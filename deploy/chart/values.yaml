@@ -1,6 +1,6 @@
 # One release is one validator: see docs/deploy.md. There is no value for replicas, because two copies of a validator would sign twice.
 
-# The image that you have built from the Dockerfile, such as registry.example/photon-quasar:0.13.0. Required.
+# The image that you have built from the Dockerfile, such as registry.example/photon-quasar:0.14.0. Required.
 image: ''
 # Always, IfNotPresent or Never, for all containers. By default, Kubernetes pulls an image without a tag, or with the
 # tag "latest", at every start. A restart then needs the registry, and can change the validator's release.

@@ -9,6 +9,8 @@ import { freePorts } from '../../src/devnet/ports.ts';
 import { writeHeldList } from './held-list.ts';
 import { writeJudge } from './judge.ts';
 import { writeLearner } from './learner.ts';
+import { writeLiar } from './liar.ts';
+import { writePolicyNote } from './policy-note.ts';
 import { CASES, IMPORTED_CARDS, IMPORTS, TABLE_CARDS, VETOED } from './records.ts';
 import { ReleasedValidator, until } from './validator.ts';
 
@@ -76,8 +78,11 @@ export async function writeHome({ program, out, folder, port }: Options): Promis
   save('judge', judge);
   const { token: dave, ...held } = await writeHeldList(program, folder, ports);
   save('held-list', held);
-  save('tokens', { ...alice.tokens, bob: token, carol, dave });
-  const packed = ['alice', 'backup', 'keyed.csv', 'keyless.csv', 'bob', 'loans.csv', 'carol', 'dave'];
+  await writeLiar(program, out, folder, ports);
+  const { token: frank, ...noted } = await writePolicyNote(program, folder, ports);
+  save('noted-flags', noted);
+  save('tokens', { ...alice.tokens, bob: token, carol, dave, frank });
+  const packed = ['alice', 'backup', 'keyed.csv', 'keyless.csv', 'bob', 'loans.csv', 'carol', 'dave', 'frank'];
   const archive = execFileSync('tar', ['-cf', '-', ...packed], { cwd: folder, maxBuffer: 2 ** 30 });
   const params = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 };
   writeFileSync(join(out, 'home.tar.br'), brotliCompressSync(archive, { params }));

@@ -23,14 +23,14 @@ export class ReleasedValidator {
   #child: ChildProcess | undefined;
   #url = '';
 
-  constructor(program: string, folder: string, home: string) {
+  constructor(program: string, folder: string, home: string, startMs: number = START_MS) {
     this.#program = program;
     this.#home = home;
     // No other variable is passed on, because it could be a setting.
     const env = {
       PQ_PASSWORD: 'fixture password',
       PQ_PLAIN_GRADIENTS: 'true',
-      CLOCK_SHIFT_MS: String(START_MS - Date.now()),
+      CLOCK_SHIFT_MS: String(startMs - Date.now()),
       NODE_OPTIONS: `--import=${new URL('../../test/compatibility/shifted-clock.ts', import.meta.url)}`,
     };
     this.#options = { cwd: folder, env };

@@ -9,8 +9,6 @@ interface Break {
   readonly defaults?: readonly string[];
 }
 
-export const BREAKS: readonly Break[] = [
-  { step: '`pq genesis create`', defaults: ['pq genesis create/chainId', 'pq genesis create/sha256'] },
-];
+export const BREAKS: readonly Break[] = [];
 
 export const isBroken = (line: string): boolean => BREAKS.some(({ lines }) => lines?.test(line));

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { checkBackup } from '../../src/home/backup-list.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { startService, written } from '../agent/llm/endpoint.ts';
+import { Running } from '../cli/running.ts';
 import { testReleasedHome } from './released-home.ts';
 import { expectTestnet } from './released-testnet.ts';
 
@@ -173,6 +174,28 @@ export function testHeldRelease(version: string, commit: string): void {
   test.runIf(hasPeriod)(`a test network of release ${version} starts with its chain id and policy ids`, () => {
     const ids = files.json('testnet/ids.json');
     return expectTestnet({ files: files.path('testnet'), network: files.path('testnet'), ...ids });
+  });
+
+  // Releases before 0.13.0 were held without these parts.
+  const hasNote = existsSync(files.path('noted-flags.json'));
+
+  test.runIf(hasNote)(`a note of release ${version} keeps the folder, and notices a forgotten flag`, async () => {
+    const forgetful = new Running(['start', '--home', 'frank'], pathOf('.'));
+    expect(await forgetful.code()).toBe(2);
+    expect(forgetful.output).toContain('POLICY_PART_GONE');
+    await start('frank', ...files.json('noted-flags.json').flags);
+    onTestFinished(stop);
+    const actOn = async (amount) =>
+      (await call('Propose', { record: { kind: 'payout', data: { amount } }, wait: '20s' }, 'frank')).act;
+    expect(await actOn(100)).toBe('YES');
+    expect(await actOn(101)).toBe('NO');
+  });
+
+  test.runIf(hasNote)(`a period of release ${version} with a proposal that is no record verifies`, async () => {
+    const verifier = await openVerifier(files.json('liar-genesis.json'));
+    const period = brotliDecompressSync(readFileSync(files.path('liar-period.jsonl.br')));
+    const lines = period.toString().trimEnd().split('\n');
+    expect(await verifier.verifyPeriod(lines)).toMatchObject({ decisions: 3, others: { malformed: 1 } });
   });
 
   test(`a backup of release ${version} is whole`, () => {
