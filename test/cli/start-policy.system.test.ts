@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/devnet/ports.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { authority } from '../api/certificates.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { runPq, SOON } from './members.ts';
 import { folderWith } from './plugins/files.ts';
@@ -130,23 +131,23 @@ test('neither a forgotten flag nor old thresholds pass a start, and the advice o
   expect(await pq('model reload --home alice')).toMatchObject({ code: 0 });
 });
 
-test('a flag of release 0.12.0 cannot be forgotten at the upgrade', PATIENCE, async ({ skip }) => {
+test('a flag of the last release cannot be forgotten at the upgrade', PATIENCE, async ({ skip }) => {
   const { pq, launch, start, actOn } = await memberWith({
     'alice/config.yaml': { models: ['model.json'] },
     'model.json': modelOf(),
     'rules.yaml': { rules: { order: [{ name: 'no-x', when: "payee == 'X'", verdict: 'veto' }] } },
   });
-  const old = launch('--rules rules.yaml', releasedProgram('186db699', skip));
+  const old = launch('--rules rules.yaml', releasedProgram(LAST_RELEASE, skip));
   await old.says(/"STARTED"/);
   await old.stop();
 
   const refused = launch('');
   expect(await refused.code()).toBe(2);
   expect(refused.output).toMatch(/POLICY_PART_GONE/);
-  expect(refused.output).toMatch(/the\s+rule\s+no-x\s+of\s+order/);
+  expect(refused.output).toMatch(/the\s+rule\s+for\s+order/);
   const option = /--replace-policy \w+/.exec(refused.output.replace(/\s+/g, ' '))[0];
-  expect((await pq('doctor --home alice')).stdout).toContain('no-x');
-  expect((await pq(`doctor --home alice ${option}`)).stdout).not.toContain('no-x');
+  expect((await pq('doctor --home alice')).stdout).toContain("'X'");
+  expect((await pq(`doctor --home alice ${option}`)).stdout).not.toContain("'X'");
 
   await start('--rules rules.yaml');
   expect(await actOn({ risk: 0, payee: 'X' })).not.toBe('YES');

@@ -24,11 +24,10 @@ import { loadPolicy } from './policy.ts';
 import { requireWholeLists } from './policy-change.ts';
 import { openReviews } from './review-models.ts';
 import { rulebookOf, rulesText } from './rules.ts';
-import { unnotedPartsGone } from './sources.ts';
 import { lastPolicyOf } from './tests.ts';
 import { doubleThresholdsIn, requireFreshThresholds } from './thresholds.ts';
 
-interface Equipment extends Pick<PreflightConfig, 'settings' | 'genesis' | 'agent' | 'log' | 'isWhole'> {
+interface Equipment extends Pick<PreflightConfig, 'settings' | 'genesis' | 'agent' | 'log'> {
   readonly home?: string;
   /** Default: the newest terms that the home knows. */
   readonly terms?: KnownTerms | undefined;
@@ -69,7 +68,7 @@ export async function withPolicy<Result>(
 
 /** Gives the agent the policy of the settings. Without a home, masks get throwaway secrets, and no earlier policy counts. */
 export async function equipAgent(
-  { home, settings, genesis, agent, log, isPart, isWhole, terms = genesis && knownTerms(genesis, home) }: Equipment,
+  { home, settings, genesis, agent, log, isPart, terms = genesis && knownTerms(genesis, home) }: Equipment,
   checks: Checks,
 ): Promise<void> {
   const errors = checks.errors;
@@ -108,10 +107,8 @@ export async function equipAgent(
   if (home !== undefined && agent.readers.hasMasks) await checks.run('masks', () => checkMasks(home, schemas));
   if (rulebook.rules.length > 0)
     log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
-  // A part that could not be loaded would look like a misfit. So would a forgotten one.
+  // A part that could not be loaded would look like a misfit.
   if (checks.errors > errors || isPart) return;
-  if (isWhole && home !== undefined)
-    checks.refuse('POLICY_PART_GONE', 'parts', unnotedPartsGone(home, agent.policy, settings));
   await checks.run('fields of records', () => checkWith(agent.models(), agent.policy.modules));
   checks.refuse('POLICY_IGNORED', 'thresholds', doubleThresholdsIn(agent.policy));
   for (const shadow of agent.shadowModels())

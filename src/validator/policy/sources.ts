@@ -1,15 +1,11 @@
 /** The sources of one validator's policy, from its start through its reloads. The home keeps a note of them. */
-import { existsSync, readFileSync } from 'node:fs';
 import { basename, isAbsolute, relative, resolve } from 'node:path';
-import type { Policy } from '../../agent/policy.ts';
 import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { keepPolicyNote, type PolicyNote, policyNoteOf, replaceAdvice } from '../../home/policy-note.ts';
-import { lastPolicyIn } from '../../member/policies/periods.ts';
-import type { PolicyRule } from '../../records/rules/rulebook.ts';
 import { isFlag } from '../rules-option.ts';
 import { IN_HOME } from '../setting-files.ts';
-import { addsUp, type Given, parseSettings, type SettingName, type Settings } from '../settings.ts';
+import { addsUp, type Given, parseSettings, type SettingName } from '../settings.ts';
 
 /** The source of a program's options. */
 export const OF_PROGRAM = 'startNode';
@@ -17,8 +13,6 @@ export const OF_PROGRAM = 'startNode';
 const HARMLESS: readonly SettingName[] = ['shadowModels', 'allowOperator'];
 /** A message names so many parts. */
 const MAX_SHOWN = 50;
-/** This release keeps no note, so a home that has gone back to it has an outdated one. */
-const LAST_WITHOUT_NOTE = '0.12.0';
 
 /** Throws `POLICY_PART_GONE` if the last start has got a part from flags that these settings lack. */
 export function requireLastParts(home: string, given: readonly Given[]): void {
@@ -32,53 +26,16 @@ export function requireLastParts(home: string, given: readonly Given[]): void {
       (isFlag(source) || given.every((each) => placeOf(each.source) !== source)),
   );
   const names = gone.map(({ part, source }) => `${part} (from ${source})`);
-  const [message] = refusalsOf(home, { gone: names, present: present.map(({ part }) => part) }, parseSettings(given));
-  if (message !== undefined) throw new PqError('POLICY_PART_GONE', message, { home });
+  // The id covers the present parts too, because one of them may replace a missing one.
+  const change = [names, present.map(({ part }) => part).sort()];
+  const advice = replaceAdvice(home, change, parseSettings(given).replacePolicy);
+  if (names.length === 0 || advice === undefined) return;
+  throw new PqError('POLICY_PART_GONE', partsGoneText(names, advice), { home });
 }
 
-/** A home of an earlier release has no note, and no note has the parts of a folder that is dropped. The last policy shows them. */
-export function unnotedPartsGone(home: string, policy: Policy, settings: Settings): string[] {
-  const note = policyNoteOf(home);
-  const { release, policies } = homePaths(home);
-  const isOutdated = existsSync(release) && readFileSync(release, 'utf8') === LAST_WITHOUT_NOTE;
-  const isUnnoted = note === undefined || isOutdated || (note.folder !== undefined && settings.policy === undefined);
-  const last = isUnnoted ? lastPolicyIn(policies) : undefined;
-  if (last === undefined) return [];
-  // Forests join a policy only after its start.
-  const present = partsOf(policy, Object.keys(settings.forests ?? {}));
-  const before = partsOf(last, last.forests?.map(({ kind }) => kind) ?? []);
-  return refusalsOf(home, { gone: [...before.difference(present)], present: [...present] }, settings);
-}
-
-/** At most one message. The id covers the present parts too, because one of them may replace a missing one. */
-function refusalsOf(
-  home: string,
-  { gone, present }: Readonly<Record<'gone' | 'present', readonly string[]>>,
-  { replacePolicy }: Settings,
-): string[] {
-  const advice = replaceAdvice(home, [gone, present.toSorted()], replacePolicy);
-  if (gone.length === 0 || advice === undefined) return [];
-  const more = gone.length > MAX_SHOWN ? `, and ${gone.length - MAX_SHOWN} more` : '';
-  return [
-    `The last start had parts of the policy that this one lacks: ${gone.slice(0, MAX_SHOWN).join(', ')}${more}. Give their flags or variables again, or write the parts into config.yaml. To remove them on purpose, ${advice}.`,
-  ];
-}
-
-function partsOf(policy: Policy, forestKinds: readonly string[]): Set<string> {
-  const { models, modules, rules = [], windows = [], schemas = {}, thresholds } = policy;
-  // A rule without a name of its own has its number, which another rule takes over.
-  const ruleText = ({ kind, name, when, verdict }: PolicyRule): string =>
-    name.startsWith(`${kind}.`) ? `the rule for ${kind} "${when}: ${verdict}"` : `the rule ${name} of ${kind}`;
-  return new Set([
-    ...models.map(({ name }) => `the model ${basename(name)}`),
-    // A module for no kind is the placeholder that a start without models adds.
-    ...modules.flatMap(({ name, kinds }) => (kinds?.length === 0 ? [] : `the check or module ${name}`)),
-    ...rules.map(ruleText),
-    ...windows.map(({ kind }) => `the windows of ${kind}`),
-    ...forestKinds.map((kind) => `the forests of ${kind}`),
-    ...Object.keys(schemas).map((kind) => `the schema of ${kind}`),
-    ...Object.keys(thresholds).map((kind) => `the thresholds of ${kind}`),
-  ]);
+function partsGoneText(names: readonly string[], advice: string): string {
+  const more = names.length > MAX_SHOWN ? `, and ${names.length - MAX_SHOWN} more` : '';
+  return `The last start had parts of the policy that this one lacks: ${names.slice(0, MAX_SHOWN).join(', ')}${more}. Give their flags or variables again, or write the parts into config.yaml. To remove them on purpose, ${advice}.`;
 }
 
 /** Call it when the validator has taken the policy of these settings. */

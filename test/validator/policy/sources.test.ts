@@ -1,14 +1,10 @@
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { renameSync } from 'node:fs';
 /** The sources of a policy add up, or they are refused. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { homePaths } from '../../../src/disk/home-layout.ts';
 import { policyNoteOf } from '../../../src/home/policy-note.ts';
-import { Agent } from '../../../src/index.ts';
-import { withPeriods } from '../../../src/member/policies/periods.ts';
 import { givenSettings } from '../../../src/validator/given-settings.ts';
-import { namedRules } from '../../../src/validator/policy/rule-settings.ts';
-import { notePolicy, requireLastParts, unnotedPartsGone } from '../../../src/validator/policy/sources.ts';
+import { notePolicy, requireLastParts } from '../../../src/validator/policy/sources.ts';
 import { parseSettings } from '../../../src/validator/settings.ts';
 import { folderWith } from '../../cli/plugins/files.ts';
 
@@ -117,24 +113,6 @@ test('a start without its folder and without a flag needs both ids', () => {
   const both = advisedBy(() => start(advisedBy(() => start({}))));
   expect(both.replacePolicy).toHaveLength(2);
   expect(start(both)).toEqual(both);
-});
-
-test.for([
-  ['a home without a note'],
-  ['a start that drops its folder', (at) => ({ policy: at('v1') })],
-  ['a home that has gone back to 0.12.0', () => ({}), '0.12.0'],
-])('%s names the missing rule by its text, and its forests', ([, flagsOf, release]) => {
-  const { home, at, start } = homeWith({ 'v1/config.yaml': {} });
-  if (flagsOf) start(flagsOf(at));
-  const policyWith = (rules, forests) => ({ ...new Agent().policy, rules: namedRules({ order: rules }), forests });
-  const last = policyWith([BLOCK, LIMIT], [{ kind: 'order' }]);
-  mkdirSync(homePaths(home).policies, { recursive: true });
-  if (release) writeFileSync(homePaths(home).release, release);
-  withPeriods(homePaths(home).policies, (periods) => periods.begin(last, 1));
-  expect(unnotedPartsGone(home, policyWith([LIMIT]), {})).toEqual([
-    expect.stringContaining(`lacks: the rule for order "payee == 'X': veto", the forests of order. `),
-  ]);
-  expect(unnotedPartsGone(home, policyWith([LIMIT, BLOCK]), { forests: { order: {} } })).toEqual([]);
 });
 
 test('the file of --rules may be edited, and the parts of flags may move into a folder', () => {

@@ -101,7 +101,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     const programs = api === undefined ? '' : `, its page and API are at ${api.url}`;
     log({ level: 'info', code: 'STARTED', message: `${name} listens at ${listen}${programs}. Ctrl-C stops it.` });
   };
-  const config = { home, genesis, ...keys, waitsForSigner: true, isWhole: true, agent, log };
+  const config = { home, genesis, ...keys, waitsForSigner: true, agent, log };
   const run = startReloadable(
     { ...config, settings: { ...defaults, ...settings, listen } },
     { readSettings: (folder) => parseSettings(readGiven(folder)), sources, onNewKeys: publish, onPolicy },
