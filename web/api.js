@@ -23,7 +23,7 @@ let waiting = 0;
  * @property {string} [reason]
  * @property {number} [confidence]
  * @property {number} [recordConfidence]
- * @property {{ code: string, field?: string, rule?: string, model?: string }} [cause]
+ * @property {{ code: string, field?: string, rule?: string, model?: string, members?: string[] }} [cause]
  * @property {string} [execution]
  * @property {string} [winner]
  * @property {string} [copyOf]

@@ -39,14 +39,21 @@ export interface Cause {
   readonly message?: string;
   /** If the veto is a declared limit. */
   readonly limit?: LimitState;
+  /** For `OUTVOTED`: the members whose approval the record lacks. */
+  readonly members?: readonly string[];
+}
+
+/** The field, rule, model or members that a cause names; empty if it names none. */
+export function causeName({ field, rule, model, members = [] }: Cause): string {
+  return field ?? rule ?? model ?? members.join(' & ');
 }
 
 /** Such as `GAP amount`. Records are counted by this text. */
-export function causeText({ code, field, rule, model }: Cause): string {
-  return `${code} ${field ?? rule ?? model ?? ''}`.trimEnd();
+export function causeText(cause: Cause): string {
+  return `${cause.code} ${causeName(cause)}`.trimEnd();
 }
 
-/** Such as `9 GAP amount, 2 OUTVOTED`, the most frequent first. */
+/** Such as `9 GAP amount, 2 OUTVOTED bob & carol`, the most frequent first. */
 export function causeCountsText(counts: Iterable<readonly [string, number]>): string {
   return [...counts]
     .sort(([, a], [, b]) => b - a)

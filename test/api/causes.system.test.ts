@@ -110,7 +110,7 @@ test('a cause outlasts a restart', async () => {
   expect((await (await start({ home })).node.get(id)).cause).toEqual(cause);
 });
 
-test('a member that approves says OUTVOTED, and the others give no cause for its record', async () => {
+test('a member that approves says OUTVOTED with the objectors, and the others give no cause for its record', async () => {
   const agentOf = (index) => {
     const agent = new Agent();
     agent.addModel(SimpleModel.of({ ...CARD, bias: index === 0 ? -5 : 5 }));
@@ -119,7 +119,11 @@ test('a member that approves says OUTVOTED, and the others give no cause for its
   const network = await startTestNetwork({ validators: 4, agent: agentOf });
   onTestFinished(() => network.stop());
   const { id, act, cause } = await network.node(0).propose(loan({ risk: 0 }));
-  expect({ act, cause }).toEqual({ act: 'NO', cause: { code: 'OUTVOTED' } });
+  expect({ act, cause }).toMatchObject({ act: 'NO', cause: { code: 'OUTVOTED' } });
+  const { votes } = await network.node(0).get(id, { votes: true });
+  const rejecting = votes.filter(({ verdict }) => verdict === 'REJECT').map(({ validator }) => validator);
+  expect(rejecting.length).toBeGreaterThanOrEqual(2);
+  expect(cause.members).toEqual(rejecting);
   expect(await network.node(1).get(id, { timeout: 30_000 })).not.toHaveProperty('cause');
 });
 
@@ -234,4 +238,19 @@ test("with the reference's computed field, a record without its id can pass, but
     await expect(pay({ account, amount: 500 })).rejects.toThrow('pause is unknown');
   for (const account of ['A-1', null, ''])
     expect(await pay({ account, amount: 500 }), JSON.stringify(account)).toMatchObject({ act: 'NO' });
+});
+
+const REJECTS_LARGE = ({ data }) => ({ verdict: data.amount > 1000 ? 'reject' : 'abstain', weight: 1 });
+const BY_MODULE = { code: 'RULE_REJECTS', rule: 'detector' };
+
+test.for([
+  ['turns an approval into an abstention', REJECTS_LARGE, -5, BY_MODULE],
+  ['turns an abstention into a rejection', REJECTS_LARGE, 0.2, BY_MODULE],
+  ['has a fixed verdict', { verdict: 'reject', weight: 1 }, -5, BY_MODULE],
+  ['is too light to matter', { verdict: 'reject', weight: 0.01 }, 0, { code: 'MODEL_UNSURE', model: 'model.json' }],
+  ['only softens a rejection', { verdict: 'approve', weight: 1 }, 5, { code: 'MODEL_REJECTS', model: 'model.json' }],
+])('the cause names the part that has decided if a module %s', async ([, module, risk, cause]) => {
+  const { node, agent } = await start({ rules: undefined });
+  agent.addModule('detector', module, ['loan']);
+  expect((await node.propose(loan({ risk, amount: 5000 }))).cause).toEqual(cause);
 });

@@ -161,6 +161,7 @@ function headOf(shown) {
   const tag = isMoved ? html`<span class="tag v-C">⇄ Approved under a new id</span>` : decisionTag(answer);
   const title = kind === RULING_KIND || key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(plainKey ?? key);
   const { cause } = answer;
+  const named = cause?.field ?? cause?.rule ?? cause?.model ?? cause?.members?.join(' & ') ?? '';
   const facts = [
     [
       'Act on it',
@@ -173,7 +174,7 @@ function headOf(shown) {
     ['Proposer', proposer],
     ['Client', client],
     ['Not carried out', execution !== 'OK' && execution],
-    ['Cause', marked('cause', cause && visible(`${cause.code} ${cause.field ?? cause.rule ?? cause.model ?? ''}`))],
+    ['Cause', marked('cause', cause && visible(`${cause.code} ${named}`))],
     ['Approved under the id', marked('copyOf', copyOf && linkTo(copyOf))],
     ['Key held by', marked('winner', copyOf === undefined && winner && linkTo(winner))],
     ['Id', html`<span class="id">${id}</span>`],

@@ -55,6 +55,7 @@ class Cause:
     model: str | None = None
     message: str | None = None
     limit: LimitState | None = None
+    members: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -94,7 +95,8 @@ def cause_in(raw: Json) -> Cause | None:
     if not said:
         return None
     limit = LimitState(*map(said["limit"].get, ("room", "resets"))) if "limit" in said else None
-    return Cause(said["code"], *map(said.get, ("field", "rule", "model", "message")), limit)
+    members = tuple(said.get("members", ()))
+    return Cause(said["code"], *map(said.get, ("field", "rule", "model", "message")), limit, members)
 
 
 def vetoed(record: Json, refused: Json) -> Answer:

@@ -12,6 +12,7 @@ import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
 import type { Model } from '../model.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { isAsked, type NamedVerdict, type PolicyModule, shownVerdict } from '../modules.ts';
+import { VERDICT } from '../opinion.ts';
 import { strayTestOf } from '../own-kinds.ts';
 import { modelsFor, type Policy, type PolicyModel } from '../policy.ts';
 import { type Thresholds, thresholdsInForce, tightened } from '../thresholds.ts';
@@ -82,11 +83,13 @@ export class Basis {
   readonly policy: Policy;
   readonly ballots: Ballots;
   readonly #answers: Answers;
+  readonly #items: readonly ProposalData[];
   readonly #modelsByKind = new Map<string, readonly PolicyModel[]>();
 
   constructor(policy: Policy, items: readonly ProposalData[], answers: Answers) {
     this.policy = policy;
     this.#answers = answers;
+    this.#items = items;
     this.ballots = ballotsOf(answers, policy, (i) => entryFor(policy.thresholds, items[i]!.kind));
   }
 
@@ -102,7 +105,11 @@ export class Basis {
 
   /** Undefined for an approval. */
   causeAt(place: number): Cause | undefined {
-    return causeAt(this.#answers, place, this.ballots.verdicts[place]!, this.policy);
+    const verdict = this.ballots.verdicts[place]!;
+    if (verdict === VERDICT.APPROVE) return undefined;
+    const { policy } = this;
+    const { kind } = this.#items[place]!;
+    return causeAt(this.#answers, place, verdict, { policy, kind, configured: entryFor(policy.thresholds, kind) });
   }
 
   /** Undefined unless a rule fired or failed. */

@@ -6,11 +6,13 @@ import type { ProposalData } from '../../records/proposals.ts';
 import type { RecordData } from '../../records/reader.ts';
 import { GAP } from '../assessment.ts';
 import type { Model } from '../model.ts';
+import { isAsked } from '../modules.ts';
 import { VERDICT } from '../opinion.ts';
 import type { Policy } from '../policy.ts';
+import type { Thresholds } from '../thresholds.ts';
 import { untrainedGapsOf } from '../untrained-gaps.ts';
 import type { Answers, Judges } from './answers.ts';
-import { gapOf } from './ballot.ts';
+import { gapOf, verdictWithoutModules } from './ballot.ts';
 
 const RULE_CODES = { veto: 'VETO', reject: 'RULE_REJECTS', review: 'RULE_ASKS' } as const;
 
@@ -65,18 +67,15 @@ function unreadBy(
   return { code: isGap ? 'GAP' : 'FIELD_UNUSABLE', ...(field !== undefined && { field }), model: basename(name) };
 }
 
-/** The cause of a verdict on record `i`; undefined for an approval. */
-export function causeAt(
-  answers: Answers,
-  i: number,
-  verdict: number,
-  policy: Pick<Policy, 'rules'>,
-): Cause | undefined {
-  return verdict === VERDICT.APPROVE ? undefined : namedCause(answers, i, verdict, policy);
+/** The terms of a vote on a record. `configured`: the thresholds that have replaced those of the models' files. */
+interface Weighing {
+  readonly policy: Policy;
+  readonly kind: string;
+  readonly configured: Thresholds | undefined;
 }
 
-/** It stands apart because V8 allocates the variables of its closures at every call. */
-function namedCause(answers: Answers, i: number, verdict: number, policy: Pick<Policy, 'rules'>): Cause {
+/** The cause of a verdict on record `i` that is no approval. */
+export function causeAt(answers: Answers, i: number, verdict: number, { policy, kind, configured }: Weighing): Cause {
   const { rules, failed, fired, weight, rejectWeight } = answers.sums[i]!;
   const byRule = (code: Cause['code'], rule: string | undefined): Cause => ({ code, ...(rule && { rule }) });
   if (rules?.verdict !== undefined && rules.verdict !== 'approve') {
@@ -85,8 +84,6 @@ function namedCause(answers: Answers, i: number, verdict: number, policy: Pick<P
   }
   const score = answers.scores[i]!;
   const hasForest = answers.forests[i] !== undefined;
-  if (rejectWeight > 0 && verdict === VERDICT.REJECT && !(score >= 0.5))
-    return byRule('RULE_REJECTS', fired?.find((each) => each.verdict === 'reject')?.name);
   if (verdict === VERDICT.ABSTAIN) {
     if (rules?.breach !== undefined) return { code: 'SCHEMA' };
     const broken = rules?.failed?.[0] ?? failed?.[0];
@@ -94,8 +91,14 @@ function namedCause(answers: Answers, i: number, verdict: number, policy: Pick<P
     if (answers.lacks[i] !== undefined) return answers.lacks[i];
     if (Number.isNaN(score) && !hasForest && weight === 0) return { code: 'UNJUDGED' };
   }
+  const alone = weight === 0 ? verdict : verdictWithoutModules(answers, i, policy, configured);
+  const isByModule = alone === VERDICT.APPROVE || (alone === VERDICT.ABSTAIN && verdict === VERDICT.REJECT);
+  if (rejectWeight > 0 && (isByModule || (Number.isNaN(score) && !hasForest))) {
+    const fixed = policy.modules.find((each) => each.verdict?.verdict === 'reject' && isAsked(each, kind));
+    return byRule('RULE_REJECTS', (fired?.find((each) => each.verdict === 'reject') ?? fixed)?.name);
+  }
   const scored = answers.voices[i]!.filter(({ p }) => p[answers.voicedAt[i]!]! >= 0);
   const [worst] = scored.sort((a, b) => b.p[answers.voicedAt[i]!]! - a.p[answers.voicedAt[i]!]!);
   const model = worst && !hasForest && { model: basename(worst.model.name) };
-  return { code: verdict === VERDICT.REJECT ? 'MODEL_REJECTS' : 'MODEL_UNSURE', ...model };
+  return { code: alone === VERDICT.REJECT ? 'MODEL_REJECTS' : 'MODEL_UNSURE', ...model };
 }

@@ -82,13 +82,14 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
   const choosers = new Map(agents.map((agent) => [agent, thresholdChooser(scoresOf(earlier, agent), earlier.isBad)]));
   const thresholdsOf = ({ agent }: Member, chosen: AlarmBudget | null): Thresholds | undefined =>
     chosen === null ? agent.thresholdsFor(kind) : choosers.get(agent)!(chosen);
+  const configuredOf = (member: Member, chosen: AlarmBudget | null): Thresholds | undefined =>
+    chosen === null ? member.agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
   const opinionsAt = (chosen: AlarmBudget | null): Opinion[] => {
     const byAgent = new Map<Agent, Opinion>();
     return members.map((member) =>
-      byAgent.getOrInsertComputed(member.agent, (agent) => {
-        const thresholds = chosen === null ? agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
-        return voteOn(judged.answers.get(agent)!, agent.confidence, thresholds);
-      }),
+      byAgent.getOrInsertComputed(member.agent, (agent) =>
+        voteOn(judged.answers.get(agent)!, agent.confidence, configuredOf(member, chosen)),
+      ),
     );
   };
   const opinions = opinionsAt(budget);
@@ -111,7 +112,7 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
       ...measure(opinions[i]!.verdicts, judged),
     })),
     independentMembers: independentMembers(opinions, isBad),
-    causes: causesIn(judged, members[0]!, opinions[0]!.verdicts, decisions),
+    causes: causesIn(judged, { members, opinions, configured: configuredOf(members[0]!, budget) }, decisions),
     quorum: ruleOutcomes('quorum', committee, opinions, judged),
     pooled: ruleOutcomes('pooled', committee, opinions, judged),
     unchanged: outcomesAt(null),

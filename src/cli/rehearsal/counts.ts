@@ -59,7 +59,11 @@ export function countVotes(
     rule,
     members: members.map(({ name }, i) => ({ name, ...counted(opinions[i]!.verdicts) })),
     network: counted(decisions),
-    causes: causesIn(judged, members[0]!, opinions[0]!.verdicts, decisions),
+    causes: causesIn(
+      judged,
+      { members, opinions, configured: members[0]!.agent.configuredThresholds(kind) },
+      decisions,
+    ),
   };
   return { figures, decisions };
 }

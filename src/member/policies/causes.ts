@@ -3,7 +3,7 @@ import { VERDICT } from '../../agent/opinion.ts';
 import { RECEIPT } from '../../app/application.ts';
 import { BoundedMap } from '../../common/bounded-map.ts';
 import { toHex } from '../../common/bytes.ts';
-import { type Cause, causeText } from '../../common/cause.ts';
+import { type Cause, causeName, causeText } from '../../common/cause.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { Log } from '../../node/log.ts';
@@ -53,6 +53,17 @@ export interface CauseParts {
   readonly metrics?: Pick<NodeMetrics, 'count'> | undefined;
   /** This member's name. */
   readonly name?: (() => string | undefined) | undefined;
+}
+
+/** If the objections alone have stopped a record, it names no member whose vote only came later. */
+function outvotersOf({ votes, committee }: ArchivedDecision, self: string | undefined): string[] {
+  const objectors = votes.flatMap(({ validator, verdict }) => (verdict === 'APPROVE' ? [] : validator));
+  if (committee === undefined) return objectors;
+  const { validators, requiredVotes } = committee;
+  const left = validators.reduce((sum, { name, stake }) => sum + (objectors.includes(name) ? 0 : stake), 0);
+  if (left < requiredVotes) return objectors;
+  const approvers = votes.flatMap(({ validator, verdict }) => (verdict === 'APPROVE' ? validator : []));
+  return validators.flatMap(({ name }) => (name === self || approvers.includes(name) ? [] : name));
 }
 
 export class Causes {
@@ -108,14 +119,14 @@ export class Causes {
     if (decided.decision === 'EXPIRED' && decided.reason !== 'SPLIT') return { code: 'TIMEOUT' };
     // Release 0.12.0 has logged its objections without a cause.
     const hasObjected = counted ? isForgotten : logged !== undefined && logged.verdict !== VERDICT.APPROVE;
-    return hasObjected ? undefined : { code: 'OUTVOTED' };
+    return hasObjected ? undefined : { code: 'OUTVOTED', members: outvotersOf(decision, name) };
   }
 
   /** Counts a record of this member's clients that a decision or a veto has stopped. */
   count(kind: string, cause: Cause): void {
     const text = causeText(cause);
     if (this.counts.size < MAX_NAMES || this.counts.has(text)) this.counts.set(text, (this.counts.get(text) ?? 0) + 1);
-    this.#parts.metrics?.count('causes_total', [kind, cause.code, cause.field ?? cause.rule ?? cause.model ?? '']);
+    this.#parts.metrics?.count('causes_total', [kind, cause.code, causeName(cause)]);
   }
 
   /** Call it for each vote or veto on a record of this member's clients. Another member could raise or hide a warning with its records. */
