@@ -24,8 +24,6 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const BUSY_RETRY_MS = 100;
 /** Milliseconds from one announcement to the next, while the peer has sent none. */
 const ANNOUNCE_AGAIN_MS = [1000, 4000, 16_000, 64_000];
-/** The least time between two reminders to one peer, in milliseconds. */
-const REMIND_MS = 250;
 
 /** Answers a peer's request. Undefined: this node has no answer. A coded error means that the request is wrong, and has the same effect. */
 export type RequestHandler = (
@@ -54,7 +52,6 @@ export class PeerChannel {
   readonly #features = new Map<PeerNumber, readonly string[]>();
   /** Cancels the next announcement to a peer. */
   readonly #announcing = new Map<PeerNumber, () => void>();
-  readonly #remindedMs = new Map<PeerNumber, number>();
   /** The work that each peer causes. A peer that connects again does not get a new budget. */
   readonly #loads = new Map<PeerNumber, { readonly budget: TokenBucket; serving: number }>();
   readonly #asked = new Map<number, Asked>();
@@ -81,15 +78,6 @@ export class PeerChannel {
   /** True if a connected peer has announced a feature. */
   has(peer: PeerNumber, feature: string): boolean {
     return this.#features.get(peer)?.includes(feature) === true;
-  }
-
-  /** Asks a peer for its features again if it has announced none, because the answer may have been lost. */
-  remind(peer: PeerNumber): void {
-    const nowMs = this.#parts.clock.now();
-    if (this.#features.has(peer) || nowMs < (this.#remindedMs.get(peer) ?? Number.NEGATIVE_INFINITY) + REMIND_MS)
-      return;
-    this.#remindedMs.set(peer, nowMs);
-    this.#send(peer, { type: 'announce', asks: true, features: [...this.#handlers.keys()] });
   }
 
   /** Calls `listener` once for each session, when the peer has announced its features. */

@@ -30,10 +30,10 @@ function switchAt(simulation, stage, atMs) {
   });
 }
 
-/** Removes the feature from the announcements of one validator while `isOld` holds. */
-function hideFeature(stage, validator, isOld = () => true) {
+/** Removes the feature from the announcements of one validator. */
+function hideFeature(stage, validator) {
   stage.tamper((from, bytes) => {
-    const said = from === validator && bytes[0] === CHANNEL_KIND && isOld() ? decodeChannelMessage(bytes) : undefined;
+    const said = from === validator && bytes[0] === CHANNEL_KIND ? decodeChannelMessage(bytes) : undefined;
     if (said?.type !== 'announce') return bytes;
     return encodeChannelMessage({ ...said, features: said.features.filter((name) => name !== RULES_3_FEATURE) });
   });
@@ -90,30 +90,6 @@ test("a liar's gate is rejected while a member lacks rules 3, and its switch is 
   expect((await simulation.run()).counters.epochs).toBe(0);
   const refused = simulation.invariants.decided.filter(({ decision }) => decision === 'REJECTED');
   expect(refused.map(({ reason }) => reason)).toEqual(expect.arrayContaining(['QUORUM', 'MALFORMED']));
-});
-
-test('under rules 3, a member that lacks them counts as down until it is upgraded', async () => {
-  let [isOld, status] = [true, undefined];
-  const script = (stage) => {
-    hideFeature(stage, 3, () => isOld);
-    stage.every(100, () => stage.submitRecord(stage.validators[0]));
-    stage.at(1_000, () => {
-      status = stage.validators[0].node.status();
-      isOld = false;
-      stage.restart(stage.validators[3], 50);
-    });
-  };
-  const authors = new Set();
-  const observe = (validator, event) =>
-    isOld && validator === 0 && event.type === 'accepted' && authors.add(event.block.ref.author);
-  const simulation = simulate(1, { ...SURE, leadersPerRound: 0, hostileMs: 1_500, script }, observe);
-  await simulation.run();
-  expect(status).toMatchObject({
-    ready: true,
-    signers: [0, 1, 2],
-    notSigning: [{ validator: 3, reason: 'OLD_RELEASE' }],
-  });
-  expect([...authors].sort()).toEqual([0, 1, 2]);
 });
 
 /** Two of four members lose their disks at a step of the switch. */

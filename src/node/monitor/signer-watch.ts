@@ -42,8 +42,6 @@ export interface SignerWatchParts {
   readonly clock: Clock;
   readonly channel: Pick<PeerChannel, 'offer' | 'onAnnounced' | 'peersWith' | 'request'>;
   readonly consensus: Pick<Consensus, 'committee' | 'self' | 'authorsOf' | 'newestRoundOf' | 'status'>;
-  /** False for a peer that has not announced the consensus rules in force. */
-  readonly followsRules: (peer: PeerNumber) => boolean;
   /** Why this node cannot sign at this moment. */
   readonly ownReason: () => OwnReason;
   readonly ownNote: () => MemberNote;
@@ -313,7 +311,7 @@ export class SignerWatch {
     );
     for (const [peer, session] of this.#sessions) {
       const [author] = consensus.authorsOf([peer]);
-      const reason = author === undefined ? undefined : this.#reasonOf(peer, session, author);
+      const reason = author === undefined ? undefined : this.#reasonOf(session, author);
       if (reason !== undefined) reasons.set(author!, reason);
     }
     const sorted = [...reasons].sort(([a], [b]) => a - b);
@@ -324,9 +322,8 @@ export class SignerWatch {
   }
 
   /** Null if the member signs; undefined if that is not known yet. */
-  #reasonOf(peer: PeerNumber, session: Session, author: AuthorIndex): NotSigningReason | null | undefined {
-    const { heard, silentMs, reports } = session;
-    if (!this.#parts.followsRules(peer)) return reports === 'unknown' ? undefined : 'OLD_RELEASE';
+  #reasonOf(session: Session, author: AuthorIndex): NotSigningReason | null | undefined {
+    const { heard, silentMs } = session;
     if (silentMs >= ABSENT_MS) return 'SILENT';
     if (heard?.reason) return heard.reason;
     if (this.#progress[author]!.owedMs >= ABSENT_MS) return 'NO_BLOCKS';
@@ -335,13 +332,12 @@ export class SignerWatch {
 
   /** An idle network makes no blocks. So this node asks for a few rounds while it has no other way to learn whether a member signs. */
   #probe(): void {
-    const { clock, consensus, checksWhileIdle, makeRounds, followsRules } = this.#parts;
+    const { clock, consensus, checksWhileIdle, makeRounds } = this.#parts;
     const isDue = this.#isProbeDue || clock.now() >= this.#activeMs + PROBE_MS;
     if (!checksWhileIdle || !isDue || this.#own !== null) return;
     this.#isProbeDue = false;
     this.#activeMs = clock.now();
     const isDoubted = ([peer, { reports, heard }]: [PeerNumber, Session]): boolean =>
-      followsRules(peer) &&
       consensus
         .authorsOf([peer])
         .some((author) => reports === 'no' || (!heard?.reason && this.#progress[author]!.owedMs >= REMIND_MS));

@@ -51,8 +51,6 @@ export interface SessionsParts {
   readonly clock: Clock;
   /** Passes the messages of peers to the consensus. */
   readonly post: (input: Input) => void;
-  /** False for a peer that does not know the consensus rules in force. Its blocks are dropped. */
-  readonly followsRules: (peer: PeerNumber) => boolean;
   /** Called when a peer connects or disconnects, for logs and events. */
   readonly onPeer: (peer: number, up: boolean) => void;
   readonly onNotice: (notice: PqError) => void;
@@ -144,8 +142,6 @@ export class Sessions implements TransportHandlers {
     // A request for blocks counts once for each block that it names, because to look for one costs 4 µs.
     budget.take(bytes[0] === firstByteOf('fetchBlocks') ? Math.ceil(bytes.length / REF_BYTES) : 1);
     if (bytes[0] === CHANNEL_KIND) return this.channel.receive(peer as PeerNumber, bytes);
-    const isBlock = bytes[0] === firstByteOf('block') || bytes[0] === firstByteOf('blockReply');
-    if (isBlock && !this.#parts.followsRules(peer as PeerNumber)) return this.channel.remind(peer as PeerNumber);
     this.#parts.post({ type: 'message', peer: peer as PeerNumber, bytes });
   }
 

@@ -34,7 +34,6 @@ async function network(release?: '4606d6c0' | '5bab973') {
     if (self === 3 && release) return member;
     const status = () => ({ behind: member.behind });
     member.watch = new SignerWatch({
-      followsRules: () => true,
       ...{ clock, channel: member.channel, checksWhileIdle: true, makeRounds },
       consensus: { committee, self, status, authorsOf: (peers) => peers, newestRoundOf: (author) => rounds[author] },
       ownReason: () => member.reason,

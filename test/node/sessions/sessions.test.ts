@@ -37,7 +37,6 @@ function setUp() {
   const sessions = new Sessions({
     clock: new ManualClock(),
     post: (input) => void posted.push(input),
-    followsRules: () => true,
     onPeer: () => undefined,
     onNotice: () => undefined,
     serve: (session) => new ClientService(session, backend),

@@ -115,7 +115,6 @@ const REASONS: Readonly<Record<NotSigningReason, string>> = {
   OTHER: 'its log says why',
   SILENT: 'it does not answer',
   NO_BLOCKS: 'it makes no blocks while others do',
-  OLD_RELEASE: 'its release does not know consensus rules 3: upgrade it',
 };
 
 function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegments, wanted = [] }: KeptHistory): string {
