@@ -42,7 +42,7 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
 
   expect(readdirSync(join(folder, 'proofs')).sort()).toEqual(rows.map(({ id }) => `${id}.json`).sort());
   const verify = (id, more = '') => pq(`verify proofs/${id}.json --genesis genesis.json${more}`);
-  expect(await verify(approval, ' --strict')).toMatchObject({ code: 0, stdout: expect.stringMatching(/act +YES/) });
+  expect(await verify(approval)).toMatchObject({ code: 0, stdout: expect.stringMatching(/act +YES/) });
   expect((await verify(no.id)).stdout).toMatch(/^VERIFIED.*then REJECTED.*act +NO.*ruling +REJECT/s);
   expect(await verify(open.id)).toMatchObject({ code: 1, stdout: expect.stringMatching(/^INCOMPLETE.*shows: act/) });
   const strict = await verify(open.id, ' --json');

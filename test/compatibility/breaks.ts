@@ -9,6 +9,6 @@ interface Break {
   readonly defaults?: readonly string[];
 }
 
-export const BREAKS: readonly Break[] = [];
+export const BREAKS: readonly Break[] = [{ step: '`pq verify --strict`', lines: /^flag pq verify --strict\b/ }];
 
 export const isBroken = (line: string): boolean => BREAKS.some(({ lines }) => lines?.test(line));

@@ -28,7 +28,7 @@ test('pq verify sets apart the late votes in an answer of release 0.5.0', async 
   const { genesis, later } = files.json('second-votes.json');
   writeFileSync(pathOf('four.json'), JSON.stringify(genesis));
   writeFileSync(pathOf('later.json'), JSON.stringify(later));
-  const output = await pq('verify', 'later.json', '--genesis', 'four.json', '--signed-votes', '--strict');
+  const output = await pq('verify', 'later.json', '--genesis', 'four.json', '--signed-votes');
   expect(output).toContain('late vote   not counted, by node-1: APPROVE');
   expect(output).not.toContain('signed by');
 });

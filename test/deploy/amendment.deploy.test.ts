@@ -118,7 +118,7 @@ test(
     await succeed(members, 'committee chain --home dave --out epochs.bin');
     for (const program of [old, mainFile()]) {
       for (const file of ['before.json', 'after.json']) {
-        const command = `verify ${file} --genesis genesis.json --epochs epochs.bin --strict`;
+        const command = `verify ${file} --genesis genesis.json --epochs epochs.bin`;
         expect(await runPq(members.folder, command, program)).toMatchObject({
           code: 0,
           stdout: expect.stringMatching(/^VERIFIED/),

@@ -33,7 +33,7 @@ test('an auditor replays a vote after the model was replaced, and in a later epo
   expect(scored.stdout + scored.stderr).not.toMatch(/never compared|warn/);
   const { signedVotes, ...unsigned } = JSON.parse(readFileSync(join(folder, 'answer.json'), 'utf8'));
   writeFileSync(join(folder, 'unsigned.json'), JSON.stringify(unsigned));
-  expect(await pq('verify unsigned.json --genesis genesis.json --strict')).toMatchObject({ code: 0 });
+  expect(await pq('verify unsigned.json --genesis genesis.json')).toMatchObject({ code: 0 });
   expect(await pq('verify unsigned.json --genesis genesis.json --signed-votes')).toMatchObject({
     code: 1,
     stdout: expect.stringContaining('lacks signed votes'),
