@@ -255,13 +255,11 @@ def test_wei_are_read_as_numbers_also_in_new_records(spell, each, save, validato
     assert validator_scores("model", sent) == pytest.approx(model.predict_proba(X.dropna())[:, 1], abs=1e-5)
 
 
-@pytest.mark.filterwarnings("ignore:gas is text")
-@pytest.mark.parametrize(("spell", "kept"), [(hex, "lookup(gas, 'gas')"), (str, "gas")])
-def test_a_card_that_works_without_number_gets_it_only_with_each(spell, kept, save):
+@pytest.mark.parametrize("spell", [hex, str])
+def test_amounts_get_number_and_few_codes_get_a_table(spell, save):
     X = pd.DataFrame({"gas": np.arange(200) % 40 * 1000, "type": np.arange(200) % 3})
     model = trees(X, X.gas * X.type > 20_000)
-    assert save(model, X.map(spell), X)["input"] == [kept, "lookup(type, 'type')"]
-    assert save(model, X.map(spell), X, each="transactions")["input"] == ["number(gas)", "lookup(type, 'type')"]
+    assert save(model, X.map(spell), X)["input"] == ["number(gas)", "lookup(type, 'type')"]
 
 
 def test_a_feature_from_a_list_is_refused_with_advice(table, save):

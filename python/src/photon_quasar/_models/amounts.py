@@ -1,51 +1,22 @@
 """Decides when a card reads amounts by `number(x)`: hex texts, decimal texts, and numbers beyond 2^53."""
 
 import re
-from collections.abc import Callable
 from copy import copy
 
 import numpy as np
 import pandas as pd
 
-from .._errors import PqError
-from .conversion import Conversion
-from .export import TREE_LIBRARIES
-from .features import Array, Field
-from .files import sample_rows
+from .features import Field
 from .lookups import MAX_NUMBER_KEYS
 
 AMOUNT = re.compile(r"0x[0-9a-f]{1,64}|-?[0-9]{1,78}(\.[0-9]+)?", re.I)
-# With a larger `Field.novelty`, a table abstains on most records.
-USELESS_NOVELTY = 0.5
 
 
-def with_amounts(
-    convert: Callable[[list[Field]], Conversion], fields: list[Field], scores: Array, has_each: bool
-) -> Conversion:
-    """Validators of 0.6.0 know neither `number` nor `each`, so a card that works without both stays as it is."""
+def with_amounts(fields: list[Field]) -> list[Field]:
+    """Lets each field that holds amounts be read by `number(x)` too."""
     marked = [_marked(field) for field in fields]
-    names = {field.name for field in marked if field.amounts}
-    if not has_each:
-        try:
-            found = convert(fields)
-            if not names or _works(found, names, scores):
-                return found
-        except PqError as error:
-            if not names or error.code != "MODEL_COLUMN":
-                raise
     texts = {field.name for field in marked if field.amounts and field.is_text}
-    return convert([field for field in marked if not (field.was_text and field.name in texts)])
-
-
-def _works(found: Conversion, names: set[str], scores: Array) -> bool:
-    suspects = [feature for feature in found.read if feature.field.name in names]
-    if not suspects:
-        return True
-    rows = sample_rows([feature.field for feature in found.read], scores, found.library in TREE_LIBRARIES)
-    return not any(
-        each.field.too_large[rows].any() or (each.table and each.field.is_text and each.field.novelty > USELESS_NOVELTY)
-        for each in suspects
-    )
+    return [field for field in marked if not (field.was_text and field.name in texts)]
 
 
 def _marked(field: Field) -> Field:

@@ -65,7 +65,7 @@ def save_card(
     with warnings.catch_warnings():
         # numpy warns of the readings that are tried here.
         warnings.simplefilter("ignore")
-        graph, found = _with_any_lists(path, table, features, p, "each" in card)
+        graph, found = _with_any_lists(path, table, features, p)
     if unclear := next((feature for feature in found.read if feature.twin), None):
         message = f"{unclear.field.name} and {unclear.twin} are equal in all rows, so the model may read either."
         raise PqError("MODEL_COLUMN", f"{message} Name the columns after their fields, or drop one from records.")
@@ -85,13 +85,13 @@ def save_card(
 
 
 def _with_any_lists(
-    path: Path, table: pd.DataFrame, features: Any, p: Array, has_each: bool
+    path: Path, table: pd.DataFrame, features: Any, p: Array
 ) -> tuple[Graph, Conversion]:
     """Single fields come first, because clients may not send a list that the records have beside them."""
     names = list_columns(table)
     single = table.drop(columns=names)
     try:
-        return _converted(path, single, _tables(features, len(table)), p, has_each)
+        return _converted(path, single, _tables(features, len(table)), p)
     except (PqError, TypeError, ValueError) as error:
         # numpy refuses lists of different lengths.
         if not names:
@@ -110,20 +110,17 @@ def _with_any_lists(
         found or _tables([_table(without_tensor(each))], len(table))[0]
         for found, each in zip(lists, given, strict=True)
     ]
-    return _converted(path, single, parts, p, has_each)
+    return _converted(path, single, parts, p)
 
 
 def _converted(
-    path: Path, table: pd.DataFrame, parts: Sequence[pd.DataFrame | ListInput], p: Array, has_each: bool
+    path: Path, table: pd.DataFrame, parts: Sequence[pd.DataFrame | ListInput], p: Array
 ) -> tuple[Graph, Conversion]:
     graph = Graph(path, parts)
-    fields = list(_fields(table))
+    fields = with_amounts(list(_fields(table)))
 
     def read(source: Graph, tolerance: float) -> Conversion:
-        def attempt(tried: list[Field]) -> Conversion:
-            return convert(None, graph.table, None, tried, p, path.suffix, source.readings, tolerance)
-
-        return with_amounts(attempt, fields, p, has_each)
+        return convert(None, graph.table, None, fields, p, path.suffix, source.readings, tolerance)
 
     try:
         return graph, read(graph, TOLERANCE)

@@ -74,7 +74,7 @@ def save_model(
     with warnings.catch_warnings():
         # The libraries warn of the rows and exports that are tried here.
         warnings.simplefilter("ignore")
-        found, p, calibration = _calibrated(unwrapped(model), records, _table(features), scores, path, "each" in card)
+        found, p, calibration = _calibrated(unwrapped(model), records, _table(features), scores, path)
     classes = np.asarray(getattr(unwrapped(model), "classes_", [0, 1])).tolist()
     rejected, card["_classes"] = rejected_class(classes, reject, None if scores is None else found.scored_class, card)
     card |= found.entries | {"output": found.entries.get("output", {}) | {"rejectClasses": [rejected]}}
@@ -103,14 +103,14 @@ def save_model(
 
 
 def _calibrated(
-    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path, has_each: bool
+    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path
 ) -> tuple[Conversion, Array, dict[str, Any] | None]:
     """As `_saved`, with the card's calibration of class 1 if the model has one. The scores are those before it."""
     inner = uncalibrated(model)
     if inner is None:
-        return *_saved(model, records, features, scores, path, has_each), None
+        return *_saved(model, records, features, scores, path), None
     try:
-        found, before = _saved(inner, records, features, None, path, has_each)
+        found, before = _saved(inner, records, features, None, path)
         features = _in_order(inner, features)
         after = _scores(model, features, None)
         calibration = calibration_of(model, before, after)
@@ -118,7 +118,7 @@ def _calibrated(
         # ONNX can hold some calibrated models of scikit-learn whole.
         if library_of(final_step(inner)) != "sklearn":
             raise
-        return *_saved(model, records, features, scores, path, has_each), None
+        return *_saved(model, records, features, scores, path), None
     given = _scores(model, features, scores)
     for side, own, p in ((1, after, before), (0, 1 - after, 1 - before)):
         if np.abs(given - own).max() <= CLOSE:
@@ -127,7 +127,7 @@ def _calibrated(
 
 
 def _saved(
-    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path, has_each: bool
+    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path
 ) -> tuple[Conversion, Array]:
     """The model as a validator gets it, and Python's scores."""
     if library_of(final_step(model)) not in TREE_LIBRARIES and path.suffix == ".json":
@@ -143,7 +143,7 @@ def _saved(
     fields = list(_fields(records.drop(columns=list_columns(records), errors="ignore")))
     for field in fields:
         field.is_closed = field.name in closed
-    return with_amounts(lambda tried: _converted(model, features, tried, p, path.suffix), fields, p, has_each), p
+    return _converted(model, features, with_amounts(fields), p, path.suffix), p
 
 
 def _read_fields(found: Conversion) -> list[Field]:
