@@ -22,12 +22,32 @@ const SHARING = [...LIBRARY, 'cli/main', 'list-thread', 'sim/worker'];
 const SINGLE = ['agent/processes/worker', 'member/forests/thread', 'store/lmdb-worker'];
 /** A module names an entry as `isSource ? './worker.ts' : './worker.js'`. This matches the second path, without its ending. */
 const ENTRY_PATH = /(?<=\.ts' : ')[\w./-]+(?=\.js')/g;
-/** Each of these loads only the modules that it imports. Any other command loads the whole chunks in which its modules lie. */
-const EXACT = [
-  'cli/main',
-  'list-thread',
-  ...['model', 'node', 'propose', 'verify'].map((name) => `cli/commands/${name}`),
-  ...['init', 'signer', 'start', 'status'].map((name) => `cli/commands/operator/${name}`),
+const commands = (...names: string[]): string[] => names.map((name) => `cli/commands/${name}`);
+/**
+ * Each of these groups loads only the modules that its members import. Any other command loads the whole chunks in which its modules lie.
+ * Each further group splits the chunks of `pq start`, so commands that need nearly the same modules share one.
+ */
+const EXACT: readonly (readonly string[])[] = [
+  ['cli/main'],
+  ['list-thread'],
+  commands('operator/start', 'node'),
+  commands('model'),
+  commands('propose'),
+  commands('verify'),
+  commands(...['clients', 'clock', 'config', 'genesis', 'init', 'signer', 'status'].map((name) => `operator/${name}`)),
+  commands(
+    'checkpoint',
+    'client',
+    'decision',
+    'decisions',
+    'explain',
+    'hallucinations',
+    'mask',
+    'report',
+    'review',
+    'windows',
+  ),
+  commands('committee', 'testnet'),
 ];
 /** Packages that find native addons beside their own code. */
 const NATIVE = /^(?:fs-native-extensions|koffi|lmdb|onnxruntime-node|zeromq)(?:\/|$)/;
@@ -71,14 +91,15 @@ const lazyBuiltins: Plugin = {
     ),
 };
 
-/** Modules share a chunk if the same members of {@link EXACT} import them. So chunks never import each other in a circle. */
+/** Modules share a chunk if the same groups of {@link EXACT} import them. So chunks never import each other in a circle. */
 function chunkNamer(): (id: string, graph: ChunkingContext) => string | null {
-  const roots = EXACT.map((name) => join(SOURCE, `${name}.ts`));
+  const groups = EXACT.map((names) => names.map((name) => join(SOURCE, `${name}.ts`)));
+  const roots = groups.flat();
   let reaches: Set<string>[] | undefined;
   return (id, graph) => {
     if (roots.includes(id)) return null;
-    reaches ??= roots.map((root) => {
-      const reached = new Set([root]);
+    reaches ??= groups.map((group) => {
+      const reached = new Set(group);
       for (const each of reached) for (const next of graph.getModuleInfo(each)?.importedIds ?? []) reached.add(next);
       return reached;
     });

@@ -1,4 +1,4 @@
-import { chmodSync, chownSync, globSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, chownSync, globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,7 +7,7 @@ import { LAST_RELEASE } from '../compatibility/release.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { buildIn } from '../support/built-package.ts';
 import { releasedProgram } from '../support/released-program.ts';
-import { runPq } from './members.ts';
+import { runPq, runProcess } from './members.ts';
 import { mainFile } from './program.ts';
 import { Running } from './running.ts';
 
@@ -48,6 +48,28 @@ test('each package in the bundle has the text of its licence beside it', () => {
       name,
     ).toMatch(/Copyright|Apache License/i);
 });
+
+/** The sources in the chunks that a command loads. */
+async function sourcesLoadedBy(words) {
+  const folder = temporaryDirectory();
+  const hook =
+    "process.getBuiltinModule('module').registerHooks({ load: (url, ...[context, next]) => (console.error(url), next(url, context)) });";
+  writeFileSync(join(folder, 'hook.mjs'), hook);
+  const { stderr } = await runProcess(folder, words, mainFile(), { NODE_OPTIONS: '--import=./hook.mjs' });
+  const code = stderr.match(/^file:.*\/command\/.*$/gm).map((url) => readFileSync(new URL(url), 'utf8'));
+  return code.join('\n').match(/(?<=^\/\/ )src\/.*/gm);
+}
+
+test.for(['start', 'node'])('pq %s loads the core of the validator', async (name) => {
+  expect(await sourcesLoadedBy(`${name} --help`)).toContain('src/node/core.ts');
+});
+
+test.for(['clients', 'committee', 'decision', 'explain', 'genesis', 'proof', 'report', 'review', 'status', 'testnet'])(
+  'pq %s does not load the core of the validator',
+  async (name) => {
+    expect(await sourcesLoadedBy(`${name} --help`)).not.toContain('src/node/core.ts');
+  },
+);
 
 test('a stack trace from the bundle names its functions', async () => {
   const { encodeRecord } = await import(pathToFileURL(join(BUILD, 'command/client.js')).href);
