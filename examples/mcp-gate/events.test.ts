@@ -184,6 +184,18 @@ test('the gate ends with its server, and fails a waiting call', async (context) 
   assert.equal(marks(), '');
 });
 
+test('an agent of the revision 2026-07-28 gets the result of its call, which runs once', async (context) => {
+  const { args, marks } = await stage(context);
+  const client = new Client({ name: 'test', version: '1' }, { versionNegotiation: { mode: { pin: '2026-07-28' } } });
+  await client.connect(new StdioClientTransport({ command: process.execPath, args }));
+  context.after(() => client.close());
+  assert.equal(client.getInstructions(), 'Ask first.');
+  assert.equal((await client.listTools()).tools[0]?.name, 'mark');
+  const { isError } = await client.callTool({ name: 'mark', arguments: { text: 'once' } });
+  assert.equal(isError, undefined);
+  assert.equal(marks(), 'once\n');
+});
+
 test('a wrong PQ_GATE_WAIT_MS stops the start', async (context) => {
   const { args } = await stage(context);
   for (const PQ_GATE_WAIT_MS of ['4s', '0', '1e12']) {
@@ -194,25 +206,28 @@ test('a wrong PQ_GATE_WAIT_MS stops the start', async (context) => {
 });
 
 const skip = !existsSync(PYTHON) && 'Run scripts/install-deploy-tools.sh FOLDER mcp, and set DEPLOY_TOOLS=FOLDER.';
-test("Python's client gets the instructions, and a refusal for a late call that never runs", {
-  skip,
-}, async (context) => {
-  const { relay, args, marks, release } = await stage(context);
-  const env = { ...process.env, ...SHORT_WAIT };
-  const python = spawn(PYTHON, [here('agent.py'), process.execPath, ...args], {
-    env,
-    stdio: ['pipe', 'pipe', 'inherit'],
+for (const mode of ['legacy', 'auto', '2026-07-28']) {
+  test(`Python's client in the mode ${mode} gets a result, and a refusal for a late call that never runs`, {
+    skip,
+  }, async (context) => {
+    const { relay, args, marks, release } = await stage(context);
+    const env = { ...process.env, ...SHORT_WAIT };
+    const python = spawn(PYTHON, [here('agent.py'), mode, process.execPath, ...args], {
+      env,
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    context.after(() => python.stdin.end());
+    const lines = createInterface(python.stdout)[Symbol.asyncIterator]();
+    const mark = async (text: string) => {
+      python.stdin.write(`${text}\n`);
+      return JSON.parse(String((await lines.next()).value));
+    };
+    // With a fixed revision, the client does not ask for the instructions.
+    assert.equal((await lines.next()).value, mode === '2026-07-28' ? 'None' : 'Ask first.');
+    relay.state = 'holding';
+    assertRefused(await mark('late'), /no decision came in time/);
+    release();
+    assert.match((await mark('next'))._meta['photon-quasar/decision'], /^[\da-f]{64}$/);
+    assert.equal(marks(), 'next\n');
   });
-  context.after(() => python.stdin.end());
-  const lines = createInterface(python.stdout)[Symbol.asyncIterator]();
-  const mark = async (text: string) => {
-    python.stdin.write(`${text}\n`);
-    return JSON.parse(String((await lines.next()).value));
-  };
-  assert.equal((await lines.next()).value, 'Ask first.');
-  relay.state = 'holding';
-  assertRefused(await mark('late'), /no decision came in time/);
-  release();
-  await mark('next');
-  assert.equal(marks(), 'next\n');
-});
+}

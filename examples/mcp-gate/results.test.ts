@@ -68,10 +68,14 @@ test('a call without a name, or with a list as its arguments, is an invalid requ
     assert.equal(JSON.parse(await ask('tools/call', params)).error.code, -32602);
 });
 
-test('an agent of a later protocol is told which one the gate speaks', async () => {
-  const { error } = JSON.parse(await ask('server/discover'));
-  assert.equal(error.code, -32601);
-  assert.match(error.message, /up to 2025-11-25/);
+test('a call of the revision 2026-07-28 never runs on a connection that began with an earlier one', async () => {
+  await ask('tools/list');
+  const _meta = {
+    'io.modelcontextprotocol/protocolVersion': '2026-07-28',
+    'io.modelcontextprotocol/clientCapabilities': {},
+  };
+  const { error } = JSON.parse(await ask('tools/call', JSON.stringify({ name: 'echo', arguments: {}, _meta })));
+  assert.equal(error.code, -32600);
 });
 
 for (const [what, command] of [
