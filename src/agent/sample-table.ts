@@ -17,7 +17,7 @@ export async function readSample(
 ): Promise<{ rows: TableRow[]; columns: readonly Column[]; column: string; required: string[] }> {
   const { openTable } = await import('../tables/table.ts');
   try {
-    const table = await openTable(path, { expects, encodingSetting: null });
+    const table = await openTable(path, { expects, isMultiline: () => true, encodingSetting: null });
     const gaps = new GapFinder(fields);
     const rows: TableRow[] = [];
     for await (const row of table.rows()) if (gaps.add(row.data) || rows.length < MAX_SCORED_ROWS) rows.push(row);

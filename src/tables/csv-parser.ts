@@ -5,7 +5,7 @@ import type { PlainLines } from './csv-lines.ts';
 import { lineEnds } from './encoding.ts';
 import { type GridRow, isBlank, keepsBlanks, type PaddedTexts } from './grid.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
-import { errorOf, problemAt, type RowProblem } from './problem.ts';
+import { BACKSLASH_FAULT, errorOf, problemAt, type RowProblem } from './problem.ts';
 
 const DIALECT = {
   record_delimiter: ['\r\n', '\n', '\r'],
@@ -75,7 +75,7 @@ export class RowParser extends Parser {
       return { line, cells: this.#padded.size === 0 ? cells : this.#withBlanks(cells, raw) };
     } catch (error) {
       if (!(error instanceof CsvError)) throw error;
-      const problem = quoteProblemOf(error, line);
+      const problem = quoteProblemOf(error, line, raw);
       const text = raw.toString().trim();
       if (lineEnds(text) > 0 || text.split('"').length % 2 === 0) this.#lostAt ??= problem;
       return { line, cells: loose, problem };
@@ -113,7 +113,7 @@ export class RowParser extends Parser {
   check(error: unknown): void {
     const line = this.#line + this.info.empty_lines;
     if (this.#lostAt) throw errorOf(this.#lostAt);
-    if (error instanceof CsvError) throw errorOf(quoteProblemOf(error, line));
+    if (error instanceof CsvError) throw errorOf(quoteProblemOf(error, line, this.#rest));
     if (error) throw error;
     if (this.#pending > MAX_ROW_BYTES) refuseLongRow(line);
   }
@@ -125,8 +125,10 @@ export class RowParser extends Parser {
   }
 }
 
-function quoteProblemOf({ code, index }: CsvError, line: number): RowProblem {
+function quoteProblemOf({ code, index }: CsvError, line: number, raw: Buffer): RowProblem {
+  const place = { line, column: Number(index) + 1 };
+  if (raw.includes('\\"')) return problemAt('RECORD_QUOTE', BACKSLASH_FAULT, place);
   const fault = code === 'CSV_QUOTE_NOT_CLOSED' ? 'A quote is never closed' : 'There is text after a closing quote';
   const advice = 'put the whole cell in quotes, and write each quote inside of it twice';
-  return problemAt('RECORD_QUOTE', `${fault}: ${advice}`, { line, column: Number(index) + 1 });
+  return problemAt('RECORD_QUOTE', `${fault}: ${advice}`, place);
 }

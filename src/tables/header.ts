@@ -17,6 +17,10 @@ export function withWantedNames(header: GridRow, options: TableOptions, notes: s
   const all = new Set([
     ...wanted,
     ...wanted.map(listOfPath),
+    // The object that holds a field may be one column.
+    ...wanted
+      .map((path) => path.split('.')[0]!)
+      .filter((outer) => !header.cells.some((cell) => folded(String(cell)).startsWith(`${folded(outer)}.`))),
     ...(schemaFor?.(undefined)?.fields.keys() ?? []),
     ...text,
     ...number,

@@ -17,6 +17,8 @@ export interface RowProblem extends Place {
   readonly cause?: string;
 }
 
+export const BACKSLASH_FAULT = `A backslash stands before a quote: write each quote inside of a cell twice instead, as Spark does with the option escape='"'`;
+
 const MAX_QUOTED = 40;
 const MAX_LISTED = 10;
 const MAX_NAMES = 60;
@@ -62,6 +64,12 @@ export function quoted(cell: string): string {
 /** Names of columns for a message. */
 export function listed(names: readonly string[]): string {
   return [...names.slice(0, MAX_NAMES), ...(names.length > MAX_NAMES ? ['…'] : [])].join(', ');
+}
+
+/** A further sentence for a message about missing columns; empty unless the table lacks its index. */
+export function indexAdvice({ unstoredIndex }: { readonly unstoredIndex?: string | undefined }): string {
+  if (unstoredIndex === undefined) return '';
+  return ` The file lacks the values of its index ${JSON.stringify(unstoredIndex)}: in pandas, write it with index=True.`;
 }
 
 /** Counts problems by code and column, and keeps the first of each. */

@@ -1,4 +1,4 @@
-/** Lists in the cells of a table: as JSON, or as pandas writes those of Python. */
+/** Lists and objects in the cells of a table: as JSON, or as pandas writes those of Python. */
 import type { Json } from '../app/record-format.ts';
 import { parseUserJson } from '../common/json.ts';
 
@@ -13,16 +13,17 @@ const JSON_WORDS: Readonly<Record<string, string>> = {
 };
 const JSON_ESCAPES: Readonly<Record<string, string>> = { '"': '\\"', "\\'": "'" };
 
-export const LIST_ADVICE = 'write them as JSON, such as ["a", 1], or save the table as Parquet';
+export const LIST_ADVICE = 'write them as JSON, such as ["a", 1] or {"a": 1}, or save the table as Parquet';
 
 function jsonPartOf(part: string, text: string | undefined, closingQuote: string): string {
   if (text === undefined || closingQuote === '') return JSON_WORDS[part] ?? part;
   return `"${text.replace(/\\.|"/gs, (each) => JSON_ESCAPES[each] ?? each)}"`;
 }
 
-/** True for a list in any spelling, such as `[tv, book]`, `[1 2]`, `(1, 2)` or `{a,b}`. */
+/** True for an object, and for a list in any spelling, such as `[tv, book]`, `[1 2]`, `(1, 2)` or `{a,b}`. False for `(not set)` and `{id}`. */
 export function isBracketed(cell: string): boolean {
-  return ['[]', '()', '{}'].includes(`${cell[0]}${cell.at(-1)}`);
+  const ends = `${cell[0]}${cell.at(-1)}`;
+  return ends === '[]' || (['()', '{}'].includes(ends) && (cell.includes(',') || listIn(cell) !== undefined));
 }
 
 /** The list that a path such as `legs.1` reads; any other path stays as it is. */
@@ -30,9 +31,9 @@ export function listOfPath(path: string): string {
   return path.replace(/\.(?:\d+|length)(?:\..*)?$/s, '');
 }
 
-/** The list of a cell such as `[20, 1]` or `['a', None]`; undefined for any other text. */
+/** The list or object of a cell such as `[20, 1]`, `['a', None]` or `{"a": 1}`; undefined for any other text. */
 export function listIn(cell: string): Json | undefined {
-  if (!cell.startsWith('[') || !cell.endsWith(']')) return undefined;
+  if (!/^(?:\[|\{\s*["'}])/.test(cell) || !/[\]}]$/.test(cell)) return undefined;
   try {
     return parseUserJson(cell.replace(PYTHON_PART, jsonPartOf)) as Json;
   } catch {

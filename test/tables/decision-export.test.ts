@@ -55,6 +55,6 @@ test('a damaged row of an export costs only itself, and a second header is skipp
 
 test("a user's own table with a column data stays as it is", async () => {
   expect((await read('kind,key,decision,data\npay,1,yes,"{}"')).data).toEqual([
-    { kind: 'pay', key: 1, decision: 'yes', data: '{}' },
+    { kind: 'pay', key: 1, decision: 'yes', data: {} },
   ]);
 });

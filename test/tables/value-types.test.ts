@@ -1,9 +1,10 @@
 /** No value changes its zone, its unit or its letters on the way from a file to a record. */
 import { expect, test } from 'vitest';
+import { requireVetoColumns } from '../../src/backtest/model/rule-columns.ts';
 import { withCheckedTypes } from '../../src/tables/parquet-types.ts';
-import { read, readFile } from './files.ts';
+import { fileOf, read, readFile } from './files.ts';
 
-const readTypes = (name) => readFile(`${import.meta.dirname}/fixtures/types/${name}.parquet`);
+const readTypes = (name, options) => readFile(`${import.meta.dirname}/fixtures/types/${name}.parquet`, options);
 const column = (element, more = {}) => ({
   schema: [
     { name: 'root', num_children: 1 },
@@ -74,9 +75,50 @@ test.for(['latin-1', 'json'])('%s.parquet is refused, because its text has no su
   await expect(readTypes(file)).rejects.toMatchObject({ code: 'FILE_DAMAGED' });
 });
 
-test('consecutive ids in an index of pandas are a column', async () => {
-  const { data } = await readTypes('range-index');
-  expect(data.map(({ order_id }) => order_id)).toEqual([101, 102, 103]);
+test.for([
+  ['range-index', 'order_id'],
+  ['part-fr', 'customer'],
+  ['sorted', 'customer'],
+])('%s.parquet has no column %s, because only the note of pandas has that index', async ([file, name]) => {
+  const table = await readTypes(file);
+  expect(table.data.filter((row) => name in row)).toEqual([]);
+  expect(table.notes).toEqual([]);
+  expect(() => table.require(name)).toThrow(/no column.*index=True/);
+  const veto = () => requireVetoColumns(table, [{ path: name }], {});
+  expect(veto).toThrow(/a veto reads.*index=True/);
+  const schema = fileOf(JSON.stringify({ type: 'object', properties: { [name]: { type: 'integer' } } }), 'schema.json');
+  expect((await readTypes(file, { schema })).notes).toEqual([expect.stringContaining('index=True')]);
+});
+
+test('an index that was written with index=True is a column', async () => {
+  const table = await readTypes('stored-index');
+  expect(table.data.map(({ customer }) => customer)).toEqual([500, 501, 502, 503]);
+  expect(table.unstoredIndex).toBeUndefined();
+});
+
+test.for([
+  ['dropped', { amount: 10 }],
+  ['replaced', { amount: 10, waited: 90 }],
+  ['attrs', { amount: 10 }],
+])('%s.parquet is read by its data, whatever the note of pandas says', async ([file, first]) => {
+  expect((await readTypes(file)).data[0]).toEqual(first);
+});
+
+const withNote = (key, value) => column({ type: 'INT64' }, { key_value_metadata: [{ key, value }] });
+
+test.for([
+  ['pandas', '{"columns": ['],
+  ['pandas', 'null'],
+  ['pandas', '{"columns": [null, {"numpy_type": 5}], "index_columns": 7}'],
+  ['pandas', '{"columns": [{"name": "gone", "numpy_type": "timedelta64[s]"}]}'],
+  ['org.apache.spark.sql.parquet.row.metadata', '{"fields": [{"name": "gone", "type": "interval day"}]}'],
+])('the note %s with %s does not make a file fail', ([key, value]) => {
+  expect(withCheckedTypes(withNote(key, value), 'file').schema).toHaveLength(2);
+});
+
+test('a note of pandas with NaN still shows the durations of a file without the types of Arrow', () => {
+  const note = '{"columns": [{"name": "time", "numpy_type": "timedelta64[s]"}], "attributes": [NaN, -Infinity]}';
+  expect(() => withCheckedTypes(withNote('pandas', note), 'file')).toThrow(/holds durations/);
 });
 
 const names = (hex) => Buffer.concat([Buffer.from('name\n'), Buffer.from(hex, 'hex'), Buffer.from('\n')]);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { fieldsWithoutColumn } from '../../src/backtest/model/columns.ts';
 import { firstSchema } from '../../src/backtest/schema/first-schema.ts';
 import { listIn } from '../../src/tables/written-list.ts';
 import { fileOf, read } from './files.ts';
@@ -85,6 +86,46 @@ test('a first schema declares a column of lists as an array, and its table fits 
   expect(legsIn(table)).toEqual([[20, 35], [7]]);
   expect(table.problems).toEqual([]);
 });
+
+const OBJECTS = csv('{"channel": "web"}', "{'channel': 'shop', 'by': {'id': 7, 'ok': True}}", '{}', '');
+
+test('a column of objects in CSV gives the records that JSON gives', async () => {
+  const table = await read(OBJECTS);
+  expect(legsIn(table)).toEqual([{ channel: 'web' }, { channel: 'shop', by: { id: 7, ok: true } }, {}, undefined]);
+  expect(table.problems).toEqual([]);
+  expect(legsIn(await read(OBJECTS, { text: ['legs'] }))[0]).toBe('{"channel": "web"}');
+});
+
+test('a field in the objects of a column counts as a column, and a misspelt one does not', async () => {
+  const table = await read(OBJECTS.replace('legs', 'Legs'), { wanted: ['legs.by.id'] });
+  const fields = ['legs.channel', 'legs.by', 'legs.by.id', 'legs.chanel'].map((path) => ({ path }));
+  expect(fieldsWithoutColumn(table, fields)).toEqual([{ path: 'legs.chanel' }]);
+  expect(table.has('legs.by.id')).toBe(true);
+  const rows = (await Array.fromAsync(table.batches(['legs.by.id']))).flat();
+  expect(rows[1].data.legs.by.id).toBe(7);
+});
+
+test.each(['{"a": 1', '{"a": 1, "a": 2}', 'web'])('the cell %s among objects costs its row', async (cell) => {
+  const { problems } = await read(csv('{"a": 1}', cell, '{"a": 2}'));
+  expect(problems).toMatchObject([{ code: 'RECORD_NUMBER', line: 3, field: 'legs' }]);
+});
+
+test('a first schema declares the fields of objects, and its table fits that schema', async () => {
+  const schema = await firstSchema(fileOf(OBJECTS), { label: false }, () => undefined);
+  expect(schema.properties.legs.properties.channel.type).toContain('string');
+  const table = await read(OBJECTS, { schema: fileOf(JSON.stringify(schema), 'schema.json') });
+  expect(legsIn(table)).toEqual(legsIn(await read(OBJECTS)));
+  expect(table.problems).toEqual([]);
+});
+
+test.each(['(not set)', '()', '{0A1B2C3D-0000-4000-8000-00AA00BB00CC}', '{{name}}', '{"12:30"}'])(
+  'a column of cells such as %s is text',
+  async (cell) => {
+    const table = await read(csv(cell, cell, 'spring'));
+    expect(legsIn(table)).toEqual([cell, cell, 'spring']);
+    expect(table.problems).toEqual([]);
+  },
+);
 
 test('a number beyond 2^53 is refused with advice that works', async () => {
   const content = 'n,wei\n1,1.5e20\n2,2.5';

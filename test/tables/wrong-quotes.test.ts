@@ -23,11 +23,48 @@ test.each([
   ['a remark between them', 'W1,"Big shop,9000,1\nTotal for Monday\nW3,Pipe 5",7,1'],
   ['a cell too many in their own rows', 'W1,"Big, old shop,9000.50,1\nW3,Pipe, 5",7,1'],
   ['a cell too few in their own rows', 'W1,"Big shop,9000\nW2,shop,20,1\nPipe 5",7,1'],
-])('stray quotes are found with %s', async (_, rows) => {
+])('a cell is read as it is written if its lines have %s', async (_, rows) => {
   for (const delimiter of [',', ', ']) {
     const text = `ref,note,amount,items\nW0,shop,5,1\n${rows}\nW4,shop,5,1\n`.replace(/, ?/g, delimiter);
-    expect((await read(text)).problems).toMatchObject([{ code: 'RECORD_QUOTE', line: 3, column: 2 }]);
+    const { problems, data } = await read(text);
+    expect(problems).toEqual([]);
+    expect(data[1].note).toBe(text.split('"')[1]);
   }
+});
+
+test('stray quotes are found in a table with a blank behind each comma', async () => {
+  const { problems } = await read('ref, note, amount\nW0, shop, 5\nW1, "Big shop, 9000\nW2, Pipe 5", 7\n');
+  expect(problems).toMatchObject([{ code: 'RECORD_QUOTE', line: 3, column: 2 }]);
+});
+
+test('--text says that the line breaks of its column are meant, and of no other column', async () => {
+  const content = 'Note,amount\nshop,5\n"Total 1,250.00\nDue in June",7\n';
+  expect((await read(content)).problems).toMatchObject([{ message: expect.stringContaining('--text') }]);
+  const { problems, data } = await read(content, { text: ['note'] });
+  expect(problems).toEqual([]);
+  expect(data[1]).toEqual({ note: 'Total 1,250.00\nDue in June', amount: 7 });
+  for (const options of [{ text: ['amount'] }, { expects: () => 'text' }, { text: ['note'], key: 'note' }])
+    expect((await read(content, options)).problems).toMatchObject([{ code: 'RECORD_QUOTE', line: 3 }]);
+});
+
+test.each(['24" monitor', 'screen 24"', 'say "hi" now', '5", black', '"a":"b"'])(
+  'a backslash before a quote of %s is named, and the advice gives that text',
+  async (text) => {
+    const written = (sign) => tableWith({ 3: `"${text.replaceAll('"', `${sign}"`)}"` });
+    const problem = await written('\\').then(
+      ({ problems }) => problems[0],
+      (error) => error,
+    );
+    expect(problem).toMatchObject({
+      code: 'RECORD_QUOTE',
+      message: expect.stringMatching(/backslash.*Spark.*escape.*line 5/),
+    });
+    expect((await written('"')).data[3].remark).toBe(text);
+  },
+);
+
+test('a cell may end in a backslash', async () => {
+  expect((await tableWith({ 3: '"C:\\a, b\\"' })).data[3].remark).toBe('C:\\a, b\\');
 });
 
 test('stray quotes are found in a table of two columns', async () => {
@@ -40,6 +77,8 @@ test.each([
   'Dear Ann, I paid 1,200 today,\non May 3, 2026, as agreed,\nso thanks, Bob, 2',
   'Main Street 1,\nHull',
   'first\nsecond',
+  'Hello,\nplease pay\nEUR 1,200.00 for May and 1,350.00\nThank you',
+  'Invoice total 1,250.00\nDue in June',
   'Main Street 1, Flat 2\nHull, UK',
   'Ann Lee,\nMain Street, 1,\nHull, UK',
 ])('the text %j of several lines is read as it is', async (text) => {

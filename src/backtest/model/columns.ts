@@ -3,7 +3,7 @@
 import { UsageError } from '../../common/errors.ts';
 import { type Field, WHOLE_RECORD } from '../../records/fields.ts';
 import { exportedName, withoutSpaces } from '../../records/spellings.ts';
-import { listed } from '../../tables/problem.ts';
+import { indexAdvice, listed } from '../../tables/problem.ts';
 import type { Table } from '../../tables/table.ts';
 
 export interface ColumnOptions {
@@ -23,7 +23,7 @@ export function fills(column: string, { path, spelling }: Field): boolean {
 
 /** The fields that no column can fill. */
 export function fieldsWithoutColumn({ columns }: Table, fields: readonly Field[], label?: string): Field[] {
-  const names = columns.map(({ name }) => name).filter((name) => name !== label);
+  const names = columns.flatMap(({ name, innerNames = [] }) => [name, ...innerNames]).filter((name) => name !== label);
   const lists = columns.filter(({ type }) => type === 'other').map(({ name }) => `${name}.`);
   const isInList = ({ path }: Field): boolean =>
     lists.some((list) => path.startsWith(list) && /^(?:\d+|length)(?:\.|$)/.test(path.slice(list.length)));
@@ -45,8 +45,8 @@ function lacksOf(table: Table, models: Models, options: ColumnOptions): Record<'
 export const MISSING_ADVICE =
   'Rename the column, or give --allow-missing FIELD for each field that these records do not have.';
 
-export const columnsText = ({ name, columns }: Table): string =>
-  `The columns of ${name} are: ${listed(columns.map((column) => column.name))}`;
+export const columnsText = (table: Table): string =>
+  `The columns of ${table.name} are: ${listed(table.columns.map(({ name }) => name))}${table.unstoredIndex === undefined ? '' : `.${indexAdvice(table)}`}`;
 
 function unnoticedText(paths: readonly string[], { label = '' }: ColumnOptions): string {
   const taken = paths.includes(label)
