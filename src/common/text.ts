@@ -31,6 +31,8 @@ export interface Decoding {
   readonly encoding?: string | undefined;
   /** The option or setting with which the user can name an encoding. Null for a table that has none. */
   readonly encodingSetting?: string | null | undefined;
+  /** True if the text may have single zero bytes below its first line, as real emails do. */
+  readonly allowsZeros?: boolean;
 }
 
 /** The text of the UTF-8 file `name`, without a byte order mark. Throws `FILE_TEXT`. */
@@ -44,11 +46,16 @@ export function decodeText(bytes: Uint8Array, name: string): string {
 export function decoderOf(name: string, decoding: Decoding = {}): (bytes?: Uint8Array, stream?: boolean) => string {
   const decoder = new TextDecoder(decoding.encoding, { fatal: true });
   const isMisnamed = misnamingOf(decoder.encoding);
+  let isFirst = true;
+  // UTF-16 without a byte order mark is valid UTF-8, and so are the zeros of a damaged file.
+  const hasZeros = (text: string): boolean =>
+    text.includes('\0') && (!decoding.allowsZeros || /\0.?\0/s.test(text) || (isFirst && /^[^\n]*\n?\0/.test(text)));
   return (bytes, stream = false) => {
     try {
       const text = decoder.decode(bytes, { stream });
-      // UTF-16 without a byte order mark is valid UTF-8.
-      if (!text.includes('\0') && !isMisnamed(bytes, text, stream)) return text;
+      const isSound = !hasZeros(text) && !isMisnamed(bytes, text, stream);
+      isFirst &&= !text.includes('\n');
+      if (isSound) return text;
     } catch (error) {
       if (!(error instanceof TypeError)) throw error;
     }

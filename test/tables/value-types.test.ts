@@ -135,3 +135,18 @@ test.for([
     expect((await read(names(usual), { encoding })).data).toEqual([{ name }]);
   },
 );
+
+test('a zero byte in a text is read as it is written', async () => {
+  const { data, problems } = await read('text,n\n"One click away\n\0",1\nplain\0,2\n');
+  expect(problems).toEqual([]);
+  expect(data.map(({ text }) => text)).toEqual(['One click away\n\0', 'plain\0']);
+});
+
+test.for([
+  ['UTF-16 without a mark', Buffer.from('name\nAnn\n', 'utf16le')],
+  ['Cyrillic UTF-16 without a mark', Buffer.from('имя\nанна\n', 'utf16le')],
+  ['UTF-16 behind UTF-8', Buffer.concat([Buffer.from('name\nAnn\n'), Buffer.from('Bob\n', 'utf16le')])],
+  ['a gap of zeros', `name\nAnn\nB${'\0'.repeat(512)}b\n`],
+])('a table with %s is refused', async ([, content]) => {
+  await expect(read(content)).rejects.toMatchObject({ code: 'FILE_TEXT' });
+});
