@@ -17,6 +17,8 @@ import { scoresAgree } from './score-agreement.ts';
 
 /** Time for the rows of a sample, milliseconds. A text model can need half a second for one. */
 const SAMPLE_MS = 1_000_000;
+/** So many rows are scored alone. Real rows can show that a model mixes the rows of a batch, where the probe's small numbers do not. */
+const LONE_ROWS = 7;
 
 export interface Sample {
   /** The number of rows that were compared. */
@@ -46,7 +48,7 @@ export async function checkSample(file: string, model: Sampled, calibration: Cal
   const scores = await model.score(items, SAMPLE_MS);
   for (const [i, row] of rows.entries()) {
     const expected = Number(valueIn(row, column));
-    const p = (await model.verbatimScore?.(items[i]!, SAMPLE_MS)) ?? scores?.[i] ?? Number.NaN;
+    const p = (await model.verbatimScore?.(items[i]!, SAMPLE_MS, i < LONE_ROWS)) ?? scores?.[i] ?? Number.NaN;
     if (!(expected >= 0 && expected <= 1))
       throw refusal(path, `has no probability in line ${row.line}: name its column ${SCORE_COLUMN}`, row);
     if (scoresAgree(p, expected) || scoresAgree(p, calibrate(calibration, 'probability', expected))) continue;
