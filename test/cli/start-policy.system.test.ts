@@ -217,3 +217,19 @@ test('a folder with other plugins takes effect whole at the next start, also on 
     expect(await actOn({ payee: 'Y' })).toBe(after);
   }
 });
+
+test('after a changed plugin and list, the steps of the message free a removed entry', PATIENCE, async () => {
+  const check = (limit) =>
+    `export default ({ agent }) => agent.addCheck('low', ({ data }) => data.risk < ${limit}, ['order']);`;
+  const files = { ...policyIn('v1', modelOf(), { plugins: ['home:check.mjs'] }), 'v1/check.mjs': check(2) };
+  const { pq, start, actOn, write } = await memberWith({ ...files, 'v1/blocked.txt': 'B-1\nB-2\nB-3\n' });
+  const running = await start('--policy v1');
+  write({ 'v1/check.mjs': check(3), 'v1/blocked.txt': 'B-1\nB-2\n' });
+  expect((await pq('model reload --home alice')).stderr).toMatch(/reload once more after the start/);
+  await running.stop();
+  await start('--policy v1');
+  expect(await pq('model reload --home alice')).toMatchObject({ code: 0 });
+  expect(await actOn({ risk: 0, payee: 'B-3' })).toBe('YES');
+  expect(await actOn({ risk: 0, payee: 'B-2' })).toBe('NO');
+  expect((await pq('status --home alice')).stdout).not.toContain('TESTS_FAILED');
+});

@@ -17,6 +17,7 @@ import { startValidator, type Validator, type ValidatorConfig } from '../start.t
 import { Plugins } from './plugins.ts';
 
 const CHANGED = 'The plugins have changed, and their old code runs until you restart the validator.';
+const AFTER_START = 'That start takes the new policy. If lists have changed too, reload once more after the start.';
 const NOT_REREAD = "The plugins' models were not read again: restart the validator if their files have changed.";
 
 export class PluggedValidator {
@@ -104,7 +105,7 @@ export class PluggedValidator {
       isRead = true;
       // The other parts alone could lack a rule that has moved into a plugin.
       if (!mode.isDry && this.#plugins.differFrom(paths))
-        throw new PqError('POLICY_CHANGED', `${CHANGED} That start takes the whole new policy.`);
+        throw new PqError('POLICY_CHANGED', `${CHANGED} ${AFTER_START}`);
       return settings;
     };
     const own = this.#models().difference(this.#ofSettings);
