@@ -228,3 +228,14 @@ test('the chart gives the rules of alerts.yaml to the Prometheus Operator', asyn
   expect(specOf('PrometheusRule')).toEqual(parse(linked));
   expect(specOf('StatefulSet').template.metadata.labels).toMatchObject(specOf('PodMonitor').selector.matchLabels);
 });
+
+test('the commands of deploy.md move a policy from a ConfigMap to a claim', async (context) => {
+  const cluster = await startCluster(context);
+  await cluster.helm('install', 'alice', 'deploy/chart', '--set-json', JSON.stringify(LEAST));
+  const commands = readFileSync(join(ROOT, 'docs/deploy.md'), 'utf8').match(/(?<=^\$ helm ).*policyVolume.*/gm);
+  for (const command of commands) await cluster.helm(...command.split(' '));
+  const [{ spec }] = await cluster.list('statefulsets');
+  const policy = spec.template.spec.volumes.find(({ name }) => name === 'policy');
+  expect(policy).toEqual({ name: 'policy', persistentVolumeClaim: { claimName: 'policy' } });
+  expect(spec.template.spec.containers[0].image).toContain(LEAST.image);
+});
