@@ -166,6 +166,11 @@ install_mcp() {
   python_with mcp 'mcp==2.4.*'
 }
 
+# The Python packages of examples/likeness. They are installed only when they are named.
+install_likeness() {
+  python_with likeness --requirement "$(dirname "$0")/../examples/likeness/requirements.txt"
+}
+
 # Chromium's software driver for Vulkan, and a text model to run on it. They are installed only when they are named.
 install_webgpu() {
   debian chromium-common

@@ -13,7 +13,7 @@ pip install --quiet --no-compile --requirement requirements-dev.txt
 rm -f "$folder"/*.whl
 pip wheel --quiet --no-deps --wheel-dir "$folder" .
 pip install --quiet --no-deps --force-reinstall "$folder"/*.whl
-checked=(. ../docs/model ../examples/start ../bench/windows/privacy.py)
+checked=(. ../docs/model ../examples/start ../examples/likeness ../bench/windows/privacy.py)
 ruff check --config pyproject.toml "${checked[@]}"
 ruff format --config pyproject.toml --check "${checked[@]}"
 mypy
