@@ -49,7 +49,7 @@ export function decoderOf(name: string, decoding: Decoding = {}): (bytes?: Uint8
   let isFirst = true;
   // UTF-16 without a byte order mark is valid UTF-8, and so are the zeros of a damaged file.
   const hasZeros = (text: string): boolean =>
-    text.includes('\0') && (!decoding.allowsZeros || /\0.?\0/s.test(text) || (isFirst && /^[^\n]*\n?\0/.test(text)));
+    text.includes('\0') && (!decoding.allowsZeros || /\0.?\0/.test(text) || (isFirst && /^[^\n]*\n?\0/.test(text)));
   return (bytes, stream = false) => {
     try {
       const text = decoder.decode(bytes, { stream });

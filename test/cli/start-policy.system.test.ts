@@ -230,6 +230,6 @@ test('after a changed plugin and list, the steps of the message free a removed e
   await start('--policy v1');
   expect(await pq('model reload --home alice')).toMatchObject({ code: 0 });
   expect(await actOn({ risk: 0, payee: 'B-3' })).toBe('YES');
-  expect(await actOn({ risk: 0, payee: 'B-2' })).toBe('NO');
+  expect(await actOn({ risk: 0, payee: 'B-2' })).toBe('RECORD_VETOED');
   expect((await pq('status --home alice')).stdout).not.toContain('TESTS_FAILED');
 });
