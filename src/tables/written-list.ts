@@ -21,7 +21,8 @@ function jsonPartOf(part: string, text: string | undefined, closingQuote: string
 }
 
 /** True for an object, and for a list in any spelling, such as `[tv, book]`, `[1 2]`, `(1, 2)` or `{a,b}`. False for `(not set)` and `{id}`. */
-export function isBracketed(cell: string): boolean {
+export function isBracketed(written: string): boolean {
+  const cell = written.trim();
   const ends = `${cell[0]}${cell.at(-1)}`;
   return ends === '[]' || (['()', '{}'].includes(ends) && (cell.includes(',') || listIn(cell) !== undefined));
 }
@@ -32,7 +33,8 @@ export function listOfPath(path: string): string {
 }
 
 /** The list or object of a cell such as `[20, 1]`, `['a', None]` or `{"a": 1}`; undefined for any other text. */
-export function listIn(cell: string): Json | undefined {
+export function listIn(written: string): Json | undefined {
+  const cell = written.trim();
   if (!/^(?:\[|\{\s*["'}])/.test(cell) || !/[\]}]$/.test(cell)) return undefined;
   try {
     return parseUserJson(cell.replace(PYTHON_PART, jsonPartOf)) as Json;

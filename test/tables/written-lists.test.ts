@@ -9,6 +9,7 @@ const legsIn = ({ data }) => data.map(({ legs }) => legs);
 
 test.each([
   ['[]', []],
+  [' [1]\n', [1]],
   ['[20, -1.5e3]', [20, -1500]],
   [
     '[[20, 1], [35, 4]]',
@@ -87,13 +88,13 @@ test('a first schema declares a column of lists as an array, and its table fits 
   expect(table.problems).toEqual([]);
 });
 
-const OBJECTS = csv('{"channel": "web"}', "{'channel': 'shop', 'by': {'id': 7, 'ok': True}}", '{}', '');
+const OBJECTS = csv(' {"channel": "web"} ', "{'channel': 'shop', 'by': {'id': 7, 'ok': True}}", '{}', '');
 
 test('a column of objects in CSV gives the records that JSON gives', async () => {
   const table = await read(OBJECTS);
   expect(legsIn(table)).toEqual([{ channel: 'web' }, { channel: 'shop', by: { id: 7, ok: true } }, {}, undefined]);
   expect(table.problems).toEqual([]);
-  expect(legsIn(await read(OBJECTS, { text: ['legs'] }))[0]).toBe('{"channel": "web"}');
+  expect(legsIn(await read(OBJECTS, { text: ['legs'] }))[0]).toBe(' {"channel": "web"} ');
 });
 
 test('a field in the objects of a column counts as a column, and a misspelt one does not', async () => {
