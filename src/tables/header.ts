@@ -10,17 +10,17 @@ import type { TableOptions } from './row.ts';
 import { listOfPath } from './written-list.ts';
 
 const folded = (name: string): string => name.trim().toLowerCase();
+const outerOf = (path: string): string => path.split('.')[0]!;
 
 /** A name stays if it is wanted as it is written, or if another column has the wanted name itself. Throws `RECORD_HEADER`. */
 export function withWantedNames(header: GridRow, options: TableOptions, notes: string[]): GridRow {
   const { wanted = [], text = [], number = [], key, label, time, schemaFor } = options;
+  const spread = new Set(header.cells.map(String).flatMap((cell) => (cell.includes('.') ? folded(outerOf(cell)) : [])));
   const all = new Set([
     ...wanted,
     ...wanted.map(listOfPath),
-    // The object that holds a field may be one column.
-    ...wanted
-      .map((path) => path.split('.')[0]!)
-      .filter((outer) => !header.cells.some((cell) => folded(String(cell)).startsWith(`${folded(outer)}.`))),
+    // The object that holds a field may be one column, unless its fields are spread over several.
+    ...wanted.map(outerOf).filter((outer) => !spread.has(folded(outer))),
     ...(schemaFor?.(undefined)?.fields.keys() ?? []),
     ...text,
     ...number,
