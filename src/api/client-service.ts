@@ -1,6 +1,7 @@
 /** Serves clients over their sessions: answers their requests, and pushes decisions and events. Each client has limits. */
 
 import { encodeNodeMessage } from '../client/answers.ts';
+import { decodeText } from '../client/codec.ts';
 import { clientMessageOf } from '../client/file-names.ts';
 import {
   type ClientMessage,
@@ -141,6 +142,12 @@ export class ClientService implements Follower {
           votes: counted.map(({ validator, verdict }) => ({ validator, verdict })),
         });
       }
+      case 'queryChange':
+        return this.#send({
+          kind: 'change',
+          requestId,
+          change: this.#service.changes.bodiesOf(decodeText(message.id)),
+        });
       case 'queryEpochs':
         return this.#send({ kind: 'epochs', requestId, epochs: this.#service.epochs.chainFrom(message.epoch) });
       case 'queryEvidence': {
@@ -244,7 +251,8 @@ export class ClientService implements Follower {
 /** Only a reader of all records learns how the models vote. A problem of a model may quote a record, so a scope hides it. */
 function statusFor(caller: Caller, whole: NodeStatus): NodeStatus {
   if (readsAll(caller)) return whole;
-  const { shadows: _, forests: __, modelDoubts: ___, problems: ____, modelProblems, ...status } = whole;
+  const { shadows: _, forests: __, modelDoubts: ___, problems: ____, modelProblems, ...rest } = whole;
+  const { recentVotes: _votes, proposedChanges: _changes, ...status } = rest;
   return {
     ...status,
     modelProblems: caller.roles.length > 0 && !isLimited(caller) ? modelProblems : [],

@@ -56,7 +56,8 @@ export function withPart(kernels: Kernels, terms: Terms, part: AmendmentPart, co
   return next;
 }
 
-function amendmentIn(bytes: Uint8Array): Amendment {
+/** Checks only the form. Throws `AMENDMENT_INVALID` and `JSON_…`. */
+export function amendmentIn(bytes: Uint8Array): Amendment {
   let json: unknown;
   try {
     json = parseJson(new TextDecoder('utf-8', { fatal: true }).decode(bytes));

@@ -13,6 +13,7 @@ import { Followed, idsOf, type OnEnd, type Part, refusalOf, type Watcher } from 
 import { type FollowedProposal, PromisedSteps, RefusedError } from './followed-proposal.ts';
 import type { LearnedState } from './learning.ts';
 import {
+  type ChangeBodies,
   type ClientMessage,
   type CountedVote,
   type DecisionAnswer,
@@ -166,6 +167,12 @@ export class Client {
   /** The states that the shared models have had, model by model, newest first. */
   async hallucinations(): Promise<readonly LearnedState[]> {
     return (await this.#ask('hallucinations', (requestId) => ({ kind: 'queryHallucinations', requestId }))).states;
+  }
+
+  /** The content of a change that the status lists, or that has passed. @internal */
+  async change(changeId: string): Promise<ChangeBodies> {
+    const id = new TextEncoder().encode(changeId);
+    return (await this.#ask('change', (requestId) => ({ kind: 'queryChange', requestId, id }))).change;
   }
 
   /** The counters of the node since its start. */

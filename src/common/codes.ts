@@ -176,6 +176,11 @@ export const CODES = {
     ],
     KIND_STOPPED: ['too few members can approve a kind of records', 'run pq status at the members that are named'],
     RECORDS_STOPPED: ["one cause keeps many of its clients' records from approval", 'follow the advice of pq status'],
+    NO_SPARE_MEMBER: [
+      "another member approves almost none of its clients' records, or the others stop most of them",
+      'ask the members that pq status names',
+    ],
+    MEMBER_UNSUPPORTED: ["it approves almost none of another member's records", 'follow the advice of pq status'],
     WINDOWS_PROBLEM: ['windows are unknown, lack records, or cannot be stored', 'follow the advice of pq status'],
     PARTS_MISSING: ['parts of its home may lack data', 'run pq doctor'],
     PART_LOST: ['a part of its home has lost data', 'fill it from a backup, or accept the loss: see pq doctor'],

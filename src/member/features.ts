@@ -3,8 +3,13 @@
  * A feature's `feature.ts` connects it with the core, and its `home-part.ts` declares its stored data. Features may import each other.
  * `pq backup` loads this list too, so a feature imports the readers of models only when it needs them.
  */
+import { statusOfTerms } from '../app/terms.ts';
+import { toHex } from '../common/bytes.ts';
 import { Screening } from '../node/admission/screening.ts';
 import type { Feature, FeatureHooks } from '../node/feature.ts';
+import { Agreement } from './agreement/agreement.ts';
+import { Changes } from './changes/changes.ts';
+import { CHANGES_PART } from './changes/home-part.ts';
 import { costsFeature } from './costs/feature.ts';
 import { createForests, forestsFeature } from './forests/feature.ts';
 import type { Forests } from './forests/forests.ts';
@@ -43,6 +48,8 @@ interface Shared {
   readonly isWithheld: IsWithheld;
   readonly masks: MaskGuard;
   readonly screening: Screening;
+  readonly agreement: Agreement;
+  readonly changes: Changes;
 }
 
 export type Features = Shared & FeatureHooks;
@@ -69,6 +76,8 @@ const FEATURES: readonly ListedFeature[] = [
   { parts: [REVIEW_PART], connect: (_, { reviews }) => reviewsFeature(reviews) },
   { parts: [], connect: (_, { masks }) => masks },
   { parts: [], connect: costsFeature },
+  { parts: [], connect: (_, { agreement }) => agreement },
+  { parts: [CHANGES_PART], connect: (_, { changes }) => changes },
 ];
 
 export const FEATURE_PARTS: readonly HomePart[] = FEATURES.flatMap(({ parts }) => parts);
@@ -100,11 +109,32 @@ export function createFeatures(core: FeatureHost): Features {
   });
   const reviews = createReviews(core, { owners, policies, screening, windows, asJudged, isWithheld });
   const voter = createReviewVoter(core, reviews, publisher);
-  const shared = { owners, policies, windows, learning, forests, reviews, asJudged, isWithheld, masks, screening };
+  const { consensus, application } = core;
+  const { clock, agent, store, kernels } = core.parts;
+  const agreement = new Agreement({ clock, consensus, policyId: () => toHex(agent.modelId()) });
+  const changes = new Changes({ store, consensus, terms: () => statusOfTerms(kernels, application.terms()) });
+  const shared = {
+    owners,
+    policies,
+    windows,
+    learning,
+    forests,
+    reviews,
+    asJudged,
+    isWithheld,
+    masks,
+    screening,
+    agreement,
+    changes,
+  };
   return {
     ...shared,
     all: FEATURES.flatMap(({ connect }) => connect(core, shared) ?? []),
     problemOf: (payload, position) => voter.problemOf(payload, position),
-    ruleOn: (payload, position) => voter.ruleOn(payload, position) ?? learning.ruleOn(payload, position),
+    ruleOn(payload, position) {
+      const ruled = voter.ruleOn(payload, position);
+      if (ruled !== undefined) agreement.noteRuled(payload.idOf(position));
+      return ruled ?? learning.ruleOn(payload, position);
+    },
   };
 }

@@ -4,9 +4,10 @@ import type { NodeProblem } from '../client/messages.ts';
 import type { PqError } from '../common/errors.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
 import type { Payload } from '../protocol/blocks/payload.ts';
+import type { AcceptedBlock } from '../protocol/types.ts';
 import type { ClientName } from '../qzmq/shares.ts';
 import type { Screening } from './admission/screening.ts';
-import type { JudgeParts } from './drive/judge.ts';
+import type { Judgement, JudgeParts } from './drive/judge.ts';
 import type { Problem } from './problem.ts';
 
 type Executed = Extract<ConsensusEvent, { type: 'executed' }>;
@@ -21,6 +22,8 @@ export interface Feature {
   recovered?(from: 'store' | 'snapshot'): void;
   /** The archive has the event's decisions already. Events also come during a recovery. */
   onEvent?(event: ConsensusEvent): void;
+  /** Called when this node has judged a block, also if that is too late for a vote. */
+  onOpinion?(block: AcceptedBlock, judgement: Judgement): void;
   /** Called when the agent's models, rules or windows may have changed. */
   onPolicy?(): void;
   problems?(): readonly Problem[];
@@ -36,7 +39,7 @@ export interface Feature {
 }
 
 /** The list of features, and the calls whose place or result matters to the core. */
-export interface FeatureHooks extends Pick<JudgeParts, 'windows' | 'policies'> {
+export interface FeatureHooks extends Pick<JudgeParts, 'windows' | 'policies' | 'agreement'> {
   readonly all: readonly Feature[];
   readonly screening: Screening;
   readonly owners: {

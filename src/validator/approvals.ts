@@ -143,7 +143,7 @@ export function approvals(home: string, log: Log, waitingKeys?: WaitingKeys): Up
         const message = `This validator rejects a change of the committee. ${lost.error.message}`;
         return log({ level: 'warn', code: lost.error.code, message, data: { line } });
       }
-      const message = `This validator rejects a change of the committee, because ${file} lacks the line "${line}". If you agree to the change, give ${isAmendmentLine(line) ? "the proposer's options and files" : 'this line'} to pq committee approve. ${endedApprovalText(home, line)}`;
+      const message = `This validator rejects a change of the committee, because ${file} lacks the line "${line}". If you agree to the change, give ${isAmendmentLine(line) ? "the proposer's options and files" : 'this line'} to pq committee approve. Or give it the id that pq status lists, which also proposes the change again. ${endedApprovalText(home, line)}`;
       log({ level: 'warn', code: 'APPROVAL_MISSING', message: message.trimEnd(), data: { line } });
     },
     onIgnored(module, { data }) {

@@ -98,6 +98,7 @@ export class RunningNode {
       learning: core.features.learning,
       forests: core.features.forests,
       owners: core.features.owners,
+      changes: core.features.changes,
       asJudged: core.features.asJudged,
       isWithheld: core.features.isWithheld,
       makeRounds: shareRounds({ channel: core.sessions.channel, isSigning, makeRounds: core.makeRounds }),
@@ -210,7 +211,13 @@ export class RunningNode {
       ...Object.values(review).flatMap(({ models }) => shownDoubtsOf(models?.stats?.())),
       ...(this.#parts.problems?.() ?? []),
     ]);
-    return { ...status, ...(missingParts.length > 0 && { missingParts }) };
+    const { agreement, changes } = this.#core.features;
+    return {
+      ...status,
+      ...(missingParts.length > 0 && { missingParts }),
+      recentVotes: agreement.recentVotes(),
+      proposedChanges: changes.list(),
+    };
   }
 
   members(): NodeMember[] {

@@ -105,6 +105,15 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
       .toMatch(/alice\s+The node shows a vote from after the decision/);
   });
 
+  it("shows each member's votes on this member's recent records", async () => {
+    await network.node(0).propose({ kind: 'order', data: { verdict: 'approve' } });
+    const page = await open();
+    await page.click('#recent-votes summary');
+    expect(await text(page, '#recent-votes')).toMatch(
+      /of kind order\s*approves\s*rejects\s*leaves open\s*misses\s*node-1\s*\d+/,
+    );
+  });
+
   it('fits a desktop screen and the width of a phone', async () => {
     for (const width of [1440, 390]) {
       const page = await open({ width });
@@ -143,7 +152,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     const shownKeys = () => page.locator('.rows a').allInnerTexts();
     const overflow = () => page.evaluate(`document.documentElement.scrollWidth - ${width}`);
     await page.getByRole('link', { name: 'Decisions' }).click();
-    const unfold = () => width === 390 && page.click('details:not([open]) summary');
+    const unfold = () => width === 390 && page.click('#route details:not([open]) summary');
     await unfold();
     await page.getByLabel('Kind').fill(kind);
     await page.getByRole('button', { name: 'Show' }).click();

@@ -402,6 +402,23 @@ tests:
               summary: By the labels of a, bob is no better than approving everything.
               runbook_url: docs/learning.md#members-that-do-not-judge
 
+  - name: a member begins to abstain on all records of a kind
+    interval: 1m
+    input_series:
+      - { series: 'pq_member_not_approving{instance="a",kind="loan",validator="carol"}', values: 0x5 1x20 }
+      - { series: 'pq_member_not_approving{instance="a",kind="loan",validator="bob"}', values: 0x26 }
+      - { series: 'pq_problems{instance="a",code="NO_SPARE_MEMBER",about="members",level="warn"}', values: 0x5 1x20 }
+    alert_rule_test:
+      - { alertname: PqNoSpareMember, eval_time: 10m }
+      - { alertname: PqLastingProblem, eval_time: 20m }
+      - alertname: PqNoSpareMember
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { instance: a, kind: loan, validator: carol, severity: warning }
+            exp_annotations:
+              summary: carol approves few of the records of kind loan from a.
+              runbook_url: docs/operate.md#no-spare-member
+
   - name: a disk fills up
     interval: 1m
     input_series:

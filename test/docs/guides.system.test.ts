@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { follow } from './runner.ts';
+import { readGuide } from './guides.ts';
+import { follow, openClone } from './runner.ts';
 
 const outputsOf = async (page) => [...(await follow(page)).outputs.values()];
 
@@ -21,6 +22,11 @@ test.for([
 
 test('every command of api.md and its reference prints what the pages show', async () => {
   await follow('api.md', 'reference/http.md');
+});
+
+test("the section of monitor.md about the members' votes needs no other program", async () => {
+  const [section] = /^## See how the members vote.*?(?=^## )/ms.exec(readGuide('monitor.md'));
+  await (await openClone()).read(section);
 });
 
 test('every command of masks.md prints what the page shows, and Bob gets no name', async () => {

@@ -13,7 +13,7 @@ test("one network runs through the commands of the operators' guides", { timeout
   const [members] = readGuide('members.md').split('## Replace a shared model');
   await read(members);
 
-  const [, key] = /key (\w+)/.exec([...outputs].find(([command]) => command.endsWith('dave --dry-run'))[1]);
+  const [, key] = /key (\w+)/.exec([...outputs].find(([command]) => command.endsWith('dave --propose'))[1]);
   expect((await enter('erin', 'pq keys show --home erin')).output).toContain(key);
   const everywhere = async (pattern) => {
     for (const name of ['alice', 'bob', 'carol', 'erin'])

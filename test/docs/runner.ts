@@ -24,7 +24,7 @@ const ROOT = join(import.meta.dirname, '../..');
 const BLOCK_AFTER_PARAGRAPH = /(?:^(.+)\n\n)?^```(\w*)\n([\s\S]*?)^```$/gm;
 const ADDRESS = /\b\w+\.example:5001\b|(?<=:|--api |--port |api: )(?:610\d|820\d|8080|4318|9090|16686)\b/g;
 const TESTNET_API = /(?<=(?:localhost|127\.0\.0\.1):)810([1-4])\b/g;
-const ID = /\b[0-9a-f]{32,}\b(?!…)/g;
+const ID = /\b(?:[0-9a-f]{32,}|[0-9a-z]{31})\b(?!…)/g;
 const TIME = /: \d+ ms\b/g;
 const FAILURE = /^error |^(?:\S+ +)?REFUSED|: expected \w+, got | newly approved\.$/m;
 const MAX_ADDRESSES = 12;
@@ -92,7 +92,7 @@ export async function openClone() {
     }
     const newIds = (shown.match(ID) ?? []).filter((id) => !ids.has(id));
     const { source } = wholePatternOf(localise(shown.replace(ID, (id) => ids.get(id) ?? '§').replace(TIME, ': … ms')));
-    const pattern = new RegExp(source.replaceAll('§', '([0-9a-f]+)'));
+    const pattern = new RegExp(source.replaceAll('§', '([0-9a-z]+)'));
     const attempt = async () => {
       const { code, output } = await enter(localise(command));
       outputs.set(command, output);

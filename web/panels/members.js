@@ -1,9 +1,10 @@
 // @ts-check
-// Each member's votes, compared with the labels that were given at this node.
+// Each member's votes on this member's records, and compared with the labels that were given at this node.
 import { ask } from '../api.js';
 import { byId, html, put } from '../markup.js';
 import { percent } from '../words.js';
 import { forestTables } from './forests.js';
+import { drawRecentVotes } from './recent-votes.js';
 
 /** Labels come rarely, and no event tells of them. */
 const ASK_MS = 5000;
@@ -17,7 +18,10 @@ export async function drawMembers() {
   askedMs = performance.now();
   // The headline tells when the node does not answer.
   const status = await ask('Status', { votes: true }).catch(() => null);
-  if (status !== null) put(byId('members'), html`${tableOf(status.votes ?? [])}${forestTables(status.forests ?? [])}`);
+  if (status === null) return;
+  const { recentVotes = [], votes = [], forests = [] } = status;
+  drawRecentVotes(recentVotes);
+  put(byId('member-tables'), html`${tableOf(votes)}${forestTables(forests)}`);
 }
 
 /** @typedef {{ validator: string, notJudging?: boolean, bad?: string, caught?: string, good?: string, refused?: string }} Votes */

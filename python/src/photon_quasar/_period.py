@@ -335,8 +335,10 @@ class PeriodReader:
             proposal = decoded(fields["proposal"])
             self._require_no_record(proposal, decided_id)
             proof = f'"proposal":"{encoded(proposal)}",{proof}'
-            is_malformed = True
-        record = None if is_malformed else fields.get("record")
+            kind = int.from_bytes(proposal[1:3], "little")
+            # An approved part of an amendment has its bytes too.
+            is_malformed = not (row["accepted"] and other_of(kind, None) == "amendments")
+        record = None if is_malformed or "proposal" in fields else fields.get("record")
         if record is not None:
             values = {"salt": encoded(decoded(fields["salt"])), "expireTime": time_text(time_ms(fields["expireTime"]))}
             is_decided = self._record_id(record, values) == decided_id

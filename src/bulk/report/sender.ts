@@ -33,6 +33,7 @@ interface JsonLabel {
 interface JsonAnswer {
   readonly results?: readonly JsonResult[];
   readonly kinds?: readonly string[];
+  readonly forestKinds?: readonly string[];
 }
 
 export interface SenderOptions {
@@ -58,9 +59,10 @@ export class LabelSender {
     this.#options = options;
   }
 
-  /** Call it first. Returns the kinds that the node's models are made for. Throws the node's errors. */
-  async begin(): Promise<readonly string[]> {
-    return (await this.#node.call<JsonAnswer>('ReportMany', {}, 0)).kinds ?? [];
+  /** Call it first. Returns the kinds that the node's models are made for, and those with forests. Throws the node's errors. */
+  async begin(): Promise<Required<Pick<JsonAnswer, 'kinds' | 'forestKinds'>>> {
+    const { kinds = [], forestKinds = [] } = await this.#node.call<JsonAnswer>('ReportMany', {}, 0);
+    return { kinds, forestKinds };
   }
 
   /** One result for each label. Throws the node's errors, and the reason of the signal. */

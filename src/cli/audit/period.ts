@@ -5,7 +5,7 @@ import { isWithin, linesOf, PERIOD_FORMAT, timeText } from '../../client/period/
 import type { PeriodOptions } from '../../client/period/reader.ts';
 import type { PeriodDecision, VerifiedPeriod } from '../../client/period/totals.ts';
 import { isPqError } from '../../common/errors.ts';
-import { plural } from '../../common/format.ts';
+import { harmless, plural } from '../../common/format.ts';
 import { parseJson } from '../../common/json.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { Spool } from '../../disk/spool.ts';
@@ -117,6 +117,7 @@ export function printPeriod(terminal: Terminal, period: PeriodReport): void {
     const { count, first, last } = withoutRecord;
     warn('no record', `${plural(count, 'decision')}, from ${first} to ${last}`);
   }
+  for (const { time, words } of period.changes) terminal.line(`  change      ${time}: ${harmless(words)}`);
   const others = countsText(period.others);
   if (others !== '') terminal.line(`  besides     ${others}`);
   terminal.line(`  chain       ${period.chainId}`);

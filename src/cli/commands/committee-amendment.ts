@@ -1,6 +1,7 @@
 /** Reads an amendment of a network's terms from the command line, and describes it in words. */
 import type { Command } from 'commander';
 import { type Amendment, requireValid } from '../../app/amendment.ts';
+import { keptText } from '../../app/amendment-words.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { KEEP_BODIES_MS } from '../../app/records.ts';
 import { modelHashOf, type TermsStatus } from '../../app/terms.ts';
@@ -12,7 +13,6 @@ import { membersAfterAmendment, partsOf } from '../../protocol/committee/amendme
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { canonicalJson } from '../../protocol/committee/genesis.ts';
 import { duration, orAll } from '../../validator/setting-values.ts';
-import { keptText } from '../operator/terms-text.ts';
 import { collect } from '../options.ts';
 import { RECORD_BYTES_OPTION } from '../record-bytes-option.ts';
 import { type Change, type ChangeOptions, lineOf, namesChange, proposalOf } from './committee-changes.ts';

@@ -21,6 +21,7 @@ import { entryOfHome } from '../operator/entry.ts';
 import { addressesFor, requireHistory } from '../operator/new-member.ts';
 import { keysOfHome, settingsOfHome } from '../operator/password.ts';
 import { integer } from '../options.ts';
+import { proposedChangeLines } from '../ui/proposed-changes.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { addApproveChange } from './committee-approve.ts';
 import { authorNamed } from './committee-changes.ts';
@@ -29,9 +30,11 @@ import { addProposeChange } from './committee-propose.ts';
 
 export function addCommitteeCommand(program: Command): void {
   const committee = program.command('committee').description('show the validators that decide, or change them');
-  reaching(committee.command('show').description('show the committee of the newest epoch, proven from genesis')).action(
-    withExitCode(show),
-  );
+  reaching(
+    committee
+      .command('show')
+      .description('show the committee of the newest epoch, proven from genesis, and the proposed changes'),
+  ).action(withExitCode(show));
   reaching(
     committee
       .command('chain')
@@ -67,17 +70,20 @@ export function addCommitteeCommand(program: Command): void {
 }
 
 function show(options: ReachOptions): Promise<ExitCode> {
-  return withNode(options, async ({ committee }) => {
+  return withNode(options, async ({ client, committee }) => {
+    const status = await client.status();
+    const { proposedChanges } = status;
     const { epoch, quorum, total, parameters, validators } = committee;
     const members = validators.map(({ name, stake }) => ({ name, stake }));
     if (options.json === true)
-      print({ epoch, quorum, total, consensus: committee.rules, parameters, validators: members });
+      print({ epoch, quorum, total, consensus: committee.rules, parameters, validators: members, proposedChanges });
     else {
       const terminal = new Terminal(process.stdout, process.env);
       terminal.line(`epoch ${epoch}, stake ${total}, a quorum is ${quorum}`);
       const rows = members.map(({ name, stake }) => [harmless(name), String(stake)]);
       terminal.table(['validator', 'stake'], rows);
       for (const [name, value] of shownParameters(parameters, true)) terminal.line(`  ${name} ${value}`);
+      for (const line of proposedChangeLines(status)) terminal.line(harmless(line));
     }
     return EXIT.OK;
   });

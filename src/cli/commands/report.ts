@@ -13,6 +13,8 @@ import { addFileOptions, addLabelOptions, TABLE_HELP } from '../table-options.ts
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
+const UNLEARNED =
+  'No shared model reads it. If you have a forest, it may learn from it. docs/learning.md shows how to add a model that learns.';
 const MAX_RECORD_FILE_BYTES = 4 * 1024 * 1024;
 const LABELS = ['approve', 'reject'] as const;
 type Label = (typeof LABELS)[number];
@@ -88,11 +90,10 @@ async function report(id: Uint8Array, label: Label, options: ReportOptions): Pro
   const { models = [], published = [] } = answer;
   const terminal = new Terminal(process.stdout, process.env);
   if (json) return terminal.line(JSON.stringify({ models, published }, null, 2));
-  if (models.length === 0 && publish) return terminal.line(`Labelled: ${label}. It is published to all members.`);
+  if (models.length === 0 && publish)
+    return terminal.line(`Labelled: ${label}. It is published to all members. ${UNLEARNED}`);
   if (models.length === 0)
-    return terminal.line(
-      `Labelled: ${label}. Your node measures its own models with it. No shared model reads it. If you have a forest, it may learn from it.`,
-    );
+    return terminal.line(`Labelled: ${label}. Your node measures its own models with it. ${UNLEARNED}`);
   terminal.line(`Labelled: ${label}. Your node trains with it: ${models.join(', ')}.`);
   if (!publish) {
     terminal.line('The label is not published. If your node sends gradients, they can reveal it to the other members.');

@@ -156,7 +156,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   'committee chain': { example: '--home alice --out epochs.bin' },
   'committee evidence': { example: '--home alice --out evidence' },
   'committee propose': { example: '--home alice --join erin-keys.json', usual: [...CHANGES, '--dry-run'] },
-  'committee approve': { example: '--home bob --join erin-keys.json', usual: CHANGES },
+  'committee approve': { example: '--home bob --join erin-keys.json --propose', usual: [...CHANGES, '--propose'] },
   'committee consent': {
     example: '--home erin --out erin-keys.json --endpoint alice.example:5001 --genesis genesis.json',
   },

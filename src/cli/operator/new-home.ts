@@ -145,5 +145,6 @@ export function printProposal(terminal: Terminal, name: string, consent: string,
   const change = shellWord(`${harmless(name)}=${consent}`);
   const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
   terminal.command(`pq committee propose --rotate ${change} --dry-run ${node}`);
-  terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
+  terminal.line(`That shows the change. Send ${consent} to one member, who approves and proposes it:`);
+  terminal.command(`pq committee approve --home HOME --rotate ${change} --propose`);
 }

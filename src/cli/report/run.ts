@@ -99,7 +99,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
     onWait,
     patienceMs: 1000 * options.wait,
   });
-  const kinds = await sender.begin();
+  const { kinds, forestKinds } = await sender.begin();
   const kind = kindless === 0 ? undefined : (options.kind ?? onlyKindOf(kinds));
   const total = counts.reject + counts.approve;
   say(`The file says reject in ${plural(counts.reject, 'row')}, and approve in ${counts.approve}.`);
@@ -112,6 +112,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   const [tally, problems] = [new Tally(), new ProblemSummary()];
   let isOtherRefused = false;
   let isShared = false;
+  let unlearned = 0;
   const send = async (batch: readonly LabelRow[]): Promise<void> => {
     const results = await sender.send(
       batch.map((row) => ({
@@ -122,6 +123,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
     );
     for (const result of results) tally.add(result);
     isShared ||= results.some(({ models }) => models?.length);
+    unlearned += results.filter((result, i) => isUnlearned(result, batch[i]!.kind ?? kind, forestKinds)).length;
     isOtherRefused ||= results.some(({ code }) => code === 'REPORT_OTHER_MEMBER');
     list.add(
       batch.flatMap(({ name, line }, i) => {
@@ -149,11 +151,30 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   }
   terminal.clearStatus();
   list.end({ ...(kind && { kind }), ...counts, ...tally, unanswered: total - tally.answered });
-  for (const line of [...problems.lines(), ...summaryOf(tally, kind, publish, isOtherRefused)]) say(line);
+  const summary = [...summaryOf(tally, kind, publish, isOtherRefused), ...unlearnedLines(unlearned, isShared)];
+  for (const line of [...problems.lines(), ...summary]) say(line);
   if (stopped === undefined) return tally.kept === total && tally.unpublished === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
   say(`${total - tally.answered} labels have no answer. ${RUN_AGAIN}`);
   return EXIT.NEGATIVE;
+}
+
+/** `kind` is undefined for a label with an id. */
+function isUnlearned(
+  { change, models }: JsonResult,
+  kind: string | undefined,
+  forestKinds: readonly string[],
+): boolean {
+  const mayHaveForest = kind === undefined ? forestKinds.length > 0 : forestKinds.includes(kind);
+  return change !== undefined && !models?.length && !mayHaveForest;
+}
+
+function unlearnedLines(count: number, haveOthersTaught: boolean): string[] {
+  if (count === 0) return [];
+  const use = "They count in this member's figures, and in windows of labels.";
+  const way =
+    'For a model that learns, make one with pq learn --out, and give it to --shared-model of pq testnet start or pq committee propose. Or use the setting forests. See docs/learning.md.';
+  return [`No model of this member learns from ${count} of the labels. ${use}`, ...(haveOthersTaught ? [] : [way])];
 }
 
 async function hasMasks(node: HttpNode): Promise<boolean> {

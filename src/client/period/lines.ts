@@ -37,7 +37,7 @@ export interface DecisionLine {
   readonly submitted?: { readonly text: string; readonly salt: Uint8Array; readonly expiryMs: number } | undefined;
   /** Beside a leaf, it shows that the proposal is no record. */
   readonly head?: Uint8Array | undefined;
-  /** A faulty member can propose bytes that only claim to be a record. They show that no record is withheld. */
+  /** A faulty member can propose bytes that only claim to be a record. They show that no record is withheld. An approved part of an amendment has its bytes too. */
   readonly proposal?: Uint8Array | undefined;
 }
 

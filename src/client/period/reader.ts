@@ -12,6 +12,7 @@ import { isJsonObject, parseJson } from '../../common/json.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { commitDigest, decodeCommit, decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';
 import { encodeProposal, identifyProposal, provedKindOf } from '../../protocol/blocks/proposal.ts';
+import { UPGRADE_KIND } from '../../protocol/committee/upgrade.ts';
 import { parseCursor } from '../../protocol/cursor.ts';
 import { commitOfEntry, decodeEntry } from '../../protocol/proofs/archive-entry.ts';
 import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
@@ -20,6 +21,7 @@ import { decodePagedPaths, decodeSeal } from '../../protocol/proofs/seal.ts';
 import { type Verifier, votersOf } from '../../protocol/proofs/verifier.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { bytesOf, type Fields } from '../http/answer-fields.ts';
+import { type PeriodChange, PeriodChanges } from './changes.ts';
 import {
   type DecisionLine,
   decisionLine,
@@ -96,6 +98,7 @@ export class PeriodReader {
   readonly #parts: ReaderParts;
   readonly #options: PeriodOptions;
   readonly #totals = new PeriodTotals();
+  readonly #changes: PeriodChanges;
   #proved: Proved | undefined;
   #withholds = false;
   /** The number of the file, from 0. All later fields belong to this file. */
@@ -115,6 +118,7 @@ export class PeriodReader {
   constructor(parts: ReaderParts, options: PeriodOptions) {
     this.#parts = parts;
     this.#options = options;
+    this.#changes = new PeriodChanges(parts.kernels);
   }
 
   async read(lines: AsyncIterable<string> | Iterable<string>): Promise<VerifiedPeriod> {
@@ -258,11 +262,14 @@ export class PeriodReader {
     return { submitted: { text: recordText(record), salt, expiryMs } };
   }
 
-  #add(...found: Parameters<PeriodTotals['add']>): void {
-    const [{ commit, submitted }] = found;
+  #add(line: DecisionLine, shown: Parameters<PeriodTotals['add']>[1]): void {
+    const { commit, submitted, proposal } = line;
     this.#hasRecord ||= submitted !== undefined;
     if (commit <= (this.#proved?.lastShown ?? 0)) return;
-    const decision = this.#totals.add(...found);
+    const decision =
+      proposal !== undefined && this.#changes.takePart(line, proposal)
+        ? this.#totals.add({ ...line, proposal: undefined }, { ...shown, proposalKind: UPGRADE_KIND })
+        : this.#totals.add(line, shown);
     if (decision === undefined) return;
     if (decision.record === undefined) {
       // Nodes delete the oldest records first.
@@ -364,6 +371,16 @@ export class PeriodReader {
     return changed(`The decisions from line ${this.#waiting?.line ?? this.#line} on are not those of ${proof}.`);
   }
 
+  #changesWithin(): PeriodChange[] {
+    const { sinceMs, untilMs, endsEarly, lastCommit } = this.#proved!;
+    const { committees } = this.#parts.verifier;
+    return committees.slice(1).flatMap((after, epoch) => {
+      const { index, timestampMs } = after.origin;
+      const isShown = timestampMs >= sinceMs && (endsEarly ? index <= lastCommit : timestampMs < untilMs);
+      return isShown ? this.#changes.between(committees[epoch]!, after) : [];
+    });
+  }
+
   #result(): VerifiedPeriod {
     const { sinceMs, untilMs, endsEarly, lastCommit } = this.#proved!;
     const times = { since: timeText(sinceMs), until: timeText(untilMs), endsEarly, lastCommit };
@@ -377,7 +394,12 @@ export class PeriodReader {
         times,
       );
     }
-    const period = { chainId: this.#parts.verifier.chainId, ...times, ...this.#totals.result };
+    const period = {
+      chainId: this.#parts.verifier.chainId,
+      ...times,
+      ...this.#totals.result,
+      changes: this.#changesWithin(),
+    };
     if (!this.#withholds) return period;
     const message =
       'Records are missing that the network has not deleted. Get the period again, or from another member.';

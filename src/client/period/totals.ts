@@ -9,6 +9,7 @@ import { cursorText } from '../../protocol/cursor.ts';
 import type { VerifiedEntry } from '../../protocol/proofs/verifier.ts';
 import type { DecisionName, ReasonName } from '../../protocol/types.ts';
 import type { ReviewAnswer } from '../review.ts';
+import type { PeriodChange } from './changes.ts';
 import { type DecisionLine, isAccepted, timeText } from './lines.ts';
 
 /** Rulings of one period. They stay in memory, because each one belongs to an earlier decision. */
@@ -64,6 +65,8 @@ export interface VerifiedPeriod {
   readonly withoutRecord?: { readonly count: number; readonly first: string; readonly last: string } | undefined;
   /** The numbers of all other decisions: `rulings`, `labels`, `payments`, `learning`, `amendments`, `malformed` and `other`. */
   readonly others: Readonly<Record<string, number>>;
+  /** The changes of the committee and the terms that have passed within the period, the oldest first. */
+  readonly changes: readonly PeriodChange[];
   /** Adds `ruling` and `act` to an undecided record, if the period has its ruling. */
   withRuling(decision: PeriodDecision): PeriodDecision;
 }

@@ -18,12 +18,14 @@ import { toHex } from '../../common/bytes.ts';
 import { PqError } from '../../common/errors.ts';
 import { DECISION_LEAF_BYTES, decodeCommit, encodeCommit } from '../../protocol/blocks/commit.ts';
 import { provingHeadOf } from '../../protocol/blocks/proposal.ts';
+import { UPGRADE_KIND } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
 import { encodePagedPaths, encodeSeal } from '../../protocol/proofs/seal.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import type { Store } from '../../store/store.ts';
+import { approvedPartName } from '../history/change-names.ts';
 import type { Epochs } from '../history/epochs.ts';
 import { ArchivedDecision } from './archived-decision.ts';
 import type { Checkpoints } from './checkpoints.ts';
@@ -62,7 +64,7 @@ export interface PeriodPage {
 export interface PeriodParts {
   readonly context: ArchiveContext;
   readonly rules: DecisionRules;
-  readonly store: Pick<Store, 'blocksFrom'>;
+  readonly store: Pick<Store, 'blocksFrom' | 'getMeta'>;
   readonly seals: Pick<Seals, 'of'>;
   readonly checkpoints: Pick<Checkpoints, 'pathsOf'>;
   readonly epochs: Pick<Epochs, 'chainFrom'>;
@@ -190,6 +192,8 @@ export class PeriodWriter {
     const decision = new ArchivedDecision(context, segment, row);
     const { decided, commit, position, timeMs, expiryMs, proposalKind } = decision.entry;
     if (!isWithin(this.#request, timeMs)) return undefined;
+    const part = proposalKind === UPGRADE_KIND ? this.#parts.store.getMeta(approvedPartName(decided.id)) : undefined;
+    if (part !== undefined) return { decided, commit, position, timeMs, proposal: part };
     const head = name === 'leaf' && !isRecordKind(proposalKind) ? this.#headOf(decision) : undefined;
     const line = { decided, commit, position, timeMs, head };
     const kept = decided.reason === 'MALFORMED' ? undefined : decision.proposal();

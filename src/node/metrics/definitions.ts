@@ -296,6 +296,22 @@ export const METRICS = {
       ),
     ['validator', 'result'],
   ),
+  member_recent_votes_ratio: gauge(
+    "The share of the newest records of this member's clients that a member has approved, rejected, abstained on or missed.",
+    ({ status: { recentVotes = [] } }) =>
+      recentVotes.flatMap(({ kind, validator, approved, rejected, abstained, missed }) =>
+        Object.entries({ approved, rejected, abstained, missed }).map(
+          ([vote, count]): Series => [kind, validator, vote, count / (approved + rejected + abstained + missed)],
+        ),
+      ),
+    ['kind', 'validator', 'vote'],
+  ),
+  member_not_approving: gauge(
+    "1 if the warning NO_SPARE_MEMBER names the member for this kind of the node's records, else 0.",
+    ({ status: { recentVotes = [] } }) =>
+      recentVotes.map(({ kind, validator, isNamed }) => [kind, validator, Number(isNamed)]),
+    ['kind', 'validator'],
+  ),
   member_brier_score: gauge(
     'Brier score of the votes on proposals that were labelled here: 0 is perfect, 0.25 is what a coin gets.',
     ({ status }) =>

@@ -7,7 +7,7 @@ export const LASTING_LOOKS = 10;
 /** While there is no problem, only one of so many looks asks for the status, which costs as much as a third of a round. */
 const QUIET_LOOKS = 5;
 /** The parts that find other problems warn of them at once, and a second warning would be noise. */
-const UNANNOUNCED = ['POLICY_CHANGED', 'WINDOWS_PROBLEM', 'PART_LOST'];
+const UNANNOUNCED = ['POLICY_CHANGED', 'WINDOWS_PROBLEM', 'PART_LOST', 'NO_SPARE_MEMBER', 'MEMBER_UNSUPPORTED'];
 
 export class ProblemLog {
   readonly #log: Log;

@@ -67,6 +67,11 @@ export function partIn(upgrade: Upgrade): AmendmentPart | undefined {
   return equalBytes(encodeUpgrade(upgradeOf(upgrade, part)), encodeUpgrade(upgrade)) ? part : undefined;
 }
 
+/** The piece of a last part, in a part that ends no epoch. Validators take it although the earlier parts are not approved. */
+export function asEarlierPart(last: Upgrade): Upgrade {
+  return upgradeOf(last, { ...partIn(last)!, isLast: false });
+}
+
 export function hashesIn({ list }: AmendmentPart): Uint8Array[] {
   const all = Array.from({ length: MAX_PARTS }, (_, i) => list.subarray(i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES));
   return all.filter((hash) => hash.some((byte) => byte !== 0));

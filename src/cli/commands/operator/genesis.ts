@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
+import { keptText } from '../../../app/amendment-words.ts';
 import { parseSpecs } from '../../../app/learning/model-spec.ts';
 import { KEEP_BODIES_MS } from '../../../app/records.ts';
 import { firstTerms, retentionIn, sharedModelsIn } from '../../../app/terms.ts';
@@ -31,7 +32,6 @@ import { publicValuesOf, requirePublic } from '../../learning/public-values.ts';
 import { printRemarks } from '../../model/output.ts';
 import { readGenesis } from '../../network.ts';
 import { readEntry } from '../../operator/entry.ts';
-import { keptText } from '../../operator/terms-text.ts';
 import { collect, integer } from '../../options.ts';
 import { RECORD_BYTES_OPTION } from '../../record-bytes-option.ts';
 import { OPEN_MS_OPTION } from '../../time-options.ts';

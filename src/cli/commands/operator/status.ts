@@ -6,10 +6,11 @@ import type {
   KeptHistory,
   NodeStatus,
   NotSigningReason,
+  RecentVotes,
   ShadowStatus,
 } from '../../../client/messages.ts';
 import { CODES } from '../../../common/codes.ts';
-import { age, bytes, harmless, percent, shellWord } from '../../../common/format.ts';
+import { age, bytes, harmless, percent, plural, shellWord } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
 import { policyNoteOf } from '../../../home/policy-note.ts';
 import { refusalText, wantedText } from '../../../node/archive/wanted.ts';
@@ -20,6 +21,7 @@ import { awaitsUpgrade, refuseWhileStarting, runningAddress } from '../../operat
 import { statusInFile } from '../../operator/status-file.ts';
 import { termsText } from '../../operator/terms-text.ts';
 import { withClient } from '../../reach.ts';
+import { proposedChangeLines } from '../../ui/proposed-changes.ts';
 import { Terminal } from '../../ui/terminal.ts';
 
 const WATCH_MS = 2000;
@@ -156,10 +158,27 @@ function describe(status: NodeStatus, policy: ReturnType<typeof policyOf>): stri
     ...(status.clock?.notes ?? []),
     ...(problem === null ? [] : [`${problem}: ${CODES[problem].remedy}`]),
     ...problemsIn(status).map(lineOf),
+    ...proposedChangeLines(status),
+    ...recentVoteLines(status.recentVotes),
     ...labelLines(status.memberVotes),
     ...(status.forests ?? []).map(forestText),
     ...(status.shadows ?? []).map(shadowText),
   ].map(harmless);
+}
+
+function recentVoteLines(all: readonly RecentVotes[] = []): string[] {
+  return [...Map.groupBy(all, ({ kind }) => kind)].flatMap(([kind, members]) => {
+    const [{ approved, rejected, abstained, missed }] = members as [RecentVotes];
+    const records = approved + rejected + abstained + missed;
+    const share = (count: number): string => `${Number(((100 * count) / records).toFixed(1))} %`;
+    return [
+      `votes on your clients' last ${plural(records, 'record')} of kind ${kind}:`,
+      ...members.map(
+        (each) =>
+          `  ${each.validator} approves ${share(each.approved)}, rejects ${share(each.rejected)}, leaves open ${share(each.abstained)}, misses ${share(each.missed)}`,
+      ),
+    ];
+  });
 }
 
 /** Empty until this node has a label. */
