@@ -101,6 +101,15 @@ test('pq propose and pq rehearse count the same causes', async () => {
   expect((await runPq(folder, 'rehearse loans.csv --member model.json --rules rules.yaml')).stdout).toContain(counts);
 });
 
+test('a rehearsal names the members that outvote the first one, and says what it assumes', async () => {
+  const strict = JSON.stringify({ ...CARD, bias: 9 });
+  const folder = folderWith({ 'a.json': JSON.stringify(CARD), 'b.json': strict, 'loans.csv': 'risk\n-5\n' });
+  const members = ['a', 'a', 'b', 'b'].map((name) => `--member ${name}.json`).join(' ');
+  const { stdout } = await runPq(folder, `rehearse loans.csv ${members}`);
+  expect(stdout).toContain('1 OUTVOTED member 3 & member 4.');
+  expect(stdout).toContain('assumes that all members have the same policy, apart from the models of --member.');
+});
+
 test('a cause outlasts a restart', async () => {
   const home = join(folderWith({}), 'home');
   const { node } = await start({ home });
