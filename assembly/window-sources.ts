@@ -71,8 +71,9 @@ function appendId(to: i32, cell: Cell): i32 {
   return cell.tag === TAG_TEXT && isPlainId(cell.text, cell.length) ? append(to, cell.text, cell.length) : UNSURE;
 }
 
-/** Its twin is src/records/loose-form.ts. It is sure only of letters, digits, blanks, `-` and `_`. */
+/** Its twin is src/records/loose-form.ts. It is sure only of letters, digits, blanks, `-` and `_`, and not of a number's sign. */
 function loosen(start: i32, end: i32): i32 {
+  if (load<u8>(start) === MINUS) return UNSURE;
   let to = start;
   for (let at = start; at < end; at++) {
     const byte = i32(load<u8>(at));

@@ -36,7 +36,9 @@ export function guardAgent(route: Route, url: string): Agent {
   const agent = new Agent();
   agent.configure({ timeoutPhase: CHECK_MS });
   // If the chain node is down or slow, the module throws or is late. The validator then logs it, and does not approve.
-  agent.addModule('source chain', ({ text }) => check(chain, route, withoutWindows(text)).catch(withoutUrl), [KIND]);
+  agent.addModule('source chain', ({ text }) => check(chain, route, withoutWindows(text)).catch(withoutUrl), [KIND], {
+    windows: [],
+  });
   return agent;
 }
 

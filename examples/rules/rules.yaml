@@ -3,6 +3,17 @@ schemas: {payment: home:payment.schema.json}
 lists:
   sanctioned: {file: home:sanctions.csv, holds: ids, column: account, remark: none}
   exchanges: {entries: [X-1, X-2], holds: ids}
+limits:
+  payment:
+    - {name: daily-limit, by: payer, sum: amount, max: 3000, over: 1d, reason: The payment exceeds the daily limit.}
+    - name: cash-per-day
+      by: payer
+      sum: amount
+      where: payee.startsWith('ATM-')
+      max: 500
+      per: day
+      zone: Europe/Berlin
+      reason: The cash of this calendar day would exceed its limit.
 rules:
   payment:
     # A veto, because the other members could outvote a rejection.
@@ -38,16 +49,6 @@ rules:
       reason: This is the third payment to a listed exchange within a week.
 
     # These windows count earlier payments by their outcome, so a second try gains nothing.
-    - name: daily-limit
-      when: spent_1d + amount > 3000
-      # Only a veto is checked again when people approve an open case.
-      verdict: veto
-      reason: The payment exceeds the daily limit.
-    # Reviewers can overrule a rejection. Make it a veto if they must not.
-    - name: cash-per-day
-      when: is_cash && cash_today + amount > 500
-      verdict: reject
-      reason: The cash of this calendar day would exceed its limit.
     - name: new-payee
       when: to_payee_28d == 0 && amount > 1000
       verdict: reject

@@ -15,7 +15,7 @@ import pytest
 from conftest import ROOT
 from validator import Validator, free_address
 
-from photon_quasar import Cause, PqError, Verifier, connect
+from photon_quasar import Cause, LimitState, PqError, Verifier, connect
 from photon_quasar._http import HttpNode, is_this_machine
 
 GOOD = 1
@@ -173,6 +173,12 @@ def test_an_answer_without_yes_has_its_cause(node):
     assert (bad.act, bad.verified, bad.cause) == ("NO", True, Cause("MODEL_REJECTS", model="order.json"))
     assert (vetoed.act, vetoed.verified, vetoed.decision, vetoed.key) == ("NO", False, "REFUSED", "vetoed")
     assert (vetoed.cause.code, vetoed.cause.rule) == ("VETO", "limit")
+
+
+def test_the_cause_of_a_declared_limit_has_its_room_and_its_end(node):
+    gift = {"kind": "gift", "data": {"card": "C-1", "amount": 1001, "time": "2026-03-02T09:00:00Z"}}
+    with connect(node.url, token=node.token, genesis=node.genesis) as network:
+        assert network.propose(gift).cause.limit == LimitState(room=1000, resets="2026-03-03T00:00:00Z")
 
 
 @pytest.mark.parametrize("key", ["lost", None])

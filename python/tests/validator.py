@@ -45,7 +45,9 @@ class Validator:
     def start(self):
         line = f"start --home alice --genesis genesis.json --model order.json --model pool.json --api {self.api}"
         rules = "{order: [{name: limit, when: 'has(amount) && amount == 666666', verdict: veto}]}"
-        flags = ["--review", "{order: {within: 1h}}", "--rules", rules]
+        limits = "{gift: [{name: daily, by: card, sum: amount, max: 1000, per: day, zone: UTC, late: any}]}"
+        gifts = ["--limits", limits, "--rules", "{gift: [{otherwise: approve}]}"]
+        flags = ["--review", "{order: {within: 1h}}", "--rules", rules, *gifts]
         self.process = subprocess.Popen([*PQ, *line.split(), *flags], **self.options)
 
     def kill(self):

@@ -103,8 +103,8 @@ export const LAW_MUTANTS: readonly Mutant[] = [
   {
     name: 'law 7: a module changes the proposed record',
     file: 'agent/record-copies.ts',
-    from: ': copyOfItem(item);',
-    to: ': item;',
+    from: 'copyOfItem(item as ProposalData)',
+    to: 'item as ProposalData',
     tests: ['laws/parts'],
   },
   {

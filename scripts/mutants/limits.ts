@@ -5,6 +5,7 @@ import type { Breakage } from './tree.ts';
 
 const CROWDS = ['member/windows/crowds'];
 const LIMITS = ['member/windows/limits'];
+const DECLARED = ['records/declared-limits'];
 const OPEN_LIMITS = ['records/open-limits'];
 
 export const LIMIT_MUTANTS: readonly Mutant[] = [
@@ -39,8 +40,8 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a limit in a check loads without late',
     file: 'validator/policy/policy.ts',
-    from: "'limits', ofCode)",
-    to: "'limits', [])",
+    from: ', ...ofCode]',
+    to: ']',
     tests: OPEN_LIMITS,
   },
   {
@@ -53,29 +54,15 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a check computes with the missing total of a record without its id',
     file: 'records/windows/window-values.ts',
-    from: 'if (!lacksId && !lacksSummand(window, this))',
-    to: 'if (!lacksSummand(window, this))',
+    from: 'if (lacksId || (',
+    to: 'if ((',
     tests: OPEN_LIMITS,
   },
   {
     name: 'a check adds a missing amount to a total',
     file: 'records/windows/window-values.ts',
-    from: 'if (!lacksId && !lacksSummand(window, this))',
-    to: 'if (!lacksId)',
-    tests: OPEN_LIMITS,
-  },
-  {
-    name: 'a rule of unknown direction is taken for no limit',
-    file: 'records/open-limits.ts',
-    from: 'sign >= 0 && comparison',
-    to: 'sign > 0 && comparison',
-    tests: OPEN_LIMITS,
-  },
-  {
-    name: 'a limit that a missing id switches off is loaded',
-    file: 'records/open-limits.ts',
-    from: 'if (test === undefined) return',
-    to: 'if (true) return',
+    from: '(window && lacksSummand(window, this))',
+    to: 'false',
     tests: OPEN_LIMITS,
   },
   {
@@ -86,25 +73,11 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     tests: OPEN_LIMITS,
   },
   {
-    name: 'a limit by a part of the text of a time is loaded',
-    file: 'records/windows/calendar.ts',
-    from: '=== set.time))',
-    to: "=== ''))",
-    tests: ['records/calendar'],
-  },
-  {
     name: 'match: exact has no effect',
     file: 'records/windows/series.ts',
     from: ' && match === undefined',
     to: '',
     tests: OPEN_LIMITS,
-  },
-  {
-    name: 'code is not asked again for a window that is missing',
-    file: 'agent/record-copies.ts',
-    from: 'item.data[name] === undefined',
-    to: 'false',
-    tests: ['agent/check-variants'],
   },
   {
     name: 'code is not asked again for a computed field',
@@ -144,7 +117,7 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
     name: 'the scanner passes a negative amount',
     file: 'records/scanner.ts',
-    from: '!isNegative(record.value(column))',
+    from: 'summands.loweredBy(record) === undefined',
     to: 'true',
     tests: OPEN_LIMITS,
   },
@@ -165,14 +138,14 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a check gets only the decided records of a limit',
     file: 'agent/record-copies.ts',
-    from: 'known < read.size',
-    to: 'false',
+    from: 'this.#copies.length === 1',
+    to: 'true',
     tests: ['agent/check-variants'],
   },
   {
     name: 'the windows of a check make no record wait',
     file: 'records/kind-readers.ts',
-    from: 'hasCode?.(set.kind)',
+    from: 'ofCode.includes(window.name)',
     to: 'false',
     tests: CROWDS,
   },
@@ -232,6 +205,97 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
     to: '',
     tests: ['member/review/senders'],
   },
+  {
+    name: 'code without a list of windows is loaded',
+    file: 'validator/policy/ignored-settings.ts',
+    from: 'ofFiles.size > 0',
+    to: 'false',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'code that names a missing window is loaded',
+    file: 'validator/policy/ignored-settings.ts',
+    from: '!namesOf(each).includes(window)',
+    to: 'false',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'code is called with an unknown window',
+    file: 'records/windows/window-values.ts',
+    from: 'if (unknown !== undefined) throw',
+    to: 'if (false) throw',
+    tests: ['agent/check-variants'],
+  },
+  {
+    name: 'code gets the windows that it has not named',
+    file: 'records/windows/window-values.ts',
+    from: 'value : NOT_NAMED',
+    to: 'value : value',
+    tests: ['agent/check-variants'],
+  },
+  {
+    name: 'a negative computed value makes room',
+    file: 'records/windows/negative-summands.ts',
+    from: '!negative?.length ||',
+    to: '!negative ||',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a negative imported row makes room',
+    file: 'member/windows/imported-rows.ts',
+    from: 'summands?.breachOf(record.data)',
+    to: 'undefined',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'the loose form of a number drops its sign',
+    file: 'records/windows/sources.ts',
+    from: 'written < 0 ||',
+    to: '',
+    tests: OPEN_LIMITS,
+  },
+  {
+    name: 'a declared limit passes a record without its id',
+    file: 'records/windows/declared-limits.ts',
+    from: '`(!has(',
+    to: '`(has(card) && !has(',
+    tests: DECLARED,
+  },
+  {
+    name: 'a declared limit counts a negative row',
+    file: 'records/windows/declared-limits.ts',
+    from: '>= 0`',
+    to: '!= 0`',
+    tests: DECLARED,
+  },
+  {
+    name: 'a refund frees room in a later period',
+    file: 'records/windows/declared-limits.ts',
+    from: 'paid)} == ',
+    to: 'paid)} <= ',
+    tests: DECLARED,
+  },
+  {
+    name: 'a week begins on Sunday',
+    file: 'records/zones.ts',
+    from: 'week: date.dayOfWeek,',
+    to: 'week: (date.dayOfWeek % 7) + 1,',
+    tests: ['records/zones'],
+  },
+  {
+    name: 'a client with a scope learns the room of a limit',
+    file: 'node/admission/screening.ts',
+    from: '!isLimited(client)',
+    to: 'true',
+    tests: DECLARED,
+  },
+  {
+    name: 'a window changes under its model',
+    file: 'validator/policy/policy-change.ts',
+    from: 'meaningOf(old, path) !== meaningOf(set, path)',
+    to: 'false',
+    tests: DECLARED,
+  },
 ];
 
 const UNDONE_CURES: readonly Breakage[] = [
@@ -286,8 +350,8 @@ const UNDONE_CURES: readonly Breakage[] = [
   {
     name: 'limits: the windows of a module have no protection',
     file: 'agent/agent.ts',
-    from: 'functionsFor(kind).length > 0',
-    to: 'functionsFor(kind).some(({ isCheck }) => isCheck)',
+    from: 'functionsFor(kind).flatMap(',
+    to: 'functionsFor(kind).filter(({ isCheck }) => isCheck).flatMap(',
   },
   {
     name: 'limits: the first answer of a check or module counts',
@@ -303,7 +367,22 @@ const UNDONE_CURES: readonly Breakage[] = [
   },
 ];
 
-export const SIMULATED_LIMIT_MUTANTS: readonly SimulatedMutant[] = UNDONE_CURES.map((cure) => ({
-  ...cure,
-  scenario: 'limits',
-}));
+const OF_DECLARED: readonly Breakage[] = [
+  {
+    name: 'limits: a refund may exceed the payments of its period',
+    file: 'records/windows/declared-limits.ts',
+    from: '> 0 && ',
+    to: '< 0 && ',
+  },
+  {
+    name: 'limits: a refund after midnight frees room',
+    file: 'records/windows/declared-limits.ts',
+    from: 'paid)} == ',
+    to: 'paid)} <= ',
+  },
+];
+
+export const SIMULATED_LIMIT_MUTANTS: readonly SimulatedMutant[] = [
+  ...UNDONE_CURES.map((cure) => ({ ...cure, scenario: 'limits' })),
+  ...OF_DECLARED.map((cure) => ({ ...cure, scenario: 'declared-limits' })),
+];

@@ -34,7 +34,7 @@ export function checkedPolicy(flags: PolicyFlags, index: number, genesis: Genesi
   const own = settingsOfNode(flags, index);
   if (own.models === undefined && own.reject !== undefined)
     throw new UsageError('MODEL_CLASSES', '--reject names the classes of a model: give --model too.');
-  const isNeeded = hasShippedModel(flags, own) && (own.rules ?? own.windows ?? own.schemas) !== undefined;
+  const isNeeded = hasShippedModel(flags, own) && (own.rules ?? own.limits ?? own.windows ?? own.schemas) !== undefined;
   const shipped = isNeeded ? [shippedModel(index + 1)] : [];
   const settings = { ...own, models: [...shipped, ...(own.models ?? [])] };
   return withPolicy({ settings, genesis, opensReviews: true }, async ({ agent, warnings }) => {

@@ -16,7 +16,7 @@ import { type RowCheck, rowCheckOf } from './row-schema.ts';
 import { type RowBlock, ScannedRecord } from './scanned-record.ts';
 import type { RecordSchema } from './schema.ts';
 import type { Data } from './values.ts';
-import { isNegative } from './windows/negative-summands.ts';
+import type { NegativeSummands } from './windows/negative-summands.ts';
 
 /**
  * Why a record was parsed. `name`: it has a name that is new, or that resembles a wanted one. `bytes`: the kernel is unsure of its JSON.
@@ -36,8 +36,8 @@ export interface ScannerParts {
   readonly requiredIds: readonly Column[];
   /** The fields whose texts must be decimals. */
   readonly amounts?: readonly Column<'number'>[];
-  /** The fields whose negative numbers may break a limit. */
-  readonly summands?: readonly Column<'number'>[];
+  /** The sums that a negative value must not lower. */
+  readonly summands?: NegativeSummands | undefined;
   readonly kernel: RecordScanKernel;
   readonly counts: ReadCounts;
 }
@@ -111,7 +111,7 @@ export class RecordScanner {
 
   /** Returns true if there is a new layout. */
   #learn(data: Data | undefined): boolean {
-    const { schema, requiredIds, amounts = [], summands = [] } = this.#parts;
+    const { schema, requiredIds, amounts = [], summands } = this.#parts;
     if (data !== undefined && this.#known.learn(data)) this.#hasNewNames = true;
     this.#credit = Math.min(this.#credit + 1, FREE_LAYOUTS * MISSES_PER_LAYOUT);
     if (!this.#hasNewNames || this.#credit < MISSES_PER_LAYOUT) return false;
@@ -130,11 +130,7 @@ export class RecordScanner {
           (record) =>
             typeof record.value(column) === 'number',
       ),
-      ...summands.map(
-        (column): RowCheck =>
-          (record) =>
-            !isNegative(record.value(column)),
-      ),
+      ...(summands === undefined ? [] : [(record: ScannedRecord) => summands.loweredBy(record) === undefined]),
     ];
     this.#beginBlock(layout);
     return true;

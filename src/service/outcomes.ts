@@ -15,6 +15,7 @@ import type { Visibility } from '../member/owners/visibility.ts';
 import type { Policies } from '../member/policies/policies.ts';
 import { idOf, isUndecided } from '../member/review/rulings.ts';
 import type { Standing, Standings } from '../member/review/standing.ts';
+import type { Screening } from '../node/admission/screening.ts';
 import type { ArchivedDecision } from '../node/archive/archived-decision.ts';
 import type { Archivist } from '../node/archive/archivist.ts';
 import type { Proofs } from '../node/history/proofs.ts';
@@ -26,6 +27,7 @@ import type { Found } from './lookup.ts';
 export interface OutcomeParts extends Pick<NodeParts, 'agent'> {
   readonly kernels: Kernels;
   readonly policies: Pick<Policies, 'causeOf'> | undefined;
+  readonly screening: Pick<Screening, 'limitOn'>;
   readonly proofs: Proofs;
   readonly archivist: Archivist;
   readonly standings: Pick<Standings, 'of' | 'whileOpen'>;
@@ -90,7 +92,7 @@ export class Outcomes {
     }
     const standing = details.isBeforeRuling ? standings.whileOpen(archived) : standings.of(archived);
     const { act, winner, review } = standing;
-    const cause = details.showsCause && act !== 'YES' ? this.#causeOf(archived, standing) : undefined;
+    const cause = details.showsCause && act !== 'YES' ? this.#causeOf(archived, standing, details) : undefined;
     const whole = Object.assign(
       outcome,
       cause ? { act, cause } : { act },
@@ -102,10 +104,16 @@ export class Outcomes {
     return details.visibility?.shown(whole) ?? whole;
   }
 
-  #causeOf(archived: ArchivedDecision, { review, winner }: Standing): Cause | undefined {
+  #causeOf(
+    archived: ArchivedDecision,
+    { review, winner }: Standing,
+    { visibility }: OutcomeDetails,
+  ): Cause | undefined {
     const cause = archived.isCarriedOut ? undefined : this.#parts.policies?.causeOf(archived);
     if (cause && review?.answer === 'REJECT') return { code: 'REVIEW_REJECTS' };
-    return cause && winner ? { code: 'KEY_TAKEN' } : cause;
+    if (cause && winner) return { code: 'KEY_TAKEN' };
+    const limit = cause?.code === 'VETO' && this.#parts.screening.limitOn(archived, cause.rule, !visibility);
+    return limit ? { ...cause, limit } : cause;
   }
 
   /** An outcome with archive proofs, whose proofs now lead to the checkpoint of a range. */

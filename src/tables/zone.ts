@@ -3,6 +3,7 @@
 import { BoundedMap } from '../common/bounded-map.ts';
 import { UsageError } from '../common/errors.ts';
 import { timeOf } from '../records/time.ts';
+import { offsetMsIn, zoneNamed } from '../records/zones.ts';
 import { quoted } from './problem.ts';
 
 const DAY_MS = 86_400_000;
@@ -18,11 +19,12 @@ export type Zone = (clockMs: number) => number[];
 export function zoneOf(name: string): Zone {
   const fixed = /^(?:[-+]|(?:utc|z)$)/i.test(name) && timeOf(`1970-01-01T00:00${name.replace(/utc/i, 'Z')}`);
   if (fixed) return () => [-fixed.ms];
-  const format = formatOf(name);
-  const offsetAt = (ms: number): number => {
-    const [, sign, hours = 0, minutes = 0, seconds = 0] = /([-+])(\d\d):(\d\d):?(\d\d)?$/.exec(format.format(ms)) ?? [];
-    return (sign === '-' ? -1000 : 1000) * (3600 * Number(hours) + 60 * Number(minutes) + Number(seconds));
-  };
+  // An abbreviation has several meanings, such as CET with and without summer time.
+  if (!name.includes('/') || zoneNamed(name) === undefined) {
+    const message = `${quoted(name)} is no zone: give --zone a name such as Europe/Berlin or UTC, or an offset such as +01:00.`;
+    throw new UsageError('USAGE_ZONE', message);
+  }
+  const offsetAt = (ms: number): number => offsetMsIn(name, ms);
   const aroundDay = new BoundedMap<number, number[]>(MAX_REMEMBERED_DAYS);
   return (clockMs) => {
     const day = Math.floor(clockMs / DAY_MS);
@@ -31,15 +33,4 @@ export function zoneOf(name: string): Zone {
     const offsets = aroundDay.get(day)!;
     return offsets.length === 1 ? offsets : offsets.filter((offset) => offsetAt(clockMs - offset) === offset);
   };
-}
-
-function formatOf(timeZone: string): Intl.DateTimeFormat {
-  try {
-    // An abbreviation has several meanings: Intl takes BST for Bangladesh.
-    if (timeZone.includes('/')) return new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-  }
-  const message = `${quoted(timeZone)} is no zone: give --zone a name such as Europe/Berlin or UTC, or an offset such as +01:00.`;
-  throw new UsageError('USAGE_ZONE', message);
 }

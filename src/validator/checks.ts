@@ -8,6 +8,8 @@ export class Checks {
   readonly passed = new Set<string>();
   /** False for a policy that is only compared with a newer one. It may have a fault for which a start is refused. */
   willVote = true;
+  /** Puts each message into the words of the user's settings. */
+  reword = (message: string): string => message;
   readonly #onError: 'throw' | 'list';
 
   constructor(onError: 'throw' | 'list' = 'throw') {
@@ -25,6 +27,7 @@ export class Checks {
       this.passed.add(about);
       return result;
     } catch (error) {
+      this.rewordError(error);
       if (this.#onError === 'throw' || !(error instanceof Error && 'code' in error)) throw error;
       this.passed.delete(about);
       this.problems.push({ code: String(error.code), level: 'error', about, message: error.message });
@@ -32,14 +35,18 @@ export class Checks {
     }
   }
 
+  rewordError(error: unknown): void {
+    if (error instanceof PqError) error.message = this.reword(error.message);
+  }
+
   /** Errors in a policy that could be loaded, but must not vote. */
   refuse(code: string, about: string, messages: readonly string[]): void {
     if (!this.willVote || messages.length === 0) return;
-    if (this.#onError === 'throw') throw new PqError(code, messages.join('\n'));
-    this.problems.push(...problemsOf({ code, level: 'error', about }, messages));
+    if (this.#onError === 'throw') throw new PqError(code, this.reword(messages.join('\n')));
+    this.problems.push(...problemsOf({ code, level: 'error', about }, messages.map(this.reword)));
   }
 
   warn(code: string, about: string, messages: readonly string[] | undefined): void {
-    this.problems.push(...problemsOf({ code, level: 'warn', about }, messages));
+    this.problems.push(...problemsOf({ code, level: 'warn', about }, messages?.map(this.reword)));
   }
 }

@@ -85,25 +85,29 @@ test.for([
 });
 
 /** A check of `order` that limits a window. The file of windows names `kind`. */
-function agentWithWindowsOf(kind, settings = {}) {
+function agentWithWindowsOf(kind, windows, settings = {}) {
   const file = join(temporaryDirectory(), 'windows.json');
   const spent = { by: 'card', over: '1d', value: 'sum(amount)', only: 'approved' };
   writeFileSync(file, JSON.stringify({ kind, windows: { spent } }));
-  const limit = ({ data }) => !(data.spent + data.amount > 1000);
-  return agentOf([modelOf()], { windows: [file], ...settings }, (agent) => agent.addCheck('limit', limit, ['order']));
+  const limit = ({ data }) => !(windows.length > 0 && data.spent + data.amount > 1000);
+  return agentOf([modelOf()], { windows: [file], ...settings }, (agent) =>
+    agent.addCheck('limit', limit, ['order'], { windows }),
+  );
 }
 
 test('windows under a misspelt kind are refused, because a check would compute without them', async () => {
-  const refusal = { code: 'POLICY_IGNORED', message: expect.stringContaining('Write order.') };
-  const vote = agentWithWindowsOf('orders').then((agent) => verdictOf(agent, { risk: 0, card: 'A', amount: 9000 }));
+  const refusal = { code: 'LIMIT_OPEN', message: expect.stringContaining('which the kind order lacks') };
+  const vote = agentWithWindowsOf('orders', ['spent']).then((agent) =>
+    verdictOf(agent, { risk: 0, card: 'A', amount: 9000 }),
+  );
   await expect(vote).rejects.toMatchObject(refusal);
 });
 
 test.for([
   ['refund', {}],
   ['orders', { rules: { order: [], orders: [{ otherwise: 'approve' }] } }],
-])('a check of order can stand beside windows of %s with %j', async ([kind, settings]) => {
-  expect(await verdictOf(await agentWithWindowsOf(kind, settings), { risk: 0, amount: 5 })).toBe('approve');
+])('a check of order that reads no window can stand beside windows of %s with %j', async ([kind, settings]) => {
+  expect(await verdictOf(await agentWithWindowsOf(kind, [], settings), { risk: 0, amount: 5 })).toBe('approve');
 });
 
 test.for([

@@ -52,7 +52,7 @@ test.for([
 test('a failure names its line, both results, and only the part that has decided', async () => {
   const agent = new Agent();
   agent.addModel(riskModel({ name: 'risk' }));
-  agent.addCheck('hosts', ({ data }) => data.amount !== 13, ['card']);
+  agent.addCheck('hosts', ({ data }) => data.amount !== 13, ['card'], { windows: [] });
   const judge = await policyWith({ rules: { card: RULES } }, agent);
   const rows = ['1,-4,stop', '77,-4,approve', '600,-4,approve', '1000,-4,approve', '13,-4,approve', '1,,approve'];
   const { name } = agent.models()[0];
@@ -165,7 +165,7 @@ test('the rows of a masked kind are plain, and need no secret', async () => {
 
 test('a failing check leaves unjudged only the tests that its answer could change', async () => {
   const agent = new Agent();
-  agent.addCheck('service', () => Promise.reject(new Error('It is down.')), ['card']);
+  agent.addCheck('service', () => Promise.reject(new Error('It is down.')), ['card'], { windows: [] });
   const judge = await policyWith({ rules: { card: RULES } }, agent);
   const rows = ['1,approve', '1,stop', '77,reject', '77,stop', '600,reject', '1,veto', '77,approve'];
   const states = ['unjudged', 'unjudged', 'unjudged', 'passed', 'passed', 'approved', 'failed'];

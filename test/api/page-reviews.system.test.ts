@@ -231,7 +231,7 @@ test('the reasons begin with the check that has rejected a record, and name the 
   const page = await browse(skip);
   const checking = () => {
     const made = agent();
-    made.addCheck('limit', ({ data }) => data.amount <= 10 || 'Too large.', ['loan']);
+    made.addCheck('limit', ({ data }) => data.amount <= 10 || 'Too large.', ['loan'], { windows: [] });
     return made;
   };
   const network = await startTestNetwork({ validators: 1, api: true, agent: checking, log: () => {} });

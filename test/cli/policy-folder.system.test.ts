@@ -16,7 +16,8 @@ const FILES = {
   'a.json': modelOf('loan', -9),
   'b.json': modelOf('loan', -8),
   'shadow.json': modelOf('loan', 0),
-  'check.mjs': "export default ({ agent }) => agent.addCheck('odd', ({ data }) => data.amount !== 13, ['loan']);",
+  'check.mjs':
+    "export default ({ agent }) => agent.addCheck('odd', ({ data }) => data.amount !== 13, ['loan'], { windows: [] });",
   'schema.json': JSON.stringify(schema),
   'windows.json': JSON.stringify({ kind: 'loan', windows: { seen: { by: 'card', over: '1h', value: 'count' } } }),
   'own.secret': 'ab'.repeat(32),

@@ -219,14 +219,9 @@ test.each([
   expect(decisions).toBe(expected);
 });
 
-test.each([
-  ['amount > 1.5 * largest', true],
-  ['amount > 5 && largest < amount', true],
-  ['amount >= largest', false],
-  ['amount > largest * 0.5', false],
-])('a rehearsal refuses %s on a window with the record itself: %s', async (when, isRefused) => {
-  const rehearsal = rehearse({ when, set: { windows: { largest: { ...SPENT, value: 'max(amount)' } } } });
-  expect(await rehearsal.catch(({ code }) => code)).toEqual(isRefused ? 'LIMIT_OPEN' : expect.any(Object));
+test('a rehearsal refuses a bare comparison of a sum of approved records', async () => {
+  const rehearsal = rehearse({ when: 'spent > 100', set: { windows: { spent: { ...SPENT, only: 'approved' } } } });
+  await expect(rehearsal).rejects.toMatchObject({ code: 'LIMIT_OPEN' });
 });
 
 test('in a rehearsal without a schema, neither a negative amount nor another spelling makes room', async () => {

@@ -22,7 +22,8 @@ test('a lacking window is 503 and a late record 400, and no client fails over pa
     return { kind: 'card', time: 'time', late: '1h', windows: { uses: { by: 'card', over: '1d', value } } };
   };
   const agents = [new Agent(), new Agent()];
-  for (const agent of agents) agent.addModule('all', () => ({ verdict: 'approve', weight: 1 }), ['card']);
+  for (const agent of agents)
+    agent.addModule('all', () => ({ verdict: 'approve', weight: 1 }), ['card'], { windows: [] });
   const windows = [jsonFile(setOf('count'))];
   const network = await startTestNetwork({ validators: 2, api: true, agent: (i) => agents[i], windows });
   onTestFinished(() => network.stop());

@@ -54,6 +54,9 @@ async function pq(...args) {
 /** An object, so that a table may gain columns at its end. */
 const columnsOf = (table) => ({ ...table.split(/\r?\n/)[0].split(',') });
 
+/** The example as release 0.13.0 had it, so that a change of the example hides no change of the product. */
+const ruleBook = (name) => example(`../test/compatibility/fixtures/rule-book/${name}`);
+
 export const DEFAULTS = {
   createGenesis() {
     const numbers = {
@@ -111,15 +114,15 @@ export const DEFAULTS = {
 
   async 'the example policies'() {
     const idOf = async (settings, windowFiles = []) => {
-      const windows = await readWindowSets(windowFiles.map(example));
+      const windows = await readWindowSets(windowFiles);
       const { rulebook } = await openRules(settings, {}, windows);
       return policyOf({ ...NO_PARTS, windows, rulebook, schemas: await readSchemas(settings.schemas) }).id;
     };
-    const rules = policySettings({ rules: example('rules/rules.yaml') }, 0, []);
+    const rules = policySettings({ rules: ruleBook('rules.yaml') }, 0, []);
     // The example of release 0.6.0 lacked this setting.
     delete rules.lists.sanctioned.remark;
     return {
-      rules: await idOf(rules, ['rules/windows.json']),
+      rules: await idOf(rules, [ruleBook('windows.json')]),
       start: await idOf(policySettings({ rules: example('start/policy.yaml') }, 0, [])),
       gate: await idOf(policySettings({ rules: example('mcp-gate/rules.yaml') }, 0, [])),
     };
@@ -127,7 +130,7 @@ export const DEFAULTS = {
 
   async "the commands' tables"() {
     const payments = example('rules/payments.csv');
-    const policy = ['--rules', example('rules/rules.yaml'), '--windows', example('rules/windows.json')];
+    const policy = ['--rules', ruleBook('rules.yaml'), '--windows', ruleBook('windows.json')];
     await pq('rehearse', payments, ...policy, '--out', 'tried.csv');
     const proposed = [];
     printedOutput((text) => proposed.push(text));

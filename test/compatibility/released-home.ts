@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -129,7 +129,9 @@ export function testReleasedHome(version: string, commit: string) {
       const { id } = await call('Propose', { record, wait: '20s' });
       const reasons = await call('Explain', { id });
       // A corrected policy is another one.
-      expect(reasons.policy.id === policy.id).toBe(commit !== WITHOUT_LATE);
+      expect(reasons.policy.id === policy.id).toBe(
+        commit !== WITHOUT_LATE && !existsSync(join(folder, 'alice/limits')),
+      );
       const counted = { count: values.count + 1, total: values.total + 1, reported: values.reported };
       expect.soft(valuesOf(reasons), JSON.stringify(request.data)).toMatchObject(counted);
     }

@@ -5,11 +5,12 @@ import { freeRange } from '../cli/free-range.ts';
 import { runPq } from '../cli/members.ts';
 import { folderWith } from '../cli/plugins/files.ts';
 
-/** Starts a stored test network in a new place. `folder` is where it was written, and `gone` names files that its user has deleted. */
-export async function expectTestnet({ files, gone = [], network, folder: written, chainId, policies }) {
+/** Starts a stored test network in a new place. `folder` is where it was written, and `gone` names files that its user has deleted. `edited`: the files after the upgrade steps. */
+export async function expectTestnet({ files, gone = [], edited = {}, network, folder: written, chainId, policies }) {
   const folder = realpathSync(folderWith({}));
   cpSync(files, folder, { recursive: true });
   cpSync(join(network, 'genesis.json'), join(folder, '.pq/testnet/genesis.json'));
+  folderWith(edited, folder);
   for (const file of gone) rmSync(join(folder, file));
   const text = readFileSync(join(network, 'testnet.json'), 'utf8').replaceAll(written, folder);
   const firstPort = await freeRange(2 * policies.length);

@@ -5,8 +5,10 @@ import { expectTestnet } from './released-testnet.ts';
 
 const FIXTURE = join(import.meta.dirname, 'fixtures/testnet-1');
 const IDS = JSON.parse(readFileSync(join(FIXTURE, 'ids.json'), 'utf8'));
-// This layout has a plugin, so it now runs without the shipped model. The changelog has the step.
-IDS.flags.policies = ['ffb67c5cbf454b881064eee1dfce19926acc2e87939f946580da970edbe6eb97'];
+// This layout has a plugin, so it now runs without the shipped model, and its check names its windows. The changelog has both steps.
+const CHECK = readFileSync(join(FIXTURE, 'files/check.mjs'), 'utf8');
+IDS.flags.edited = { 'check.mjs': CHECK.replace("['loan']", "['loan'], { windows: [] }") };
+IDS.flags.policies = ['e7797cfe7ce3ad7839b9fa590578f6f6e67ca38cf64dd3f213d7fc14dccd66ae'];
 
 test.each([
   ['flags', []],

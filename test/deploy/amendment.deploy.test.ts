@@ -18,8 +18,8 @@ const DAY = 24 * HOUR;
 const PATIENCE = { timeout: 600_000 };
 const QUORUM = ['alice', 'bob', 'carol'];
 const example = (path) => fileURLToPath(new URL(`../../examples/${path}`, import.meta.url));
-const MONTHLY_LIMIT = `windows: [${example('rules/month/windows.json')}]
-rules: {card: [{when: spent + amount > 1000, verdict: veto}, {otherwise: approve}]}
+const MONTHLY_LIMIT = `limits: {card: [{name: monthly, by: card, sum: amount, max: 1000, per: month, zone: Europe/Berlin}]}
+rules: {card: [{otherwise: approve}]}
 `;
 
 const loan = (key, bytes = 0) => ({ kind: 'loan', key, data: { risk: -1, note: 'x'.repeat(bytes) } });
@@ -303,7 +303,7 @@ test('a test network takes the options that fit its amended terms', PATIENCE, as
   const folder = temporaryDirectory();
   const pq = (command) => runPq(folder, command);
   onTestFinished(async () => void (await pq('testnet stop')));
-  const windows = `--windows ${example('rules/month/windows.json')}`;
+  const windows = `--policy ${example('rules/month')}`;
   expect(await pq('testnet start --validators 1')).toMatchObject({ code: 0 });
   await pq('testnet stop');
   expect((await pq(`testnet start ${windows}`)).stderr).toMatch(/committee\s+propose\s+--keep-records\s+33d/);

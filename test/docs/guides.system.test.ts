@@ -13,6 +13,7 @@ test.for([
   'history.md',
   'verify.md',
   'policy-tests.md',
+  'limits.md',
   'windows.md',
   'reviews.md',
   'rules.md',

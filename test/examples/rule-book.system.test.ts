@@ -21,9 +21,10 @@ test('each rule of the book stops one payment and passes a similar one, at four 
   const decided = rows('decided.csv');
   const approvals = (some) => some.map(({ decision }) => decision === 'APPROVED');
   expect(approvals(decided)).toEqual(approvals(rows('rehearsed.csv')));
-  const rules = parse(readFileSync(example('rules.yaml'), 'utf8')).rules.payment.filter(({ name }) => name);
+  const book = parse(readFileSync(example('rules.yaml'), 'utf8'));
+  const rules = [...book.rules.payment, ...book.limits.payment].filter(({ name }) => name);
   expect(rules).toHaveLength(14);
-  for (const { name, verdict, reason } of rules) {
+  for (const { name, verdict = 'veto', reason } of rules) {
     expect(decided.find(({ key }) => key === `${name}/passes`).act, name).toBe('YES');
     const stopped = decided.find(({ key }) => key === `${name}/stopped`);
     expect(stopped.act, name).toBe('NO');

@@ -98,9 +98,13 @@ export async function agentOf(policy) {
   for (const [i, each] of code.entries()) addCode(adding, `code ${i}`, each, kind);
   if (forests) agent.usePanel(once([kind, forests], () => panelOf(kind, forests)));
 
-  const windows = await once(['windows', settings.windows], () => readWindowSets(settings.windows ?? []));
+  const windows = await once(['windows', settings.windows, settings.limits], () =>
+    readWindowSets(settings.windows ?? [], settings.limits),
+  );
   const schemas = await once(['schemas', settings.schemas, kind], () => openSchemas(settings));
-  const { rulebook } = await once([settings.rules, settings.schemas], () => openRules(settings, {}, windows, schemas));
+  const { rulebook } = await once([settings.rules, settings.limits, settings.schemas], () =>
+    openRules(settings, {}, windows, schemas),
+  );
   agent.use({ windows });
   agent.use({ schemas });
   agent.use({ rulebook });

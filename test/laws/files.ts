@@ -131,8 +131,11 @@ export function settingsOf({ kind, models, rules, schema, thresholds, confidence
   const secrets = { secret: fileOf('1'.repeat(64), '.secret'), sharedSecret: fileOf('2'.repeat(64), '.secret') };
   const reads = (name) => rules.some(({ when }) => when?.includes(name));
   const hasWindows = reads('spent') || models.some(isWindowed);
+  const written = rules.filter(({ limit }) => !limit);
+  const limits = rules.flatMap(({ limit }) => limit ?? []);
   return {
-    rules: rules.length === 0 ? {} : { [kind]: rules },
+    rules: written.length === 0 ? {} : { [kind]: written },
+    ...(limits.length > 0 && { limits: { [kind]: limits } }),
     ...(reads('blocked') && { lists: { blocked: { entries: ['barred', '3'], holds: 'ids' } } }),
     ...((hasWindows || reads('gross')) && {
       windows: [fileOf({ kind, ...WINDOWS, ...(!hasWindows && { windows: undefined }) })],

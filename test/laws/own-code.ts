@@ -26,7 +26,7 @@ export function addCode(agent, name, { role, limit, otherwise, weight, kinds, is
     return role === 'check' ? !isBad : { verdict: isBad ? 'reject' : otherwise, weight };
   };
   const judge = isAsync ? async (item) => answer(await item) : answer;
-  agent[role === 'check' ? 'addCheck' : 'addModule'](name, judge, [kinds === 'own' ? kind : kinds]);
+  agent[role === 'check' ? 'addCheck' : 'addModule'](name, judge, [kinds === 'own' ? kind : kinds], { windows: [] });
 }
 
 /** Like most first attempts, it gives NaN for a value that is no number. */

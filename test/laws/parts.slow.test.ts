@@ -87,6 +87,7 @@ const FIRES = {
   'has(tip) && tip > 10': ({ tip }) => tip > 10,
   'items.exists(i, i.x > 4)': ({ items }) => items.some(({ x }) => x > 4),
   'spent > 2000': ({ customer }) => customer === 'busy',
+  'spent declared': ({ customer, amount }) => (customer === 'busy' ? 3000 : 0) + amount > 3500,
 };
 
 law(

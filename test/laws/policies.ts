@@ -25,6 +25,12 @@ export const STOPPING_RULES = [
   { when: 'items.exists(i, i.x > 4)', verdict: 'reject' },
   { when: 'spent > 2000', verdict: 'reject' },
   { when: 'gross > 1000', verdict: 'review' },
+  // `settingsOf` puts it into the setting `limits`. Tests tell by `when` what a rule reads.
+  {
+    when: 'spent declared',
+    verdict: 'veto',
+    limit: { name: 'hourly', by: 'customer', sum: 'amount', max: 3500, over: '1h' },
+  },
 ];
 /** Each names an id by which a window groups. That id has used up most of the limit, and another spelling would begin at nothing. */
 export const NAMING_RULES = [

@@ -149,7 +149,7 @@ test('a limit that lacks the record itself is refused, and so is a where that is
     const policy = { models: [], windows, rulebook, schemas: new Map([['pay', schema]]) };
     return [...checkPolicy(policy), ...openLimitsOf(policy)];
   };
-  expect(await check('spent > 100', { only: 'approved' })).toEqual([expect.stringContaining('spent + net')]);
+  expect(await check('spent > 100', { only: 'approved' })).toEqual([expect.stringContaining('sum: "net", max: 100')]);
   expect(await check('spent + net > 100', { only: 'approved' })).toEqual([]);
   expect(await check('spent > 100', { where: 'net > 5' })).toEqual([]);
   await expect(check('spent > 100', { where: 'net' })).rejects.toThrow('window spent');

@@ -64,7 +64,7 @@ describe('the windows of a node', () => {
   });
 
   test('a late record is not charged with two records that share no window', async () => {
-    const { act, seen } = await policyNode({ windows: [SET], rules: limit('reject') });
+    const { act, seen } = await policyNode({ windows: [SET], watched: ['spent'], rules: limit('reject') });
     for (const [hours, amount] of [
       [40, 600],
       [0, 700],
@@ -247,7 +247,7 @@ describe('a veto', () => {
   });
 
   test('on a window counts the earlier records of the same call, and no refused one', async () => {
-    const { call, seen } = await policyNode({ windows: [SET], rules: limit('veto') });
+    const { call, seen } = await policyNode({ windows: [SET], watched: ['spent'], rules: limit('veto') });
     const records = [900, 900, 100, 1].map((amount) => ({ kind: 'card', data: payment({ amount }) }));
     const { results } = await call('ProposeMany', { records, wait: '30s' });
     expect(results.map((result) => result.proposal?.act ?? result.code)).toEqual([

@@ -1,9 +1,10 @@
-/** A limit that is written the obvious way holds, or it is refused with a correction that holds. */
+/** The protections of every window that a rule, check or module reads. */
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { Agent } from '../../src/index.ts';
 import { Checks } from '../../src/validator/checks.ts';
 import { loadPolicy } from '../../src/validator/policy/policy.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -13,6 +14,7 @@ const ATTEMPTS = { by: 'card', over: '1d', value: 'sum(amount)' };
 const APPROVED = { ...ATTEMPTS, only: 'approved' };
 const APPROVE = { otherwise: 'approve' };
 const LIMIT = 'spent + amount > 1000';
+const SPENT = { windows: ['spent'] };
 const NO_YES = expect.not.stringMatching(/^YES$/);
 
 const fileOf = (spent, more = {}) => ({ kind: 'card', time: 'time', late: '10min', windows: { spent }, ...more });
@@ -32,93 +34,28 @@ async function inTurn({ act }, payments) {
   return acts;
 }
 
-/** Copies each correction in the message into the file or the first rule. */
-async function corrected(file, [rule, ...others]) {
-  const problems = await problemsOf(file, [rule, ...others]);
-  expect(problems).toEqual([expect.objectContaining({ code: 'LIMIT_OPEN', level: 'error' })]);
-  const { message } = problems[0];
-  const found = (pattern) => parse(`{${pattern.exec(message)?.[1] ?? ''}}`);
-  const next = {
-    ...file,
-    ...found(/Add ("late": "\w+")/),
-    windows: { ...file.windows, ...found(/window as ("\w+": \{.*\})/) },
-    fields: { ...file.fields, ...found(/rite ("\w+": ".*")$/) },
-  };
-  const rules = [{ ...rule, ...found(/rite (when: .*)$/) }, ...others];
-  expect(await problemsOf(next, rules)).toEqual([]);
-  return start(next, rules);
-}
+const settingIn = (message) => parse(/limits: .*$/.exec(message)[0]);
 
 describe('after the advice of the error, the limit holds and its rest stays free', () => {
+  const PAYMENTS = [9000, 600, 401, payment(900, { time: minutesAgo(3000) }), 400, 1, payment(9000, { card: null })];
+  const ACTS = [NO_YES, 'YES', NO_YES, NO_YES, 'YES', NO_YES, NO_YES];
   const withFields = (spent, fields) => fileOf(spent, { fields });
   test.each([
-    ['spent > 1000', fileOf(APPROVED)],
-    ['1000 < spent', fileOf(APPROVED)],
-    ['amount > 0 && spent > 1000', fileOf(APPROVED)],
-    ['spent > 1000 || amount > 1000', fileOf(APPROVED)],
-    ['!(amount <= 1000 && spent <= 1000)', fileOf(APPROVED)],
-    ['!(data["spent"] <= 1000)', fileOf(APPROVED)],
-    ['2 * spent > 2000', fileOf(APPROVED)],
-    ['spent / cap > 1', fileOf(APPROVED)],
-    ["type in ['pay'] && spent > 1000", fileOf({ ...APPROVED, where: 'type == "pay"' })],
-    ['1000 - spent < 0 || type == "spent"', fileOf(APPROVED)],
-    ['(has(spent) ? spent : 0) > 1000', fileOf(APPROVED)],
-    ['(has(card) ? spent : 0) / cap > 1', fileOf(APPROVED)],
-    ['used > 1000', withFields(APPROVED, { used: 'has(spent) ? spent : 0' })],
-    ['left < 0', withFields(APPROVED, { left: '1000 - spent' })],
-    ['spent > 2000', withFields({ ...APPROVED, value: 'sum(twice)' }, { twice: 'amount * 2' })],
-    ['spent > 1000', fileOf({ ...APPROVED, where: 'type == "pay"' })],
-    ["type == 'pay' && spent > 1000", fileOf({ ...APPROVED, where: 'type == "pay"' })],
-    [LIMIT, fileOf(ATTEMPTS)],
-    ['amount > 1000 - spent', fileOf({ ...ATTEMPTS, by: ['card', 'type'], over: '90min' })],
-    [LIMIT, fileOf(APPROVED, { late: undefined })],
-  ])('of the veto %s on %j', async (when, file) => {
-    const node = await corrected(file, veto(when));
-    const payments = [9000, 600, 401, payment(900, { time: minutesAgo(3000) }), 400, 1, payment(9000, { card: null })];
-    expect(await inTurn(node, payments)).toEqual([NO_YES, 'YES', NO_YES, NO_YES, 'YES', NO_YES, NO_YES]);
+    [veto('spent > 1000'), fileOf(APPROVED)],
+    [veto('(1000 <= data["spent"])'), fileOf({ ...APPROVED, by: ['card', 'type'], match: 'exact' })],
+    [veto('spent > 2000'), withFields({ ...APPROVED, value: 'sum(twice)' }, { twice: 'amount * 2' })],
+    [veto('spent > 1000'), fileOf({ ...APPROVED, where: 'type == "pay"' })],
+    [[{ when: 'spent <= 1000', verdict: 'approve' }, { otherwise: 'reject' }], fileOf(APPROVED)],
+  ])('of the bare comparison %j on %j', async (rules, file) => {
+    const problems = await problemsOf(file, rules);
+    expect(problems).toEqual([expect.objectContaining({ code: 'LIMIT_OPEN', level: 'error' })]);
+    expect(await inTurn(await start(file, [APPROVE], settingIn(problems[0].message)), PAYMENTS)).toEqual(ACTS);
   });
 
-  test('of a refund that the window refuses', async () => {
-    const { node } = await start(fileOf(APPROVED), veto(LIMIT));
-    const { message } = await node.propose({ kind: 'card', data: payment(-20) }).catch((error) => error);
-    const next = await start(
-      fileOf({ ...APPROVED, ...parse(`{${/add ("where": ".*?")/.exec(message)[1]}}`) }),
-      veto(LIMIT),
-    );
-    expect(await inTurn(next, [900, -9000, 101, 100])).toEqual(['YES', 'YES', NO_YES, 'YES']);
-  });
-
-  test.each(['approve', 'review'])('of a rule with %s that comes before a stricter otherwise', async (verdict) => {
-    const rules = [{ when: 'spent <= 1000', verdict }, { otherwise: 'reject' }];
-    expect((await problemsOf(fileOf(APPROVED), rules))[0].message).toContain('when: "spent + amount <= 1000"');
-  });
-
-  test.each([
-    [veto('amount > 3 * spent')],
-    [veto('type == "gift" || spent * 3 < amount')],
-    [[{ when: 'amount <= 3 * spent', verdict: 'approve' }, { otherwise: 'reject' }]],
-  ])('of a maximum with the record itself: %j', async (rules) => {
-    const node = await corrected(fileOf({ ...ATTEMPTS, value: 'max(amount)' }), rules);
-    expect(await inTurn(node, [10, 9000, 9000, 30])).toEqual(['YES', NO_YES, NO_YES, 'YES']);
-  });
-
-  test('of an approving rule that tests the amount and the sum apart', async () => {
-    const rules = [{ when: 'amount <= 1000 && spent <= 1000', verdict: 'approve' }, { otherwise: 'reject' }];
-    expect(await inTurn(await corrected(fileOf(APPROVED), rules), [900, 900, 100])).toEqual(['YES', NO_YES, 'YES']);
-  });
-
-  test.each([
-    [veto(`has(spent) && ${LIMIT}`), 'has(spent) && '],
-    [veto(`${LIMIT} && has(card)`), ' && has(card)'],
-    [veto(`has(spent) ? ${LIMIT} : false`), /has\(spent\) \? | : false/g],
-    [[{ when: '!has(card) || spent + amount <= 1000', verdict: 'approve' }, { otherwise: 'reject' }], '!has(card) || '],
-  ])('of a limit that a missing id switches off: %j', async ([rule, other], guard) => {
-    const [{ code, message }] = await problemsOf(fileOf(APPROVED), [rule, other]);
-    expect(code).toBe('LIMIT_OPEN');
-    const when = rule.when.replace(guard, '').replace('spent', /also write (.*) in place/.exec(message)[1]);
-    const node = await start(fileOf(APPROVED), [{ ...rule, when }, other]);
-    const payments = [payment(900_000, { card: null }), payment(900_000, { card: '' }), payment(20, { card: '' })];
-    expect(await inTurn(node, [...payments, 600, 401, 400])).toEqual([NO_YES, NO_YES, 'YES', 'YES', NO_YES, 'YES']);
+  test('of a file without late', async () => {
+    const [{ message }] = await problemsOf(fileOf(APPROVED, { late: undefined }), veto(LIMIT));
+    const file = fileOf(APPROVED, parse(`{${/Add ("late": "\w+")/.exec(message)[1]}}`));
+    expect(await inTurn(await start(file, veto(LIMIT)), PAYMENTS)).toEqual(ACTS);
   });
 
   test('of a limit that cannot be computed without an id', async () => {
@@ -163,18 +100,6 @@ describe('after the advice of the error, the limit holds and its rest stays free
 });
 
 test.each([
-  [veto('(has(spent) ? spent + amount : 0) > 1000'), {}],
-  [veto('(has(card) ? spent + amount : 0.0) > 1000'), {}],
-  [[{ when: '(has(spent) ? spent + amount : 0) <= 1000', verdict: 'approve' }], {}],
-  [veto('used > 1000'), { used: 'has(spent) ? spent + amount : 0' }],
-  [veto('has(used) && used > 1'), { used: 'has(spent) ? (spent + amount) / 1000 : null' }],
-])('a limit whose amount a missing id drops is refused: %j %j', async (rules, fields) => {
-  expect(await problemsOf(fileOf(APPROVED, { fields }), rules)).toEqual([
-    expect.objectContaining({ code: 'LIMIT_OPEN', message: expect.stringContaining('passes any record without card') }),
-  ]);
-});
-
-test.each([
   ['a limit with the amount in both branches', fileOf(APPROVED), veto('(has(spent) ? spent + amount : amount) > 1000')],
   ['a limit on all attempts', fileOf(ATTEMPTS), veto('spent > 1000')],
   ['a limit on the earlier attempts', fileOf(ATTEMPTS), veto('spent - amount > 1000')],
@@ -199,6 +124,7 @@ test.each([
   ['a window without late that no rule reads', fileOf(APPROVED, { late: undefined }), veto('amount > 5')],
   ['a band', fileOf(ATTEMPTS), veto('spent > 900 && spent < 1000')],
   ['a ratio above a floor', fileOf(APPROVED), veto('spent >= 800 && amount > 0.9 * spent')],
+  ['a sum beside another condition', fileOf(APPROVED), veto(`spent > 5000 && type == 'gift'`)],
   ['a replay', fileOf(APPROVED, { late: 'any' }), veto(LIMIT)],
 ])('%s loads without a word', async (_, file, rules) => {
   expect(await problemsOf(file, rules)).toEqual([]);
@@ -245,6 +171,38 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
     ]);
   });
 
+  test.each([
+    ['double(amount)', { amount: '-5000' }],
+    ['amount - discount', { amount: 10, discount: 5010 }],
+    ['lines.sum()', { lines: [10, -5010] }],
+    ["type == 'refund' ? -amount : amount", { amount: 5000, type: 'refund' }],
+  ])('a negative result of %s makes no room', async (total, data) => {
+    const file = fileOf({ ...APPROVED, value: 'sum(total)' }, { fields: { total } });
+    const node = await start(file, veto('spent + total > 1000'), { kernels });
+    const paying = (amount) => payment(amount, { discount: 0, lines: [amount] });
+    const payments = [paying(900), { ...paying(0), ...data }, { ...paying(0), ...data }, paying(101), paying(100)];
+    expect(await inTurn(node, payments)).toEqual(['YES', 'RECORD_SCHEMA', 'RECORD_SCHEMA', NO_YES, 'YES']);
+  });
+
+  test('an import with a negative row is refused if a rule reads its sum', async () => {
+    const rows = [{ record: { kind: 'card', data: payment(-5000) }, time: minutesAgo(0) }];
+    const importAt = async (when) =>
+      (await start(fileOf(APPROVED), veto(when), { kernels })).call('ImportWindows', { kind: 'card', rows });
+    await expect(importAt(LIMIT)).rejects.toMatchObject({ code: 'RECORD_SCHEMA' });
+    expect(await importAt('amount > 1000')).toEqual({ counted: 1 });
+  });
+
+  test.each([
+    ['numbers', undefined, [12.5, 125, 1.25, 50, -50]],
+    ['decimals', schemaWith({ type: 'string', format: 'decimal' }), ['12.5', '125', '1.25', '50', '-50']],
+  ])('amounts that differ in a sign or a point are different ids, as %s', async (_, schemas, amounts) => {
+    const file = fileOf({ by: ['card', 'amount'], over: '1h', value: 'count' });
+    const node = await start(file, veto('spent > 1'), { kernels, schemas });
+    const again = amounts.map((amount) => payment(amount, { card: 'c 1' }));
+    const acts = await inTurn(node, [...amounts.map((amount) => payment(amount)), ...again]);
+    expect(acts).toEqual([...amounts.map(() => 'YES'), ...amounts.map(() => 'RECORD_VETOED')]);
+  });
+
   test('a schema with a negative minimum lets a refund make room', async () => {
     const schemas = schemaWith({ type: 'number', minimum: -500 });
     const node = await start(fileOf(APPROVED), veto(LIMIT), { kernels, schemas });
@@ -263,6 +221,7 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
     ['DE89 3704 0044', 'de8937040044', 'DE89\u00a03704\t0044'],
     ['4711 0815', '4711-0815', '047110815'],
     ['4711.0815', '47110815', '4711/0815'],
+    ['47110815', '-47110815', '+47110815'],
     ['Straße 7', 'STRASSE7', 'strasse 7'],
   ])('%s, %s and %s share one limit', async (first, second, third) => {
     const node = await start(fileOf(APPROVED), veto(LIMIT), { kernels });
@@ -307,8 +266,8 @@ describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
   const asModule = (item) => ({ verdict: fits(item) ? 'approve' : 'reject', weight: 1 });
   describe.each([
     ['a ratio', veto('(spent + amount) / cap > 1'), () => {}],
-    ['a check', [APPROVE], (agent) => agent.addCheck('limit', fits, ['card'])],
-    ['a module', [], (agent) => agent.addModule('limit', asModule, ['card'])],
+    ['a check', [APPROVE], (agent) => agent.addCheck('limit', fits, ['card'], SPENT)],
+    ['a module', [], (agent) => agent.addModule('limit', asModule, ['card'], SPENT)],
   ])('a limit in %s', (_, rules, code) => {
     test('holds against other spellings, a negative amount, an old time and a missing id', async () => {
       const node = await start(fileOf(APPROVED), rules, { kernels, code });
@@ -342,8 +301,8 @@ describe.each([
 ])('code that stops a record only if a sum of %s is too high', (_, window, isOver) => {
   const asModule = (item) => ({ verdict: isOver(item) ? 'reject' : 'approve', weight: 1 });
   test.each([
-    ['a check', [APPROVE], (agent) => agent.addCheck('limit', (item) => !isOver(item), ['card'])],
-    ['a module', [], (agent) => agent.addModule('limit', asModule, ['card'])],
+    ['a check', [APPROVE], (agent) => agent.addCheck('limit', (item) => !isOver(item), ['card'], SPENT)],
+    ['a module', [], (agent) => agent.addModule('limit', asModule, ['card'], SPENT)],
   ])('passes no record without its id, in %s', async (_name, rules, code) => {
     const payments = [payment(900_000, { card: null }), payment(20, { card: '' }), 20];
     expect(await inTurn(await start(fileOf(window), rules, { code }), payments)).toEqual([NO_YES, NO_YES, 'YES']);
@@ -352,28 +311,61 @@ describe.each([
 
 test('a check on a sum of approved records passes no record that counts and has no amount', async () => {
   const isOver = ({ data }) => data.spent + data.amount > 1000;
-  const code = (agent) => agent.addCheck('limit', (item) => !isOver(item), ['card']);
+  const code = (agent) => agent.addCheck('limit', (item) => !isOver(item), ['card'], SPENT);
   const node = await start(fileOf({ ...APPROVED, where: 'type == "pay"' }), [APPROVE], { code });
   const { amount: _, ...without } = payment(0);
   const payments = [without, payment(null), payment(''), { ...without, type: 'login' }];
   expect(await inTurn(node, payments)).toEqual([NO_YES, NO_YES, NO_YES, 'YES']);
 });
 
-test.each([
-  ['a test of the id', {}, ({ data }) => (data.card ? data.spent : 0) + data.amount <= 1000],
-  ['a computed field', { used: '(has(spent) ? spent : 0) + amount' }, ({ data }) => data.used <= 1000],
-])('with %s, a check judges a record without its id as a first one', async (_, fields, fits) => {
-  const code = (agent) => agent.addCheck('limit', fits, ['card']);
-  const node = await start(fileOf(APPROVED, { fields }), [APPROVE], { code });
+test('with a computed field, a check judges a record without its id as a first one', async () => {
+  const code = (agent) => agent.addCheck('limit', ({ data }) => data.used <= 1000, ['card'], { windows: ['used'] });
+  const node = await start(fileOf(APPROVED, { fields: { used: '(has(spent) ? spent : 0) + amount' } }), [APPROVE], {
+    code,
+  });
   const payments = [payment(900_000, { card: null }), payment(20, { card: null }), 600, 401];
   expect(await inTurn(node, payments)).toEqual([NO_YES, 'YES', 'YES', NO_YES]);
 });
 
-test('a check or module that is added to a running validator needs late too', async () => {
+test('a check that names no window leaves refunds, old times and a file without late alone', async () => {
+  const code = (agent) => agent.addCheck('card', ({ data }) => data.card !== 'C-9', ['card'], { windows: [] });
+  const node = await start(fileOf(ATTEMPTS, { late: undefined }), [APPROVE], { code });
+  const payments = [50, -50, payment(5, { time: minutesAgo(3000) }), payment(5, { card: 'C-9' })];
+  expect(await inTurn(node, payments)).toEqual(['YES', 'YES', 'YES', 'NO']);
+});
+
+test.each([
+  ['no list of windows', ['card'], undefined, "{ windows: ['spent'] }"],
+  ['no list of windows, for another kind', ['order'], undefined, "{ windows: ['spent'] }"],
+  ['a window that is renamed', ['card'], { windows: ['spent_1d'] }, 'which the kind card lacks'],
+  ['a window of another kind', ['card', 'order'], SPENT, 'which the kind order lacks'],
+  ['a window of every kind', ['*'], SPENT, 'must name its kinds'],
+])('a check or module with %s is refused, at the start and later', async (_, kinds, options, advice) => {
+  const refusal = expect.objectContaining({ code: 'LIMIT_OPEN', message: expect.stringContaining(advice) });
+  const { agent } = await start(fileOf(APPROVED), [APPROVE]);
+  for (const method of ['addCheck', 'addModule']) {
+    const code = (each) => each[method]('limit', () => true, kinds, options);
+    await expect(start(fileOf(APPROVED), [APPROVE], { code })).rejects.toEqual(refusal);
+    expect(() => code(agent)).toThrow(refusal);
+  }
+});
+
+test.each([[['spent']], [{ windows: 'spent' }], [{ window: ['spent'] }], [{ windows: [1] }]])(
+  'the last argument %j of a check is refused',
+  (options) => {
+    const adding = () => new Agent().addCheck('limit', () => true, ['card'], options);
+    expect(adding).toThrow(expect.objectContaining({ code: 'MODULE_INVALID' }));
+  },
+);
+
+test('a check that is added to a running validator needs late for its windows too', async () => {
   const { agent, act } = await start(fileOf(APPROVED, { late: undefined }), [APPROVE]);
   const refusal = expect.objectContaining({ code: 'LIMIT_OPEN' });
-  expect(() => agent.addCheck('limit', () => false, ['card'])).toThrow(refusal);
-  expect(() => agent.addModule('limit', () => ({ verdict: 'reject', weight: 1 }))).toThrow(refusal);
-  agent.addCheck('limit', () => false, ['order']);
+  expect(() => agent.addCheck('limit', () => false, ['card'], SPENT)).toThrow(refusal);
   expect(await act(payment(5))).toBe('YES');
+});
+
+test('a check for a misspelt kind is refused beside the shared model of a development network', async () => {
+  const code = (agent) => agent.addCheck('limit', () => false, ['cards']);
+  await expect(policyNode({ rules: { card: [APPROVE] }, code })).rejects.toMatchObject({ code: 'POLICY_IGNORED' });
 });

@@ -14,8 +14,16 @@ export function jsonFile(content) {
   return file;
 }
 
-/** `seen` gets the data of each judged record, with its windows. `kernels`: the value of `PQ_KERNELS`. `code` adds checks or modules in place of the one that fills `seen`. */
-export async function policyNode({ models = [], windows = [], schemas, kernels = '', code, ...settings }) {
+/** `seen` gets the data of each judged record, with the windows in `watched`. `kernels`: the value of `PQ_KERNELS`. `code` adds checks or modules in place of the one that fills `seen`. */
+export async function policyNode({
+  models = [],
+  windows = [],
+  schemas,
+  kernels = '',
+  code,
+  watched = [],
+  ...settings
+}) {
   vi.stubEnv('PQ_KERNELS', kernels);
   onTestFinished(() => void vi.unstubAllEnvs());
   const [agent, seen, logs] = [new Agent(), [], []];
@@ -26,6 +34,7 @@ export async function policyNode({ models = [], windows = [], schemas, kernels =
       'watch',
       ({ data }) => ({ verdict: 'abstain', weight: 0 * seen.push(data) }),
       Object.keys(settings.rules ?? {}),
+      { windows: watched },
     );
   const files = schemas && Object.fromEntries(Object.entries(schemas).map(([kind, each]) => [kind, jsonFile(each)]));
   const options = { agent, api: 0, windows: windows.map(jsonFile), log: (entry) => logs.push(entry) };

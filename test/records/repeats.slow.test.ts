@@ -20,7 +20,7 @@ const POLICY = {
 const payment = (amount, more = {}) => ({ card: 'A', amount, time: minutesAgo(0), ...more });
 
 test('a record that lay too far ahead at first counts once when it is repeated', async () => {
-  const { act, seen } = await policyNode(POLICY);
+  const { act, seen } = await policyNode({ ...POLICY, watched: ['spent'] });
   await act(payment(10));
   const early = payment(5000, { time: minutesAgo(-5.05) });
   await expect
@@ -43,7 +43,7 @@ test('a repeated record whose page is deleted still counts itself', () => {
 });
 
 test('an imported row hides no other payment of the same member under its key', async () => {
-  const { act, call, seen } = await policyNode(POLICY);
+  const { act, call, seen } = await policyNode({ ...POLICY, watched: ['spent'] });
   const imported = (key, data) =>
     call('ImportWindows', { kind: 'card', rows: [{ record: { kind: 'card', key, data } }] });
   await imported('1', payment(400, { card: 'B', time: minutesAgo(1200) }));

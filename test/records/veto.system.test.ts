@@ -24,7 +24,9 @@ async function start(options = {}) {
   const [agents, logs] = [[], []];
   const agent = (i) => {
     agents[i] = new Agent();
-    agents[i].addModule('all', ({ data }) => ({ verdict: data.doubt ? 'abstain' : 'approve', weight: 1 }), ['card']);
+    agents[i].addModule('all', ({ data }) => ({ verdict: data.doubt ? 'abstain' : 'approve', weight: 1 }), ['card'], {
+      windows: [],
+    });
     return agents[i];
   };
   const network = await startTestNetwork({
@@ -115,12 +117,12 @@ test('the log warns of an approval against a veto that did not fire at the vote'
   const slow = Promise.withResolvers();
   const waiting = () => slow.promise.then(() => ({ verdict: 'approve', weight: 1 }));
   const reached = Promise.withResolvers();
-  for (const i of [1, 2, 3]) agents[i].addModule('waiting', waiting, ['card']);
+  for (const i of [1, 2, 3]) agents[i].addModule('waiting', waiting, ['card'], { windows: [] });
   const noting = () => {
     reached.resolve();
     return { verdict: 'approve', weight: 1 };
   };
-  agents[0].addModule('noting', noting, ['card']);
+  agents[0].addModule('noting', noting, ['card'], { windows: [] });
   const rulebook = await vetoOn('card == "A"');
   const answer = network.node(0).propose(card('pending'));
   await reached.promise;

@@ -28,7 +28,7 @@ async function play(validators, steps, rules = Rulebook.EMPTY) {
     const agent = new Agent();
     agent.use({ rulebook: rules });
     const verdictOf = ({ n }) => (n <= 3 ? 'approve' : n > 3 ? 'reject' : 'abstain');
-    agent.addModule('limit', ({ data }) => ({ verdict: verdictOf(data), weight: 1 }), ['card']);
+    agent.addModule('limit', ({ data }) => ({ verdict: verdictOf(data), weight: 1 }), ['card'], { windows: ['n'] });
     Object.assign(validator, { windows: [parseWindowSet(WINDOWS)], partsOf: () => ({ agent }) });
   }
   await run.measure();

@@ -28,6 +28,10 @@ test.each([2, 3, 4, 5, 6, 7, 8, 9, 10])('the laws of limits hold in the history 
   expect((await scenario('limits', seed)).decisions.APPROVED).toBeGreaterThan(0);
 });
 
+test.each([2, 3, 5])('the laws of limits hold for the declared limit of seed %i', async (seed) => {
+  expect((await scenario('declared-limits', seed)).decisions.APPROVED).toBeGreaterThan(0);
+});
+
 test('a vote on a block whose record was not opened does not count when a later block opens that record', async () => {
   expect((await scenario('limits', 926)).decisions.REJECTED).toBeGreaterThan(0);
 });
@@ -108,7 +112,7 @@ test("a liar's negative payment makes no room, also while it is in flight", asyn
 
 test('the laws notice a passed limit, a second YES, a lost YES and a payment after a stop', () => {
   const laws = new LimitLaws();
-  const breachesIn = (...paid) => [...laws.breachesIn({ overMs: 100 }, paid)].map((text) => text.slice(0, 5));
+  const breachesIn = (...paid) => [...laws.breachesIn({ overMs: 100, has: {} }, paid)].map((text) => text.slice(0, 5));
   const first = { n: 1, id: 'a', card: 1, amount: 600, atMs: 0 };
   expect(breachesIn(first, { ...first, n: 2, id: 'b', atMs: 100 })).toEqual([]);
   expect(breachesIn(first, { ...first, n: 2, id: 'b', atMs: 99 })).toEqual(['law 1']);

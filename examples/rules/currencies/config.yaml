@@ -1,11 +1,12 @@
-# A card may spend 1000 euros within a day, in any listed currency. The invented rates are in windows.json.
+# A card may spend 1000 euros within a day, in any listed currency. The rate is invented.
 schemas: {card: home:card.schema.json}
-windows: [home:windows.json]
-tests: {card: home:tests.csv}
-rules:
+limits:
   card:
-    - name: limit
-      when: spent + eur > 1000
-      verdict: veto
-      reason: The payment exceeds the daily limit.
-    - otherwise: approve
+    - name: daily
+      by: card
+      sum: "currency == 'EUR' ? amount : currency == 'USD' ? amount * 0.9 : null"
+      max: 1000
+      over: 1d
+rules:
+  card: [{otherwise: approve}]
+tests: {card: home:tests.csv}

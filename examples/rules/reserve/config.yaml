@@ -3,6 +3,9 @@ schemas: {card: home:card.schema.json}
 windows: [home:windows.json]
 tests: {card: home:tests.csv}
 review: {card: {}}
+# A payment that was rejected and then approved stays in refused, so the usual limit is needed too.
+limits:
+  card: [{name: daily, by: card, sum: amount, max: 1000, over: 1d}]
 rules:
   card:
     # The window tried includes the payment itself.
@@ -10,11 +13,6 @@ rules:
       when: tried - refused > 1000
       verdict: veto
       reason: The payment exceeds the daily limit, together with the open cases.
-    # A payment that was rejected and then approved stays in refused, so the usual limit is needed too.
-    - name: limit
-      when: spent + amount > 1000
-      verdict: veto
-      reason: The payment exceeds the daily limit.
     - {name: abroad, when: country != 'DE', verdict: review}
     - {name: blocked, when: country == 'XX', verdict: reject}
     - otherwise: approve

@@ -6,6 +6,7 @@
 import type { Cause } from '../../common/cause.ts';
 import { entryFor, type ProposalData } from '../../records/proposals.ts';
 import type { RuleOutcome } from '../../records/rules/rulebook.ts';
+import { conditionText } from '../../records/windows/declared-limits.ts';
 import type { WindowValue } from '../../records/windows/window-values.ts';
 import type { Voice } from '../assessment.ts';
 import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
@@ -207,12 +208,13 @@ export function groundsOf(
   const { rules } = details;
   const fired = (policy.rules ?? [])
     .filter(({ name }) => rules?.fired.includes(name))
-    .map(({ name, when, verdict, reason }): NamedVerdict => {
+    .map((fired): NamedVerdict => {
+      const { name, verdict, reason } = fired;
       return {
         name,
         verdict: verdict === 'review' ? 'abstain' : verdict === 'veto' ? 'reject' : verdict,
         weight: 0,
-        rule: when,
+        rule: conditionText(fired),
         ...(reason && { reason }),
       };
     });

@@ -1,6 +1,7 @@
 /** How often each rule and check fires in a rehearsal, and how often rightly. */
 import { isAsked } from '../../agent/modules.ts';
 import type { PolicyRule } from '../../records/rules/rulebook.ts';
+import { conditionText } from '../../records/windows/declared-limits.ts';
 import type { Judged } from './answers.ts';
 
 export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
@@ -18,7 +19,10 @@ export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
 /** All members have the same rules. The figures are those of the first member, which proposes the records. */
 export function ruleFigures({ kind: judgedKind, lines, hasLabels, isBad, answers }: Judged): RuleFigures[] {
   const [{ policy }, own] = answers.entries().next().value!;
-  const rules = policy.rules?.flatMap(({ kind, ...rule }) => (kind === judgedKind ? rule : [])) ?? [];
+  const rules = (policy.rules ?? []).flatMap((each) => {
+    const { kind, limit: _, ...rule } = each;
+    return kind === judgedKind ? { ...rule, when: conditionText(each) } : [];
+  });
   const checks = policy.modules
     .filter((module) => module.isCheck && isAsked(module, judgedKind))
     .map(({ name }) => ({ name, when: '', verdict: 'reject', isCheck: true }) as const);

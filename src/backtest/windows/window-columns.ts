@@ -6,6 +6,7 @@ import { Unusable } from '../../records/values.ts';
 import { Counter } from '../../records/windows/counter.ts';
 import { NO_PAGE, Rows } from '../../records/windows/page.ts';
 import { bothSeriesFor } from '../../records/windows/series.ts';
+import { isSignedOrFraction } from '../../records/windows/sources.ts';
 import type { TimedSet } from '../../records/windows/window-set.ts';
 import { withComputed } from '../../records/windows/window-values.ts';
 import { writeFingerprint } from './fingerprint.ts';
@@ -27,8 +28,6 @@ interface Part {
   readonly at: number;
   readonly isLoose: boolean;
 }
-
-const looseCell = (cell: unknown): unknown => (typeof cell === 'string' ? looseForm(cell) : cell);
 
 export class WindowColumns {
   readonly set: TimedSet;
@@ -81,6 +80,10 @@ export class WindowColumns {
     const { set, sources } = this.counter;
     const record = withComputed(own, set);
     const cells = this.#cells;
+    const looseCell = (cell: unknown, i: number): unknown =>
+      typeof cell !== 'string' || isSignedOrFraction(cell, record.value(sources.written[i]!), this.#columns[i]!, record)
+        ? cell
+        : looseForm(cell);
     let isSound = true;
     for (let i = 0; i < this.#columns.length; i++) {
       cells[i] = this.#columns[i]!.cellOf(record.value(sources.written[i]!), record.reader.declared);

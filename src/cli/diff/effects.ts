@@ -65,7 +65,7 @@ export class Effects {
       ({ whole: { agent, settings }, kind }) => agent.functionsFor(kind).length > 0 || settings.forests?.[kind],
     );
     const causes = this.#own.filter(({ part, name = '' }) => {
-      if (part === 'rule') return names.flat().includes(name);
+      if (part === 'rule' || part === 'limit') return names.flat().includes(name);
       if (part === 'list' || part === 'window' || part === 'computed field') return readsAll || read.includes(name);
       if (part === 'schema') return results.some(({ fired }) => fired === undefined);
       if (part === 'module' || ['plugins', 'windows', 'masks'].includes(name)) return true;

@@ -6,6 +6,7 @@ import { runTests } from '../../agent/policy-tests/run.ts';
 import {
   forTable,
   kindFor,
+  OF_LIMITS,
   plainTwin,
   type RehearsedPolicy,
   rehearsedPolicy,
@@ -119,7 +120,7 @@ async function ofFlags(opened: readonly OpenPolicy[], flags: LineupFlags): Promi
   const agents = opened.map(({ agent }) => plainTwin(agent, rulebook));
   const policy = await rehearsedPolicy(agents, { windows, schemas, rulebook }, flags);
   printRemarks([...opened[0]!.warnings.map(({ message }) => message), ...policy.notes]);
-  return { agents, policy, windows: flags.windows };
+  return { agents, policy, windows: flags.windows ?? (windows.length > 0 ? OF_LIMITS : undefined) };
 }
 
 async function ofFolder(opened: readonly OpenPolicy[], flags: LineupFlags): Promise<Judges> {

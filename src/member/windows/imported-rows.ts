@@ -32,14 +32,17 @@ export function maskOf(parts: WindowParts, kind: string): Mask | undefined {
   });
 }
 
-/** Throws `RECORD_SCHEMA` if a field that windows read breaks the schema, or an open field of a mask, where a hidden value may have landed. */
+/**
+ * Throws `RECORD_SCHEMA` if a field that windows read breaks the schema, or an open field of a mask, where a hidden value may have landed.
+ * So does a row that would make room in a limit.
+ */
 export async function requireFit(parts: WindowParts, set: WindowSet, rows: readonly ImportedRecord[]): Promise<void> {
   const schema = parts.readers().policy.schemas.get(set.kind);
-  if (schema === undefined) return;
-  const sources = await sourceSchemaOf(schema, set);
-  const named = schema.mask && (await partSchemaOf(schema, [...schema.mask.modes.keys()], false));
+  const summands = parts.readers().summands.get(set.kind);
+  const sources = schema && (await sourceSchemaOf(schema, set));
+  const named = schema?.mask && (await partSchemaOf(schema, [...schema.mask.modes.keys()], false));
   for (const [i, { record }] of rows.entries()) {
-    const breach = sources.breachOf(record.data) ?? named?.breachOf(record.data);
+    const breach = sources?.breachOf(record.data) ?? named?.breachOf(record.data) ?? summands?.breachOf(record.data);
     if (breach === undefined) continue;
     const message = `Row ${i + 1} of this call does not fit the schema of ${set.kind}: ${breach}. No row of the call was imported.`;
     throw new PqError('RECORD_SCHEMA', message, { row: i + 1 });

@@ -16,9 +16,10 @@ import { AWAITED_TICK_MS } from './tracker.ts';
 /** A reload waits this long for new windows. `pq model reload` waits a little longer for its answer. Milliseconds. */
 const MAX_FILLING_MS = 240_000;
 
-/** True if a model or a rule reads this window. */
+/** True if a model, rule, check or module reads this window. */
 export function isReadBy({ policy }: KindReaders, kind: string, name: string): boolean {
-  return judgedFieldsOf(policy, kind).some(({ path }) => path === name);
+  const set = policy.windows.find((each) => each.kind === kind);
+  return judgedFieldsOf(policy, kind).some(({ path }) => path === name) || guardedIn(policy, set).includes(name);
 }
 
 /**

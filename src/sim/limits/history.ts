@@ -33,6 +33,8 @@ export interface Payment {
   /** Its stated time, since the start of the run. All times here are milliseconds. */
   readonly atMs: number;
   readonly needsPerson?: boolean;
+  /** Present in a refund: the time of its payment. */
+  readonly paidMs?: number;
   /** The number of a way to write its card. Default: 0. With `none`, the record lacks its card. */
   readonly spelling?: number | 'none';
   /** `none`: each sending is a payment of its own. `with salt`: sendings at the same time have the same id. */
@@ -65,6 +67,10 @@ export interface History {
   readonly has: Readonly<Record<keyof typeof FEATURES, boolean>>;
   readonly verdict: 'veto' | 'reject';
   readonly shape?: (typeof SHAPES)[number];
+  /** True if the setting `limits` states the limit, in place of {@link shape}. */
+  readonly isDeclared?: boolean;
+  /** Present if that limit is for a calendar day, and takes refunds: the stated time at which the second day begins. */
+  readonly midnightMs?: number;
   readonly overMs: number;
   /** The delay between the members that are farthest apart. */
   readonly farMs: number;
@@ -92,6 +98,25 @@ export function drawHistory(random: SeededRandom, members: number): History {
     farMs,
     steps: writer.steps.toSorted((a, b) => a.atMs - b.atMs),
   };
+}
+
+/** A history whose limit is declared. Most of them have refunds, and a midnight among the payments of their first scene. */
+export function withDeclaredLimit(random: SeededRandom, history: History, members: number): History {
+  const declared = { ...history, shape: 'rule', isDeclared: true } as const;
+  if (history.has.lateReviews || random.chance(0.3)) return declared;
+  const steps = [...history.steps];
+  let n = 1000;
+  for (const step of history.steps) {
+    if (step.act !== 'pay' || step.payment.card === 0 || random.chance(0.7)) continue;
+    const { card, amount, atMs: paidMs } = step.payment;
+    // A refund may be repeated, or larger than its payment. Another payment wants its room at once.
+    for (const refund of [random.pick([amount, -amount, 5 * LIMIT]), random.pick([amount, 0]), 0]) {
+      const atMs = step.atMs + random.pick([0, 50, 700, 750, 1500]);
+      const payment = { n: ++n, card, atMs, ...(refund === 0 ? { amount: 600 } : { amount: refund, paidMs }) };
+      steps.push({ act: 'pay', atMs, payment, member: random.below(members) });
+    }
+  }
+  return { ...declared, midnightMs: random.pick([0, 1501, 2000, 2600]), steps: steps.sort((a, b) => a.atMs - b.atMs) };
 }
 
 class SceneWriter {

@@ -25,6 +25,7 @@ import {
   policyOf,
   recordOf,
   schemasOf,
+  usedIn,
 } from './policy.ts';
 
 // All times are milliseconds.
@@ -276,9 +277,9 @@ export class LimitPlay {
     for (const breach of this.#laws.breachesIn(this.#history, paid)) fail(breach);
     if (this.#history.has.lateReviews) return;
     const checkRest = async (card: number): Promise<void> => {
-      const used = this.#laws.usedBy(card, paid);
+      const used = this.#laws.usedBy(card, paid, this.#history);
       for (const { index, node } of this.#honest) {
-        const [shown] = node!.service.windows.show(kind, { card: cardName(card) }).values;
+        const shown = usedIn(node!.service.windows.show(kind, { card: cardName(card) }));
         if (shown !== used) fail(`law 4: v${index} shows ${shown} for card ${card}, which has paid ${used}`);
         world.counters.windowValues += 1;
       }

@@ -1,6 +1,6 @@
 import type { Scenario } from '../conditions.ts';
 import { CALM, type Settings } from '../settings.ts';
-import { drawHistory, type History } from './history.ts';
+import { drawHistory, type History, withDeclaredLimit } from './history.ts';
 import { playMsOf } from './play.ts';
 
 export const LIMIT_SCENARIO: Scenario = {
@@ -9,6 +9,14 @@ export const LIMIT_SCENARIO: Scenario = {
   settings: (random) => {
     const validators = random.chance(0.15) ? 7 : 4;
     return { ...settingsOf(drawHistory(random, validators)), validators };
+  },
+};
+
+export const DECLARED_LIMIT_SCENARIO: Scenario = {
+  about: 'the same against a declared limit, with refunds, a midnight, a changed maximum and a conversion from a rule',
+  settings: (random) => {
+    const validators = random.chance(0.15) ? 7 : 4;
+    return { ...settingsOf(withDeclaredLimit(random, drawHistory(random, validators), validators)), validators };
   },
 };
 

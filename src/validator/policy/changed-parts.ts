@@ -17,6 +17,7 @@ const SHOWN_HASH = 12;
 interface Part {
   readonly part:
     | 'rule'
+    | 'limit'
     | 'list'
     | 'window'
     | 'computed field'
@@ -88,7 +89,8 @@ function partsOf({ agent, settings: { forests, masks = {}, review = {}, timeoutP
     ensembles,
   } = agent.policy;
   const parts: Part[] = [];
-  for (const { kind, name, ...values } of rules) parts.push({ part: 'rule', kind, name, values });
+  for (const { kind, name, limit, ...values } of rules)
+    parts.push({ part: limit ? 'limit' : 'rule', kind, name, values: limit ? { ...limit, name: undefined } : values });
   for (const [name, list] of agent.parts.rulebook.entryLists)
     parts.push({ part: 'list', name, values: { holds: list.holds, match: list.match, remark: list.remark }, list });
   parts.push(...windows.flatMap(windowParts));
@@ -114,8 +116,8 @@ function partsOf({ agent, settings: { forests, masks = {}, review = {}, timeoutP
 }
 
 /** The values have the names and forms of the file of windows. */
-function windowParts({ kind, time, late, windows, fields = [] }: WindowSet): Part[] {
-  return [
+function windowParts({ kind, time, late, windows, fields = [], ofLimits = [] }: WindowSet): Part[] {
+  const parts: Part[] = [
     { part: 'setting', kind, name: 'windows', values: { time, late: typeof late === 'number' ? spanOf(late) : late } },
     ...fields.map(({ name, text }): Part => ({ part: 'computed field', kind, name, values: text })),
     ...windows.map(({ name, by, overMs, measure, field, isOwn, where, only, for: lookedUp, match }): Part => {
@@ -124,6 +126,7 @@ function windowParts({ kind, time, late, windows, fields = [] }: WindowSet): Par
       return { part: 'window', kind, name, values: { ...values, for: lookedUp, match } };
     }),
   ];
+  return parts.filter(({ name }) => !ofLimits.includes(name!));
 }
 
 function spanOf(ms: number): string {

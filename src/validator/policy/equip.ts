@@ -21,7 +21,7 @@ import { keepMsOf } from '../unworkable-settings.ts';
 import { listsHeldIn } from './held-lists.ts';
 import { hasSharedSecret } from './masks.ts';
 import { loadPolicy } from './policy.ts';
-import { requireWholeLists } from './policy-change.ts';
+import { requireSameInputs, requireWholeLists } from './policy-change.ts';
 import { openReviews } from './review-models.ts';
 import { rulebookOf, rulesText } from './rules.ts';
 import { lastPolicyOf } from './tests.ts';
@@ -108,7 +108,8 @@ export async function equipAgent(
   if (rulebook.rules.length > 0)
     log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
   // A part that could not be loaded would look like a misfit.
-  if (checks.errors > errors || isPart) return;
+  if (checks.errors > errors) return;
+  if (isPart) return policy.requireLimits(agent.policy.modules);
   await checks.run('fields of records', () => checkWith(agent.models(), agent.policy.modules));
   checks.refuse('POLICY_IGNORED', 'thresholds', doubleThresholdsIn(agent.policy));
   for (const shadow of agent.shadowModels())
@@ -123,6 +124,8 @@ export async function equipAgent(
     agent.requireWindows(last?.windows ?? []);
     if (last === undefined) return;
     requireWholeLists(last, rulebook, settings);
+    const override = replaceAdvice(home, [last.windows, windows], settings.replacePolicy);
+    if (override !== undefined) requireSameInputs(last, agent, ` If the model fits the new one too, ${override}.`);
     const advice = replaceAdvice(home, [last.filesId, agent.policy.filesId], settings.replacePolicy);
     if (existsSync(homePaths(home).keystore) && advice !== undefined)
       requireFreshThresholds(home, last, agent.policy, ` If they fit the new models too, ${advice}.`);

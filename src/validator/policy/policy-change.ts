@@ -1,13 +1,17 @@
 /** Compares a new policy with the one that the validator has judged by. */
 
-import type { Policy } from '../../agent/policy.ts';
+import { basename } from 'node:path';
+import type { Agent } from '../../agent/agent.ts';
+import { modelsFor, type Policy, singleModelsOf } from '../../agent/policy.ts';
 import { PqError } from '../../common/errors.ts';
-import { fieldValue } from '../../records/fields.ts';
+import { type Field, fieldValue } from '../../records/fields.ts';
+import { sortedJson } from '../../records/json-hash.ts';
 import { judgedFieldsOf, type PolicyReaders } from '../../records/kind-readers.ts';
 import { kindsRefusedByMasks } from '../../records/policy-check.ts';
 import { judgesOf, type ProposalData } from '../../records/proposals.ts';
 import { OTHERWISE, type Rulebook } from '../../records/rules/rulebook.ts';
-import { computedNamed } from '../../records/windows/computed-fields.ts';
+import { computedNamed, windowsBehind } from '../../records/windows/computed-fields.ts';
+import { addedNamesOf, type WindowSet } from '../../records/windows/window-set.ts';
 import type { Settings } from '../settings.ts';
 import { sourcesOfList } from './rule-settings.ts';
 
@@ -30,6 +34,35 @@ export function requireWholeLists(
     const message = `The list ${name} had ${earlier} entries, and its file has only ${entries}. Fetch the file again. For a list that may lose most entries, write {file: FILE, holds: TYPE, mayShrink: true}.`;
     throw new PqError('CONFIG_LIST_SHRUNK', message, { name });
   }
+}
+
+/** Throws `MODEL_UNREADABLE` if a model stays, and a window or computed field that it reads has another meaning. */
+export function requireSameInputs(before: Policy, after: Agent, advice = ''): void {
+  for (const set of after.parts.windows) {
+    const old = before.windows?.find(({ kind }) => kind === set.kind);
+    const earlier = modelsFor(before, set.kind).map(({ sha256 }) => sha256);
+    for (const { name, sha256, reader } of judgesOf(after.models(), set.kind).flatMap(singleModelsOf)) {
+      if (old === undefined || !earlier.includes(sha256)) continue;
+      const isChanged = ({ path }: Field): boolean =>
+        addedNamesOf(old).includes(path) && meaningOf(old, path) !== meaningOf(set, path);
+      const path = reader?.fields.find(isChanged)?.path;
+      if (path === undefined) continue;
+      const message = `The definition of ${path} has changed, but the model ${basename(name)} was made for the former one. Undo that change, and give the new definition another name. Or train the model again.${advice}`;
+      throw new PqError('MODEL_UNREADABLE', message, { name });
+    }
+  }
+}
+
+/** The parts of a set on which a model's value of this name depends. `late` and `match` change no value that a model gets. */
+function meaningOf(set: WindowSet, path: string): string {
+  const field = computedNamed(set, path);
+  const texts = [path, ...(field?.through ?? [])].map((each) => computedNamed(set, each)?.text);
+  const windows = windowsBehind([path], set).toSorted();
+  const parts = windows.map((name) => {
+    const { match, where, ...window } = set.windows.find((each) => each.name === name)!;
+    return { ...window, where: where?.text, time: set.time };
+  });
+  return sortedJson([texts, parts]);
 }
 
 /**

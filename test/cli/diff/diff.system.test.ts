@@ -98,7 +98,7 @@ test('both policies get the rows of --history', async () => {
 });
 
 const scored = (more = {}) => ({ models: ['home:../model.json'], ...more });
-const plugin = (body) => `export default ({ agent }) => agent.addCheck('screen', ${body}, ['card']);`;
+const plugin = (body) => `export default ({ agent }) => agent.addCheck('screen', ${body}, ['card'], { windows: [] });`;
 const checked = { ...ruled(), plugins: ['home:../check.mjs'] };
 
 test.for([

@@ -24,8 +24,8 @@ async function withMistake(recipe, file, right, wrong) {
 test.for([
   [
     'a further zero in a limit',
-    ['own-limits', 'config.yaml', ': 1000)', ': 10000)'],
-    /^The rule limit of card is changed.\n {2}when: .*: 1000\) → .*: 10000\)\n\n/,
+    ['own-limits', 'config.yaml', ": 1000'", ": 10000'"],
+    /^The limit daily of card is changed.\n {2}max: .*: 1000 → .*: 10000\n\n/,
     1,
   ],
   [
@@ -36,14 +36,14 @@ test.for([
   ],
   [
     'hours in place of days',
-    ['own-limits', 'windows.json', '"1d"', '"1h"'],
-    /^The window spent of card is changed. It decided no row.\n {2}over: 1d → 1h\n\n/,
+    ['own-limits', 'config.yaml', 'over: 1d', 'over: 1h'],
+    /^The limit daily of card is changed. It decided no row.\n {2}over: 1d → 1h\n\n/,
     0,
   ],
   [
     'a wrong rate',
-    ['currencies', 'windows.json', '0.9', '0.09'],
-    /^The computed field eur of card is changed.\n {2}.*0\.9 : null → .*0\.09 : null\n\n/,
+    ['currencies', 'config.yaml', '0.9', '0.09'],
+    /^The limit daily of card is changed.\n {2}.*0\.9 : null → .*0\.09 : null\n\n/,
     1,
   ],
   [

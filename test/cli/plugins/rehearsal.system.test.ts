@@ -77,7 +77,7 @@ test('a check gets masked records with each spelling of an id too', async () => 
     'a.yaml': 'schemas: {masked.order: schema.json}\nmasks: {masked.order: {open: [amount, card, time]}}',
   };
   const fits = "data.country !== 'DE' && data.spent + data.amount <= 1000";
-  const code = `${APPROVES} agent.addCheck('own', ({ data }) => ${fits}, ['*']);`;
+  const code = `${APPROVES} agent.addCheck('own', ({ data }) => ${fits}, ['order'], { windows: ['spent'] });`;
   const { decisions } = await rehearse(code, '--rules a.yaml --windows windows.json', files);
   expect(decisions).toEqual(['APPROVED', 'REJECTED', 'APPROVED']);
 });

@@ -116,7 +116,7 @@ test('each failed check is an objection of its own, and the id of release 0.9.0 
   let failing = () => ['names'];
   const checkOf = (name, i) => (failing(i).includes(name) ? down() : true);
   net.check = (_, i) => checkOf('names', i);
-  for (const i of ALL) net.agents[i].addCheck('credit', () => checkOf('credit', i), ['payment']);
+  for (const i of ALL) net.agents[i].addCheck('credit', () => checkOf('credit', i), ['payment'], { windows: [] });
   failing = (i) => (i === 0 ? ['names', 'credit'] : ['names']);
   const id = await net.open('Elm');
   failing = () => ['names', 'credit'];

@@ -23,7 +23,7 @@ export async function screenedNetwork({ rules = () => [LARGE], terms = {}, hasCh
     const made = new Agent();
     made.addModel(modelWith(-5));
     const check = ({ data }) => net.check(data, i);
-    if (hasChecks) made.addCheck('names', check, ['payment']);
+    if (hasChecks) made.addCheck('names', check, ['payment'], { windows: [] });
     net.agents[i] = made;
     return made;
   };

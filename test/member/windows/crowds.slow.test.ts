@@ -62,7 +62,7 @@ test('a record does not overtake a waiting one with which it shares only another
 
 test('in a kind with a check, a record waits although no rule reads its window', async () => {
   const agent = new Agent();
-  agent.addCheck('limit', ({ data }) => data.spent + data.amount <= 1000, ['card']);
+  agent.addCheck('limit', ({ data }) => data.spent + data.amount <= 1000, ['card'], { windows: ['spent'] });
   const { see } = await start(undefined, [], { agent });
   see('early', card('1'));
   expect(see('early', card('2')).isCrowded).toBe(true);

@@ -17,7 +17,7 @@ const LIMIT = { when: 'spent + amount > 1000', verdict: 'veto' };
 
 async function start(file, rules, { check, ...settings } = {}) {
   const agent = new Agent();
-  if (check) agent.addCheck('limit', check, ['card']);
+  if (check) agent.addCheck('limit', check, ['card'], { windows: ['spent'] });
   const windows = [jsonFile({ kind: 'card', ...file })];
   const card = [...rules, { otherwise: 'approve' }];
   const node = await startNode({ agent, api: 0, windows, rules: { card }, log: () => {}, ...settings });

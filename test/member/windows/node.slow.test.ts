@@ -28,13 +28,15 @@ const card = (data, key?) => ({
 });
 
 /** The model rejects from the fourth payment on. `seen` gets the data of each record that is judged. */
-async function start(home, windows, more = {}, isFilled = true) {
+async function start(home, windows, more = {}, isFilled = true, watched = Object.keys(windows)) {
   const file = join(home, 'windows.json');
   writeFileSync(file, JSON.stringify({ kind: 'card', windows, ...(more.time && { late: 'any' }), ...more }));
   const agent = new Agent();
   const seen = [];
   agent.addModel(SimpleModel.of({ kind: 'card', input: ['n'], weights: [4], bias: -14, reference: { n: 1 } }));
-  agent.addModule('watch', ({ data }) => ({ verdict: 'abstain', weight: 0 * seen.push(data) }), ['card']);
+  agent.addModule('watch', ({ data }) => ({ verdict: 'abstain', weight: 0 * seen.push(data) }), ['card'], {
+    windows: watched,
+  });
   const node = await startNode({ agent, home, api: 0, windows: [file], log: () => {} });
   onTestFinished(() => node.stop());
   const call = (method, request) => new HttpNode(node.api).call(method, request, 30_000);
@@ -97,7 +99,9 @@ test('the reasons of a vote keep a window of approved records that records in fl
 test('a record counts once, also with a new id, after a restart, and after its database is lost', async () => {
   const home = temporaryDirectory();
   const first = await start(home, { n: COUNT, since: { ...COUNT, value: 'since' } });
-  first.agent.addModule('doubt', ({ data }) => ({ verdict: data.doubt ? 'reject' : 'abstain', weight: 1 }), ['card']);
+  first.agent.addModule('doubt', ({ data }) => ({ verdict: data.doubt ? 'reject' : 'abstain', weight: 1 }), ['card'], {
+    windows: [],
+  });
   const doubtful = card({ doubt: true }, 'k');
   const attempts = [await first.node.propose(doubtful), await first.node.propose(doubtful)];
   expect(attempts.map(({ decision }) => decision)).toEqual(['EXPIRED', 'EXPIRED']);
@@ -151,11 +155,12 @@ test('a new window is filled from the archive, and is unknown until then while t
   expect((await node.propose(card({ customer: 'Bob' }))).decision).toBe('APPROVED');
   await expect.poll(() => show(), SOON).toEqual({ n: 1000, sum: 10_000 });
   await node.propose(card({}));
-  expect(seen.at(-1)).toMatchObject({ n: 1001, sum: 10_010 });
+  expect(seen.at(-1)).toMatchObject({ n: 1001 });
+  expect(await show()).toEqual({ n: 1001, sum: 10_010 });
 });
 
 test('a record without a usable time is not approved and not counted, and an old one moves no bucket', async () => {
-  const { node, call, show } = await start(temporaryDirectory(), { n: COUNT }, { time: 'at' });
+  const { node, call, show } = await start(temporaryDirectory(), { n: COUNT }, { time: 'at' }, true, []);
   const at = (ms) => new Date(Date.now() + ms).toISOString();
   expect((await node.propose(card({ at: at(0) }))).decision).toBe('APPROVED');
   for (const data of [{}, { at: 'today' }, { at: at(3_600_000) }]) {

@@ -31,8 +31,8 @@ test.each([
         else if (data.name === 'open') await release.promise;
         return { verdict: 'approve', weight: 1 };
       }
-      made.addModule('slow', judge, ['card']);
-      made.addModule('fast', () => ({ verdict: 'approve', weight: 1 }), ['note']);
+      made.addModule('slow', judge, ['card'], { windows: ['n'] });
+      made.addModule('fast', () => ({ verdict: 'approve', weight: 1 }), ['note'], { windows: [] });
       return made;
     }
     const network = await startTestNetwork({ agent, consensus, windows: [file], openMs: 60_000, log: () => {} });
@@ -61,7 +61,7 @@ test('a member that was down for longer than "late" does not report the decided 
   writeFileSync(file, JSON.stringify({ ...WINDOWS, time: 'time', late: '10s' }));
   function agent() {
     const made = new Agent();
-    made.addModule('all', () => ({ verdict: 'approve', weight: 1 }), ['card']);
+    made.addModule('all', () => ({ verdict: 'approve', weight: 1 }), ['card'], { windows: [] });
     return made;
   }
   const network = await startTestNetwork({ agent, api: true, windows: [file], log: () => {} });

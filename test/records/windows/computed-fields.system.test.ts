@@ -24,7 +24,13 @@ test('windows over computed fields hold through imports, restarts, refills, a ne
       all: { by: 'domain', over: '1d', value: 'count' },
     };
     const set = { kind: 'card', time: 'time', late: '1h', fields, windows };
-    const started = await policyNode({ home, windows: [set], lists: { exchanges }, rules: APPROVING });
+    const started = await policyNode({
+      watched: ['spent', 'share'],
+      home,
+      windows: [set],
+      lists: { exchanges },
+      rules: APPROVING,
+    });
     const shown = () => started.call('ShowWindows', { kind: 'card', data: { domain: 'a.example' } });
     await expect.poll(() => shown().then(JSON.stringify), SOON).not.toContain('NOT_FILLED');
     return { ...started, values: async () => (await shown()).windows.map(({ value }) => value) };

@@ -24,7 +24,7 @@ test.each([1, 2])(
         values = names.map((name) => data[name] ?? null);
         return { verdict, weight: 1 };
       };
-      started.agent.addModule('judge', judge, ['card']);
+      started.agent.addModule('judge', judge, ['card'], { windows: names });
       const shown = () => started.call('ShowWindows', { kind: 'card' }).then(JSON.stringify);
       await expect.poll(shown, SOON).not.toContain('NOT_FILLED');
       return started;

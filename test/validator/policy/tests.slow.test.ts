@@ -248,7 +248,9 @@ test('a restart votes while its tests still wait, and their late result does not
   const asked = [];
   const agentWith = (answer) => {
     const agent = new Agent();
-    agent.addCheck('service', ({ data }) => data.terminal !== 'T-8' || (asked.push(data) && answer), ['card']);
+    agent.addCheck('service', ({ data }) => data.terminal !== 'T-8' || (asked.push(data) && answer), ['card'], {
+      windows: [],
+    });
     return agent;
   };
   await (await start({}, agentWith(true))).stop();

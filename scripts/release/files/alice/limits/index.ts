@@ -19,14 +19,16 @@ const plugin: Plugin = ({ agent }) => {
     'items',
     ({ data }) => ({ verdict: Number(data.items) <= MAX_ITEMS ? 'abstain' : 'reject', weight: 10 }),
     ['order'],
+    { windows: [] },
   );
-  agent.addCheck('paid', ({ data }) => Number(data.amount) > 0 || 'Nothing was paid.', ['refund']);
-  agent.addCheck('frozen', () => !existsSync(FROZEN) || 'The account is frozen.', ['payout']);
+  agent.addCheck('paid', ({ data }) => Number(data.amount) > 0 || 'Nothing was paid.', ['refund'], { windows: [] });
+  agent.addCheck('frozen', () => !existsSync(FROZEN) || 'The account is frozen.', ['payout'], { windows: [] });
   agent.addCheck(
     'asked',
     ({ data }) => data.amount !== CHANGING_AMOUNT || !existsSync(FROZEN) || `Request ${randomUUID()} found a debt.`,
     ['payout'],
+    { windows: [] },
   );
-  for (const name of ['bank', 'register']) agent.addCheck(name, failOnAmount, ['refund']);
+  for (const name of ['bank', 'register']) agent.addCheck(name, failOnAmount, ['refund'], { windows: [] });
 };
 export default plugin;
