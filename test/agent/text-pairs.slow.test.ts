@@ -7,6 +7,7 @@ import { allocateRows } from '../../src/agent/features/extractor.ts';
 import { END_OF_TOKENS } from '../../src/agent/onnx/tokens.ts';
 import { node, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
+import { unreadBy } from '../../src/agent/vote/causes.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 import { Columns } from '../../src/records/vector.ts';
 import { write } from './fixtures.ts';
@@ -87,4 +88,12 @@ test('equal texts of one call are scored once, and each record gets its own scor
   onTestFinished(() => scoring.mockRestore());
   expect([...(await model.score([...items, ...items], 30_000))]).toEqual([...alone, ...alone]);
   expect(scoring.mock.calls.map(([, rows]) => rows.length)).toEqual([3]);
+});
+
+test.for([
+  ['a', 'b '.repeat(9), 'claim'],
+  ['a '.repeat(9), 'b', 'source'],
+  ['a '.repeat(9), 'b\u{e0062}', 'claim'],
+])('the cause for the pair "%s" and "%s" names the field %s', async ([source, text, field]) => {
+  expect(unreadBy(await open(), claim(source, text))).toMatchObject({ code: 'FIELD_UNUSABLE', field });
 });

@@ -4,7 +4,9 @@ import { basename } from 'node:path';
 import type { Cause } from '../../common/cause.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import type { RecordData } from '../../records/reader.ts';
+import { fieldIn } from '../../records/rules/inlining.ts';
 import { GAP } from '../assessment.ts';
+import { hidesText } from '../features/invisible-text.ts';
 import type { Model } from '../model.ts';
 import { isAsked } from '../modules.ts';
 import { VERDICT } from '../opinion.ts';
@@ -48,7 +50,15 @@ function namedLack(
   return { code: gap === GAP.SILENT ? 'MODEL_UNSURE' : 'MODEL_FAILED', model: basename(name) };
 }
 
-function unreadBy(
+/** The field with hidden text, or else the longest one. */
+function partlyRead(reader: NonNullable<Model['reader']>, item: ProposalData): string | undefined {
+  const texts = reader.fields.flatMap(({ path, wants }) =>
+    wants === 'text' ? { path, text: String(fieldIn(item.data, path) ?? '') } : [],
+  );
+  return (texts.find(({ text }) => hidesText(text)) ?? texts.sort((a, b) => b.text.length - a.text.length)[0])?.path;
+}
+
+export function unreadBy(
   model: Pick<Model, 'name' | 'reader' | 'absentIn' | 'isPartial'>,
   item: ProposalData & RecordData,
 ): Cause | undefined {
@@ -56,11 +66,11 @@ function unreadBy(
   const [unread] = reader?.missing(item) ?? [];
   const absent = unread ? undefined : untrainedGapsOf(model, item)[0];
   if (!unread && absent === undefined && model.isPartial?.(item) !== true) return undefined;
-  const paths = reader?.fields.flatMap(({ path, wants }) => (unread || wants === 'text' ? path : [])) ?? [];
+  const paths = reader?.fields.map(({ path }) => path) ?? [];
   // The text of a feature may have constants of the model, so the cause names only its field.
   const named =
     unread && (paths.find((path) => path === unread.path) ?? paths.find((path) => unread.path.includes(path)));
-  const read = absent ?? (unread ? named : paths[0]);
+  const read = absent ?? (unread ? named : reader && partlyRead(reader, item));
   const isGap = unread ? (unread.problem?.startsWith('is missing') ?? true) : absent !== undefined;
   // A sender can correct only its own fields, and no window.
   const field = read && (item.faultBehind?.(read, isGap) ?? read);
