@@ -1,6 +1,6 @@
 /** No command passes in silence over a column or cell that rules and windows miss. */
 import { expect, test } from 'vitest';
-import { runPq } from '../cli/members.ts';
+import { rowsOf, runPq } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { jsonFile, policyNode } from '../records/policy-node.ts';
 import { fileOf } from './files.ts';
@@ -122,4 +122,13 @@ test('an import with keys warns of a row that seems to correct an earlier one', 
   expect(await said('a,A,900')).not.toContain('Warning');
   expect(await said('a,A,90')).toContain('1 row had the key and time of an earlier row');
   expect(await said('a,A,90')).not.toContain('Warning');
+});
+
+test('the features of a table include the fields of its objects', async () => {
+  const { features } = await commands();
+  const { stdout } = await features('card,amount,meta', ['A,1,"{""channel"": ""web"", ""tries"": 2}"', 'A,2,{}']);
+  expect(rowsOf(stdout)).toMatchObject([
+    { 'meta.channel': 'web', 'meta.tries': '2' },
+    { 'meta.channel': '', 'meta.tries': '' },
+  ]);
 });

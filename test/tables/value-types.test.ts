@@ -86,8 +86,16 @@ test.for([
   expect(() => table.require(name)).toThrow(/no column.*index=True/);
   const veto = () => requireVetoColumns(table, [{ path: name }], {});
   expect(veto).toThrow(/a veto reads.*index=True/);
+  await expect(readTypes(file, { wanted: [name] })).rejects.toThrow(/index=True/);
+  expect((await readTypes(file, { wanted: [name], allowMissing: [name] })).data).toEqual(table.data);
   const schema = fileOf(JSON.stringify({ type: 'object', properties: { [name]: { type: 'integer' } } }), 'schema.json');
   expect((await readTypes(file, { schema })).notes).toEqual([expect.stringContaining('index=True')]);
+});
+
+test('JSON in a column of texts becomes objects only if a field of them is read', async () => {
+  const objects = await readTypes('json-texts', { wanted: ['meta.channel'] });
+  expect(objects.data).toEqual([{ meta: { channel: 'web' } }, { meta: { channel: 'tor', vip: true } }]);
+  expect((await readTypes('json-texts', { wanted: ['meta'] })).data[0]).toEqual({ meta: '{"channel": "web"}' });
 });
 
 test('an index that was written with index=True is a column', async () => {

@@ -57,7 +57,7 @@ class Cells {
   /** A missing value is an empty cell, and true is 1. */
   add(value: unknown, line: number): void {
     if (typeof value === 'string') this.lines.addText(this.#cellOf(value, line));
-    else this.lines.addNumber(Number(value ?? Number.NaN));
+    else this.lines.addNumber(typeof value === 'object' ? Number.NaN : Number(value));
   }
 
   addFeatures({ tensors }: Extractor, arrays: readonly FeatureArray[], row: number, line: number): void {
@@ -139,7 +139,9 @@ export async function printFeatures(path: string, flags: FeaturesOptions): Promi
 /** Prints every column of a table with windows. A missing value is an empty cell, and the label is 1 or 0. */
 async function printColumns(table: WindowedTable, options: FeaturesOptions): Promise<ExitCode> {
   const { label } = options;
-  const names = table.columns.filter(({ name, type }) => type !== 'other' && name !== label).map(({ name }) => name);
+  const names = table.columns
+    .flatMap(({ name, type, innerNames = [] }) => (type === 'other' ? innerNames : name))
+    .filter((name) => name !== label);
   if (label !== DEFAULT_LABEL) table.require(label);
   const labelOf = table.has(label) ? labelReader(options) : undefined;
   const column = table.columns.find(({ name }) => name === label)?.column ?? 1;
