@@ -203,6 +203,7 @@ export function testHeldRelease(version: string, commit: string): void {
   });
 }
 
-function judgementOf({ p, approveBelow, rejectAbove, policy }) {
-  return { p, approveBelow, rejectAbove, policy: policy.id };
+/** The policy has another id, because the upgrade step changes its plugin. */
+function judgementOf({ p, approveBelow, rejectAbove }) {
+  return { p, approveBelow, rejectAbove };
 }
