@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { SharedModelSpec } from '../app/learning/model-spec.ts';
 import { isPqError, UsageError } from '../common/errors.ts';
 import { parseJson } from '../common/json.ts';
 import { replaceJsonFile } from '../disk/replace-file.ts';
@@ -46,6 +47,8 @@ export interface Layout {
   readonly consensus?: 3;
   /** Kinds that are decided by pooled score, sorted; absent if there is none. */
   readonly pooled?: readonly string[];
+  /** The models that the members train together; absent for the model of the sample payments. */
+  readonly sharedModels?: readonly SharedModelSpec[];
 }
 
 /** Version 1 had no number, and a field for each flag. `ruled` is a copy of the settings in `rulesFile`, or the rules of `--rules`. */
@@ -64,8 +67,9 @@ export interface Member {
   readonly endpoint: string;
 }
 
-export function genesisOf({ ports, openMs, consensus, keptDays, maxRecordBytes, pooled = [] }: Layout): Genesis {
-  const genesis = withKeptDays(withOpenMs(devnetGenesis(ports.length), openMs), keptDays);
+export function genesisOf(layout: Layout): Genesis {
+  const { ports, openMs, consensus, keptDays, maxRecordBytes, pooled = [], sharedModels } = layout;
+  const genesis = withKeptDays(withOpenMs(devnetGenesis(ports.length, sharedModels), openMs), keptDays);
   return withPooled(withConsensus(withRecordBytes(genesis, maxRecordBytes), consensus), pooled);
 }
 
@@ -131,7 +135,8 @@ export function modelFilesOf({ flags }: Layout): string[] {
 export function members(): Member[] {
   const layout = readLayout();
   const { ports, apiPorts = [], history = {}, signer = 'wasm', openMs, pooled } = layout;
-  const hasOwnGenesis = openMs || pooled || layout.consensus || layout.keptDays || layout.maxRecordBytes;
+  const hasOwnGenesis =
+    openMs || pooled || layout.consensus || layout.keptDays || layout.maxRecordBytes || layout.sharedModels;
   const endpoints = ports.map((port) => `localhost:${port}`);
   return ports.map((port, i) => {
     const node = i + 1;

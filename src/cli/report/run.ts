@@ -173,7 +173,7 @@ function unlearnedLines(count: number, haveOthersTaught: boolean): string[] {
   if (count === 0) return [];
   const use = "They count in this member's figures, and in windows of labels.";
   const way =
-    'For a model that learns, make one with pq learn --out, and give it to --shared-model of pq testnet start or pq committee propose. Or use the setting forests. See docs/learning.md.';
+    'For a model that learns, make one with pq learn --out, and give it to --shared-model of pq committee propose. A test network begins anew with pq testnet init --force --shared-model FILE. Or use the setting forests. See docs/learning.md.';
   return [`No model of this member learns from ${count} of the labels. ${use}`, ...(haveOthersTaught ? [] : [way])];
 }
 
