@@ -2,9 +2,9 @@
 
 import { basename } from 'node:path';
 import type { Cause } from '../../common/cause.ts';
+import { fieldValue } from '../../records/fields.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import type { RecordData } from '../../records/reader.ts';
-import { fieldIn } from '../../records/rules/inlining.ts';
 import { GAP } from '../assessment.ts';
 import { hidesText } from '../features/invisible-text.ts';
 import type { Model } from '../model.ts';
@@ -51,9 +51,9 @@ function namedLack(
 }
 
 /** The field with hidden text, or else the longest one. */
-function partlyRead(reader: NonNullable<Model['reader']>, item: ProposalData): string | undefined {
+function partlyRead(reader: NonNullable<Model['reader']>, item: RecordData): string | undefined {
   const texts = reader.fields.flatMap(({ path, wants }) =>
-    wants === 'text' ? { path, text: String(fieldIn(item.data, path) ?? '') } : [],
+    wants === 'text' ? { path, text: String(fieldValue(item, path) ?? '') } : [],
   );
   return (texts.find(({ text }) => hidesText(text)) ?? texts.sort((a, b) => b.text.length - a.text.length)[0])?.path;
 }
