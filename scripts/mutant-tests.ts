@@ -25,7 +25,9 @@ export interface TestRun {
 
 /** The files that a name such as `consensus/door` stands for, the quick one first. */
 export function testFilesOf(name: string): string[] {
-  return [`test/${name}.test.ts`, `test/${name}.slow.test.ts`].filter((file) => existsSync(join(ROOT, file)));
+  return ['', '.gate', '.slow']
+    .map((ending) => `test/${name}${ending}.test.ts`)
+    .filter((file) => existsSync(join(ROOT, file)));
 }
 
 /** Stops at the first failure. If `signal` is aborted, it ends the tests and throws. */

@@ -4,9 +4,10 @@
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { draws, IS_FULL_RUN } from '../support/seeds.ts';
 import { code, policy, records } from './policies.ts';
 
-const POLICIES = Number(process.env.LAW_POLICIES || 100);
+const POLICIES = Number(process.env.LAW_POLICIES || draws({ gate: 15, all: 100 }));
 /** A law must meet so many records on which it could fail. */
 const LEAST_COMPARISONS = 50;
 
@@ -17,7 +18,7 @@ export const SEVERITY = { approve: 0, abstain: 1, reject: 2 };
  * seed, each of these must have a breach too: otherwise the manual states a needless exception, or the generator is too weak to find one.
  */
 export function law(title, exceptions, check) {
-  test(title, { timeout: 6000 * POLICIES }, async () => {
+  test(title, { timeout: 6000 * Math.max(100, POLICIES) }, async () => {
     const unused = new Set(exceptions);
     let comparisons = 0;
     const holds = (isTrue, facts, exception) => {
@@ -35,7 +36,7 @@ export function law(title, exceptions, check) {
     };
     const plugins = [fc.unbiased(), () => ({ onAllRunsComplete })];
     await fc.assert(property, { numRuns: POLICIES, noDefaultPlugins: true, plugins });
-    if (process.env.PROPERTY_SEED) return;
+    if (process.env.PROPERTY_SEED || !IS_FULL_RUN) return;
     expect(comparisons).toBeGreaterThanOrEqual(LEAST_COMPARISONS);
     expect([...unused].join()).toBe('');
   });

@@ -2,6 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { seeded } from '../support/random.ts';
+import { seeds } from '../support/seeds.ts';
 import { policyNode } from './policy-node.ts';
 
 const FIRST_SEED = Number(process.env.SEED ?? 0);
@@ -122,12 +123,17 @@ const ROUTES = [
   (record) => ['ProposeMany', `{"records":[${record}],"wait":"30s"}`],
 ];
 
-test.each([
-  ['without a schema', false],
-  ['with a schema, even if it leaves a field out', true],
-  ['without a schema, on the scalar kernels', false, 'scalar'],
-  ['with a schema, on the scalar kernels', true, 'scalar'],
-])('no rewriting of a stopped record gets a YES %s', async (_, hasSchema, kernels) => {
+test.each(
+  seeds(
+    [
+      ['without a schema', false],
+      ['with a schema, even if it leaves a field out', true],
+      ['without a schema, on the scalar kernels', false, 'scalar'],
+      ['with a schema, on the scalar kernels', true, 'scalar'],
+    ],
+    { gate: 1 },
+  ),
+)('no rewriting of a stopped record gets a YES %s', async (_, hasSchema, kernels) => {
   const policies = Array.from({ length: POLICIES }, (_, i) => policyOf(FIRST_SEED + i));
   const byKind = (part) => Object.fromEntries(policies.map((policy) => [policy.kind, policy[part]]));
   const { node, scanned } = await policyNode({

@@ -6,24 +6,32 @@ import { Verifier } from '../../src/protocol/proofs/verifier.ts';
 import { copied, damaged } from '../../src/sim/archive-scenarios.ts';
 import { ARCHIVE_FILES, type DamageSettings } from '../../src/sim/damage.ts';
 import { listedBy } from '../../src/sim/rules/archive-rules.ts';
+import { seeds } from '../support/seeds.ts';
 import { simulate } from './run.ts';
 
 const FILES = Object.keys(ARCHIVE_FILES) as DamageSettings['file'][];
 const WHEN = ['running', 'stopped', 'unread', 'crashed'] as const;
 
 // The scenarios `damage` and `damage-alone` draw all combinations. These runs are the cheapest that have every kind of file.
-test.each(FILES.map((file, i) => [file, WHEN[i % WHEN.length]!, i] as const))(
-  'a lone validator gives no wrong answer after one bit of a file has changed: %s, %s',
-  async (file, when, seed) => {
-    expect((await simulate(seed, damaged(1, { file, when })).run()).counters.damagedFiles).toBe(1);
+test.each(
+  seeds(
+    FILES.map((file, i) => [file, WHEN[i % WHEN.length]!, i] as const),
+    { gate: 2 },
+  ),
+)('a lone validator gives no wrong answer after one bit of a file has changed: %s, %s', async (file, when, seed) => {
+  expect((await simulate(seed, damaged(1, { file, when })).run()).counters.damagedFiles).toBe(1);
+});
+
+test.each(seeds(['open', 'approved'] as const, { gate: 1 }))(
+  'one of four validators repairs its %s file from the others',
+  async (file) => {
+    expect((await simulate(1, damaged(4, { file, when: 'running', isByte: true })).run()).counters.damagedFiles).toBe(
+      1,
+    );
   },
 );
 
-test.each(['open', 'approved'] as const)('one of four validators repairs its %s file from the others', async (file) => {
-  expect((await simulate(1, damaged(4, { file, when: 'running', isByte: true })).run()).counters.damagedFiles).toBe(1);
-});
-
-test.each([false, true])(
+test.each(seeds([false, true], { gate: 0 }))(
   'a newcomer gets copied decisions that one member keeps, unless it hides one: %s',
   async (hides) => {
     const settings = copied(true);

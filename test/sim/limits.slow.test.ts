@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { shrunk } from '../../src/sim/limits/history.ts';
 import { LimitLaws } from '../../src/sim/limits/laws.ts';
 import { settingsOf } from '../../src/sim/limits/scenario.ts';
+import { seeds } from '../support/seeds.ts';
 import { scenario, simulate } from './run.ts';
 
 const ALL = [0, 1, 2, 3];
@@ -24,9 +25,12 @@ async function play(steps, has = {}, overMs = DAY_MS) {
 }
 
 // The test of all scenarios runs seed 1.
-test.each([2, 3, 4, 5, 6, 7, 8, 9, 10])('the laws of limits hold in the history of seed %i', async (seed) => {
-  expect((await scenario('limits', seed)).decisions.APPROVED).toBeGreaterThan(0);
-});
+test.each(seeds([2, 3, 4, 5, 6, 7, 8, 9, 10], { gate: 3 }))(
+  'the laws of limits hold in the history of seed %i',
+  async (seed) => {
+    expect((await scenario('limits', seed)).decisions.APPROVED).toBeGreaterThan(0);
+  },
+);
 
 test.each([2, 3, 5])('the laws of limits hold for the declared limit of seed %i', async (seed) => {
   expect((await scenario('declared-limits', seed)).decisions.APPROVED).toBeGreaterThan(0);

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SCENARIOS } from '../../src/sim/scenarios.ts';
+import { IS_FULL_RUN, seeds } from '../support/seeds.ts';
 import { scenario } from './run.ts';
 
 const firstRuns = new Map<string, ReturnType<typeof scenario>>();
@@ -11,15 +12,14 @@ function firstRun(name: string) {
 }
 
 // Half a minute twice is too long for a test.
-test.each(Object.keys(SCENARIOS).filter((name) => name !== 'harm'))(
-  'nothing breaks in the scenario %s',
-  async (name) => {
-    const { decisions } = await firstRun(name);
-    expect(decisions.APPROVED).toBeGreaterThan(0);
-  },
-);
+const ALL = Object.keys(SCENARIOS).filter((name) => name !== 'harm');
 
-describe('what a scenario is for happens in it', () => {
+test.each(IS_FULL_RUN ? ALL : ['limits', 'liars'])('nothing breaks in the scenario %s', async (name) => {
+  const { decisions } = await firstRun(name);
+  expect(decisions.APPROVED).toBeGreaterThan(0);
+});
+
+describe.runIf(IS_FULL_RUN)('what a scenario is for happens in it', () => {
   test.each([
     ['hostile', ['lost', 'duplicated', 'reordered', 'partitions', 'crashes', 'restarts', 'freezes', 'lateOpinions']],
     ['power', ['powerCuts', 'framesLost', 'tornWrites']],
@@ -83,14 +83,19 @@ describe('what a scenario is for happens in it', () => {
   });
 });
 
-test.each([
-  ['a validator whose windows are damaged stops cleanly', 'windows', 46],
-  ['a case names the earlier ruling after a power cut', 'windows', 89],
-  ['a case keeps its copies after a crash', 'windows-return', 48],
-  ['a case that is read again after a crash keeps its deadline', 'reviews-return', 189],
-  ['a follower gets the answer of a record whose earlier row a liar has left out', 'reviews', 156],
-  ['a few rounds end the flight of a record that was never ordered', 'windows-return', 42],
-  ['a few rounds end the flight of a record that was seen after its decision', 'windows-return', 3],
-])('%s', async (_, name, seed) => {
+test.each(
+  seeds(
+    [
+      ['a validator whose windows are damaged stops cleanly', 'windows', 46],
+      ['a case names the earlier ruling after a power cut', 'windows', 89],
+      ['a case keeps its copies after a crash', 'windows-return', 48],
+      ['a case that is read again after a crash keeps its deadline', 'reviews-return', 189],
+      ['a follower gets the answer of a record whose earlier row a liar has left out', 'reviews', 156],
+      ['a few rounds end the flight of a record that was never ordered', 'windows-return', 42],
+      ['a few rounds end the flight of a record that was seen after its decision', 'windows-return', 3],
+    ],
+    { gate: 0 },
+  ),
+)('%s', async (_, name, seed) => {
   await expect(scenario(name, seed)).resolves.toHaveProperty('digest');
 });

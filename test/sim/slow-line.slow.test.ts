@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { decodeMessage } from '../../src/protocol/messages.ts';
 import { CALM } from '../../src/sim/settings.ts';
 import type { Stage } from '../../src/sim/stage.ts';
+import { seeds } from '../support/seeds.ts';
 import { simulate } from './run.ts';
 
 const STOP_MS = 500;
@@ -44,14 +45,19 @@ async function catchUp({ kbit, epochs = 0, recordEveryMs = 0, isOneSilent = fals
   return { isLevel, epoch, ratio: receivedBytes / missingBytes };
 }
 
-test.each([
-  ['at 1 Mbit/s', { kbit: 1_000 }],
-  ['at 256 kbit/s', { kbit: 256 }],
-  ['at 100 Mbit/s', { kbit: 100_000 }],
-  ['at 1 Mbit/s while traffic goes on', { kbit: 1_000, recordEveryMs: 6_000 }],
-  ['at 1 Mbit/s through three epochs', { kbit: 1_000, epochs: 3 }],
-  ['at 1 Mbit/s although a peer answers no request', { kbit: 1_000, isOneSilent: true }],
-])('a validator that catches up %s receives at most twice the missing blocks', async (_, scene) => {
+test.each(
+  seeds(
+    [
+      ['at 1 Mbit/s', { kbit: 1_000 }],
+      ['at 256 kbit/s', { kbit: 256 }],
+      ['at 100 Mbit/s', { kbit: 100_000 }],
+      ['at 1 Mbit/s while traffic goes on', { kbit: 1_000, recordEveryMs: 6_000 }],
+      ['at 1 Mbit/s through three epochs', { kbit: 1_000, epochs: 3 }],
+      ['at 1 Mbit/s although a peer answers no request', { kbit: 1_000, isOneSilent: true }],
+    ],
+    { gate: 1 },
+  ),
+)('a validator that catches up %s receives at most twice the missing blocks', async (_, scene) => {
   const { isLevel, epoch, ratio } = await catchUp(scene);
   expect(isLevel).toBe(true);
   expect(epoch).toBe(scene.epochs ?? 0);

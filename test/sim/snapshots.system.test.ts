@@ -3,6 +3,7 @@ import { DEFAULT_PARAMETERS } from '../../src/protocol/committee/genesis.ts';
 import { SeededRandom } from '../../src/sim/random.ts';
 import { SCENARIOS } from '../../src/sim/scenarios.ts';
 import { HINDRANCES, INSTALL_STEPS, killAt, longAbsence } from '../../src/sim/snapshot-scenarios.ts';
+import { seeds } from '../support/seeds.ts';
 import { simulate } from './run.ts';
 
 /** Runs to the end, where the last validator must have started from a snapshot of its peers, and must have made blocks since. */
@@ -30,7 +31,7 @@ test('a validator that was cut off for longer than any history is kept says that
   ]);
 });
 
-test.each(Object.keys(HINDRANCES))(
+test.each(seeds(Object.keys(HINDRANCES), { gate: 1 }))(
   'a validator gets the right snapshot although one peer hinders it: %s',
   async (name) => {
     const hinder = (stage) => stage.at(4_000, () => HINDRANCES[name](stage, stage.validators[1]));
@@ -63,14 +64,15 @@ test('a validator takes no snapshot that only f of the stake offers, and says th
   await returns({ ...longAbsence('crash', divide), hostileMs: 13_000 });
 });
 
-test.each([[['download', 'file written', 'half of the blocks', 'all blocks', 'commit written']], [['recovered']]])(
-  'a validator that is killed at these steps of an install ends in the right state: %j',
-  async (steps) => {
-    expect(Object.keys(INSTALL_STEPS)).toEqual(expect.arrayContaining(steps));
-    const { crashes } = await returns(longAbsence('crash', (stage, sleeper) => killAt(stage, sleeper, steps)));
-    expect(crashes).toBe(1 + steps.length);
-  },
-);
+test.each(
+  seeds([[['download', 'file written', 'half of the blocks', 'all blocks', 'commit written']], [['recovered']]], {
+    gate: 0,
+  }),
+)('a validator that is killed at these steps of an install ends in the right state: %j', async (steps) => {
+  expect(Object.keys(INSTALL_STEPS)).toEqual(expect.arrayContaining(steps));
+  const { crashes } = await returns(longAbsence('crash', (stage, sleeper) => killAt(stage, sleeper, steps)));
+  expect(crashes).toBe(1 + steps.length);
+});
 
 test('a validator that has lost its last-signed record follows from a snapshot, and signs nothing', async () => {
   const lose = (stage, sleeper) => stage.at(1_000, () => stage.loseDisk(sleeper, 'all', 0));

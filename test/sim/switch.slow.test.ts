@@ -5,6 +5,7 @@ import { emptyUpgrade } from '../../src/protocol/committee/upgrade.ts';
 import { upgradeProposal } from '../../src/sim/clients.ts';
 import { CALM } from '../../src/sim/settings.ts';
 import { START_MS } from '../../src/sim/world.ts';
+import { seeds } from '../support/seeds.ts';
 import { simulate } from './run.ts';
 
 const SURE = {
@@ -93,12 +94,17 @@ test("a liar's gate is rejected while a member lacks rules 3, and its switch is 
 });
 
 /** Two of four members lose their disks at a step of the switch. */
-test.each([
-  ['before the gate', (_, elapsedMs) => elapsedMs > 300, 2, 1],
-  ['between the gate and the switch', (_, elapsedMs) => elapsedMs > 590, 2, 1],
-  ['at the commit of the switch', (event) => event.type === 'closing', 3, 2],
-  ['after the switch', (event) => event.type === 'certified' && event.certificate.commits[0].epoch === 1, 3, 1],
-])('operators recover a network that stopped %s, and keep its rules', async (_, isTime, rules, plans) => {
+test.each(
+  seeds(
+    [
+      ['before the gate', (_, elapsedMs) => elapsedMs > 300, 2, 1],
+      ['between the gate and the switch', (_, elapsedMs) => elapsedMs > 590, 2, 1],
+      ['at the commit of the switch', (event) => event.type === 'closing', 3, 2],
+      ['after the switch', (event) => event.type === 'certified' && event.certificate.commits[0].epoch === 1, 3, 1],
+    ],
+    { gate: 1 },
+  ),
+)('operators recover a network that stopped %s, and keep its rules', async (_, isTime, rules, plans) => {
   let [lose, made] = [() => undefined, 0];
   const script = (stage) => {
     const [a, b, c, d, e, f] = stage.validators;
