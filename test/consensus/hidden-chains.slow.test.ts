@@ -13,6 +13,7 @@ import { makeBlock, makeCommittee, makeFullRounds, ownFirst } from '../support/c
 import { late } from '../support/late.ts';
 import { Liar } from '../support/liar.ts';
 import { Net } from '../support/net.ts';
+import { IS_FULL_RUN } from '../support/seeds.ts';
 
 const kernels = loadKernels();
 const DEPTH = 150;
@@ -53,41 +54,44 @@ describe('a hidden chain', () => {
     expect(top).toBeGreaterThan(from + DEPTH);
   });
 
-  test('of a liar that signed twice, below a block of an accomplice that never did, stops nobody', () => {
-    const net = netOf(7);
-    const honest = [0, 1, 2, 3, 4];
-    const exposed = new Liar(net, 6, () => undefined);
-    let top = 1;
-    let from = Number.POSITIVE_INFINITY;
-    const liar: Liar = new Liar(net, 5, () => {
-      while (liar.heardAt(top) >= honest.length) {
-        top += 1;
-        if (top !== from + DEPTH) {
-          liar.say(honest, liar.block(top));
-          continue;
+  test.runIf(IS_FULL_RUN)(
+    'of a liar that signed twice, below a block of an accomplice that never did, stops nobody',
+    () => {
+      const net = netOf(7);
+      const honest = [0, 1, 2, 3, 4];
+      const exposed = new Liar(net, 6, () => undefined);
+      let top = 1;
+      let from = Number.POSITIVE_INFINITY;
+      const liar: Liar = new Liar(net, 5, () => {
+        while (liar.heardAt(top) >= honest.length) {
+          top += 1;
+          if (top !== from + DEPTH) {
+            liar.say(honest, liar.block(top));
+            continue;
+          }
+          let hidden: Ref = net.genesis.genesisRefs[6]!;
+          for (let round = from; round < top; round++) {
+            const below = honest.map((author) => liar.blockOf(round - 1, author)!.ref);
+            const block = exposed.block(round, { parents: [hidden, ...below] });
+            exposed.say([0], block);
+            hidden = block.ref;
+          }
+          const below = honest.map((author) => liar.blockOf(top - 1, author)!.ref);
+          liar.say([0], liar.block(top, { parents: [liar.last!.ref, ...below, hidden] }));
         }
-        let hidden: Ref = net.genesis.genesisRefs[6]!;
-        for (let round = from; round < top; round++) {
-          const below = honest.map((author) => liar.blockOf(round - 1, author)!.ref);
-          const block = exposed.block(round, { parents: [hidden, ...below] });
-          exposed.say([0], block);
-          hidden = block.ref;
-        }
-        const below = honest.map((author) => liar.blockOf(top - 1, author)!.ref);
-        liar.say([0], liar.block(top, { parents: [liar.last!.ref, ...below, hidden] }));
+      });
+      liar.start();
+      for (const i of honest) net.node(i).feed({ type: 'peerUp', peer: 6 as never });
+      liar.say(honest, liar.block(1));
+      for (const timestampMs of [1, 2]) {
+        exposed.say(honest, exposed.block(1, { timestampMs, parents: ownFirst(net.genesis.genesisRefs, 6) }));
       }
-    });
-    liar.start();
-    for (const i of honest) net.node(i).feed({ type: 'peerUp', peer: 6 as never });
-    liar.say(honest, liar.block(1));
-    for (const timestampMs of [1, 2]) {
-      exposed.say(honest, exposed.block(1, { timestampMs, parents: ownFirst(net.genesis.genesisRefs, 6) }));
-    }
-    expect(late(net, honest, 200)).toBe(0);
-    from = top + 1;
-    expect(late(net, honest, 2_000)).toBe(0);
-    expect(top).toBeGreaterThan(from + DEPTH);
-  });
+      expect(late(net, honest, 200)).toBe(0);
+      from = top + 1;
+      expect(late(net, honest, 2_000)).toBe(0);
+      expect(top).toBeGreaterThan(from + DEPTH);
+    },
+  );
 
   test('of a liar that signed twice, shown to one validator in time and linked by an accomplice, delays nobody', () => {
     const net = netOf(7);
@@ -126,52 +130,55 @@ describe('a hidden chain', () => {
     expect(shown.size).toBeGreaterThan(50);
   });
 
-  test('of a thousand blocks of two liars, below a block of an accomplice, is not linked in place of a late honest block', () => {
-    const net = netOf(10);
-    const honest = [0, 1, 2, 3, 4, 5, 6];
-    const ears: NonNullable<Net['overhears']>[] = [];
-    let top = 0;
-    let isGoingOn = false;
-    const goOn = () => {
-      while (accomplice.heardAt(top + 1) >= honest.length) top += 1;
-      if (!isGoingOn) return;
-      const { ref: own } = accomplice.last!;
-      const others = honest.slice(0, 6).flatMap((author) => accomplice.blockOf(own.round, author)?.ref ?? []);
-      if (others.length === 6) accomplice.say([0], accomplice.block(own.round + 1, { parents: [own, ...others] }));
-    };
-    const [accomplice, ...exposed] = [7, 8, 9].map((self) => {
-      const liar = new Liar(net, self, () => self === 7 && goOn());
-      ears.push(net.overhears!);
-      return liar;
-    }) as [Liar, Liar, Liar];
-    net.overhears = (...heard) => {
-      for (const ear of ears) ear(...heard);
-    };
-    net.start(...honest);
-    for (const i of honest) for (const peer of [7, 8, 9]) net.node(i).feed({ type: 'peerUp', peer: peer as never });
-    expect(late(net, honest, 200)).toBe(0);
+  test.runIf(IS_FULL_RUN)(
+    'of a thousand blocks of two liars, below a block of an accomplice, is not linked in place of a late honest block',
+    () => {
+      const net = netOf(10);
+      const honest = [0, 1, 2, 3, 4, 5, 6];
+      const ears: NonNullable<Net['overhears']>[] = [];
+      let top = 0;
+      let isGoingOn = false;
+      const goOn = () => {
+        while (accomplice.heardAt(top + 1) >= honest.length) top += 1;
+        if (!isGoingOn) return;
+        const { ref: own } = accomplice.last!;
+        const others = honest.slice(0, 6).flatMap((author) => accomplice.blockOf(own.round, author)?.ref ?? []);
+        if (others.length === 6) accomplice.say([0], accomplice.block(own.round + 1, { parents: [own, ...others] }));
+      };
+      const [accomplice, ...exposed] = [7, 8, 9].map((self) => {
+        const liar = new Liar(net, self, () => self === 7 && goOn());
+        ears.push(net.overhears!);
+        return liar;
+      }) as [Liar, Liar, Liar];
+      net.overhears = (...heard) => {
+        for (const ear of ears) ear(...heard);
+      };
+      net.start(...honest);
+      for (const i of honest) for (const peer of [7, 8, 9]) net.node(i).feed({ type: 'peerUp', peer: peer as never });
+      expect(late(net, honest, 200)).toBe(0);
 
-    let timestampMs = 0;
-    const tree = (liar: Liar, round: number, depth: number): Ref => {
-      const below = depth === 0 ? [] : exposed.map((each) => tree(each, round - 1, depth - 1));
-      const isOwn = ({ author }: Ref) => author === liar.self;
-      const own = below.find(isOwn) ?? net.genesis.genesisRefs[liar.self]!;
-      const others = honest.map((author) => accomplice.blockOf(round - 1, author)!.ref);
-      const parents = [own, ...others, ...below.filter((ref) => !isOwn(ref))];
-      return liar.block(round, { parents, timestampMs: timestampMs++ }).ref;
-    };
-    tree(accomplice, top + 1, 9);
-    accomplice.say([0], accomplice.last!);
-    net.pass(10_000);
-    expect(net.node(0).consensus.status().dagBlocks).toBeGreaterThan(1_000);
+      let timestampMs = 0;
+      const tree = (liar: Liar, round: number, depth: number): Ref => {
+        const below = depth === 0 ? [] : exposed.map((each) => tree(each, round - 1, depth - 1));
+        const isOwn = ({ author }: Ref) => author === liar.self;
+        const own = below.find(isOwn) ?? net.genesis.genesisRefs[liar.self]!;
+        const others = honest.map((author) => accomplice.blockOf(round - 1, author)!.ref);
+        const parents = [own, ...others, ...below.filter((ref) => !isOwn(ref))];
+        return liar.block(round, { parents, timestampMs: timestampMs++ }).ref;
+      };
+      tree(accomplice, top + 1, 9);
+      accomplice.say([0], accomplice.last!);
+      net.pass(10_000);
+      expect(net.node(0).consensus.status().dagBlocks).toBeGreaterThan(1_000);
 
-    // The link from 6 to 0 is slow while the network becomes idle. So 0 lacks the last block of 6, and nobody makes further blocks.
-    isGoingOn = true;
-    const slowUntilMs = net.nowMs + 400;
-    net.latencyMs = (from, to) => (from.number === 6 && to.number === 0 ? Math.max(3, slowUntilMs - net.nowMs) : 3);
-    expect(late(net, honest, 50)).toBe(0);
-    expect(late(net, honest, 500)).toBe(0);
-  });
+      // The link from 6 to 0 is slow while the network becomes idle. So 0 lacks the last block of 6, and nobody makes further blocks.
+      isGoingOn = true;
+      const slowUntilMs = net.nowMs + 400;
+      net.latencyMs = (from, to) => (from.number === 6 && to.number === 0 ? Math.max(3, slowUntilMs - net.nowMs) : 3);
+      expect(late(net, honest, 50)).toBe(0);
+      expect(late(net, honest, 500)).toBe(0);
+    },
+  );
 });
 
 test('a block that brings in hidden blocks of an author that signed twice is not linked before they are', () => {

@@ -7,6 +7,7 @@ import { isDraft } from '../../src/disk/replace-file.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { SOON, startMembers } from '../cli/members.ts';
 import { Running } from '../cli/running.ts';
+import { IS_FULL_RUN, seeds } from '../support/seeds.ts';
 
 const PROPOSE = 'committee propose --home alice --rotate alice=alice/next-keys/consent.json';
 const KILLER = new URL('./kill-at-step.ts', import.meta.url);
@@ -74,52 +75,58 @@ async function expectKill(process) {
   await expect.poll(() => process.child.signalCode ?? process.output, SOON).toBe('SIGKILL');
 }
 
-test('new keys survive a kill at each step of the command that makes them, and of the start that takes them', async () => {
-  const alice = await startAlone('3');
-  for (const step of [1, 2]) {
-    await expectKill(alice.doomed('keys rotate --home alice', /next-keys$/, step));
-    expect(existsSync(join(alice.home, 'next-keys'))).toBe(step === 2);
-  }
-  const keystore = readFileSync(join(alice.home, 'next-keys/keystore.json'));
-  await expectKill(alice.doomed('keys rotate --home alice', /consent\.json$/, 1));
-  const key = await alice.prepare();
-  expect(readFileSync(join(alice.home, 'next-keys/keystore.json'))).toEqual(keystore);
-  await alice.stop('alice');
-  // The validator is killed as it begins to take the keys by itself.
-  const taking = alice.doomed('start --home alice', /keystore\.json$/, 1);
-  await taking.says(/"STARTED"/);
-  expect(await alice.pq(PROPOSE)).toMatchObject({ code: 0 });
-  await expectKill(taking);
-
-  const restore = saved(alice.home);
-  for (const step of [1, 2, 3, 4, 5, 6]) {
-    restore();
-    await expectKill(alice.doomed('start --home alice', /keystore\.json$|validator\.json$|next-keys/, step));
-    await alice.expectToSignWith(key);
-  }
-  expect(await alice.pq('store check --home alice')).toMatchObject({ code: 0 });
-});
-
-test.each(['2', '3'])('under rules %s, new keys survive a kill at each step after the decision', async (rules) => {
-  const alice = await startAlone(rules);
-  const key = await alice.prepare();
-  await alice.stop('alice');
-  const restore = saved(alice.home);
-  for (const [paths, step] of [
-    [/epochs\.bin$/, 1],
-    [/agreed\.json$/, 1],
-    [/agreed\.json$/, 2],
-  ]) {
-    restore();
-    const doomed = alice.doomed('start --home alice', paths, step);
-    await doomed.says(/"STARTED"/);
-    const proposer = new Running(PROPOSE.split(' '), alice.folder);
-    await expectKill(doomed).finally(() => proposer.stop('SIGKILL'));
-    if (step === 1) {
-      alice.start('alice');
-      await alice.running.get('alice').says(/NEW_KEYS/);
-      await alice.stop('alice', 'SIGKILL');
+test.runIf(IS_FULL_RUN)(
+  'new keys survive a kill at each step of the command that makes them, and of the start that takes them',
+  async () => {
+    const alice = await startAlone('3');
+    for (const step of [1, 2]) {
+      await expectKill(alice.doomed('keys rotate --home alice', /next-keys$/, step));
+      expect(existsSync(join(alice.home, 'next-keys'))).toBe(step === 2);
     }
-    await alice.expectToSignWith(key);
-  }
-});
+    const keystore = readFileSync(join(alice.home, 'next-keys/keystore.json'));
+    await expectKill(alice.doomed('keys rotate --home alice', /consent\.json$/, 1));
+    const key = await alice.prepare();
+    expect(readFileSync(join(alice.home, 'next-keys/keystore.json'))).toEqual(keystore);
+    await alice.stop('alice');
+    // The validator is killed as it begins to take the keys by itself.
+    const taking = alice.doomed('start --home alice', /keystore\.json$/, 1);
+    await taking.says(/"STARTED"/);
+    expect(await alice.pq(PROPOSE)).toMatchObject({ code: 0 });
+    await expectKill(taking);
+
+    const restore = saved(alice.home);
+    for (const step of [1, 2, 3, 4, 5, 6]) {
+      restore();
+      await expectKill(alice.doomed('start --home alice', /keystore\.json$|validator\.json$|next-keys/, step));
+      await alice.expectToSignWith(key);
+    }
+    expect(await alice.pq('store check --home alice')).toMatchObject({ code: 0 });
+  },
+);
+
+test.each(seeds(['3', '2'], { gate: 1 }))(
+  'under rules %s, new keys survive a kill at each step after the decision',
+  async (rules) => {
+    const alice = await startAlone(rules);
+    const key = await alice.prepare();
+    await alice.stop('alice');
+    const restore = saved(alice.home);
+    for (const [paths, step] of [
+      [/epochs\.bin$/, 1],
+      [/agreed\.json$/, 1],
+      [/agreed\.json$/, 2],
+    ]) {
+      restore();
+      const doomed = alice.doomed('start --home alice', paths, step);
+      await doomed.says(/"STARTED"/);
+      const proposer = new Running(PROPOSE.split(' '), alice.folder);
+      await expectKill(doomed).finally(() => proposer.stop('SIGKILL'));
+      if (step === 1) {
+        alice.start('alice');
+        await alice.running.get('alice').says(/NEW_KEYS/);
+        await alice.stop('alice', 'SIGKILL');
+      }
+      await alice.expectToSignWith(key);
+    }
+  },
+);

@@ -12,6 +12,7 @@ import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { IS_FULL_RUN } from '../support/seeds.ts';
 import { jsonFile, minutesAgo } from './policy-node.ts';
 
 const SET = { kind: 'card', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
@@ -46,73 +47,79 @@ async function start(options = {}) {
   };
 }
 
-test('the log warns of an approval against a veto, or against a rejection of an own record', async () => {
-  const { network, agents, logs } = await start();
-  const rules = [
-    { kind: 'card', name: 'never', when: 'card == "V"', verdict: 'veto' },
-    { kind: 'card', name: 'rather not', when: 'card == "R"', verdict: 'reject' },
-  ];
-  for (const i of [0, 2]) {
-    const common = { kind: 'card', name: 'common', when: 'card == "C"', verdict: 'reject' };
-    agents[i].use({ rulebook: await Rulebook.of(i === 0 ? [...rules, common] : [common], new Map()) });
-  }
-  const send = (at, name) => network.node(at).propose(card(`${at}-${name}`, { card: name }));
-  const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.verdict, data.id]] : []));
-  const quiet = [await send(0, 'A'), await send(1, 'R'), await send(0, 'C')];
-  const [own, foreign] = [await send(0, 'R'), await send(1, 'V')];
-  expect([...quiet, own, foreign].map(({ act }) => act)).toEqual(['YES', 'YES', 'NO', 'YES', 'YES']);
-  await expect.poll(warned, SOON).toEqual([
-    ['reject', own.id],
-    ['veto', foreign.id],
-  ]);
-});
+test.runIf(IS_FULL_RUN)(
+  'the log warns of an approval against a veto, or against a rejection of an own record',
+  async () => {
+    const { network, agents, logs } = await start();
+    const rules = [
+      { kind: 'card', name: 'never', when: 'card == "V"', verdict: 'veto' },
+      { kind: 'card', name: 'rather not', when: 'card == "R"', verdict: 'reject' },
+    ];
+    for (const i of [0, 2]) {
+      const common = { kind: 'card', name: 'common', when: 'card == "C"', verdict: 'reject' };
+      agents[i].use({ rulebook: await Rulebook.of(i === 0 ? [...rules, common] : [common], new Map()) });
+    }
+    const send = (at, name) => network.node(at).propose(card(`${at}-${name}`, { card: name }));
+    const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.verdict, data.id]] : []));
+    const quiet = [await send(0, 'A'), await send(1, 'R'), await send(0, 'C')];
+    const [own, foreign] = [await send(0, 'R'), await send(1, 'V')];
+    expect([...quiet, own, foreign].map(({ act }) => act)).toEqual(['YES', 'YES', 'NO', 'YES', 'YES']);
+    await expect.poll(warned, SOON).toEqual([
+      ['reject', own.id],
+      ['veto', foreign.id],
+    ]);
+  },
+);
 
-test('the log warns if a ruling approves against a rule, also against a veto that came after the vote', async () => {
-  const { network, agents, logs } = await start({ review: { card: { sender: false } } });
-  const rejecting = { kind: 'card', name: 'rather not', when: 'card == "R"', verdict: 'reject' };
-  agents[0].use({ rulebook: await Rulebook.of([rejecting], new Map()) });
-  const open = async (at, key, name) => {
-    const { id, act } = await network.node(at).propose(card(key, { card: name, doubt: true }));
-    expect(act).toBe('NOT_YET');
-    return id;
-  };
-  const quiet = [await open(0, 'plain', 'A'), await open(1, 'foreign', 'R'), await open(0, 'overruled', 'R')];
-  const [keyed, keyless, late] = [await open(0, 'r', 'R'), await open(0, undefined, 'R'), await open(0, 'v', 'V')];
-  agents[0].use({
-    rulebook: await Rulebook.of(
-      [rejecting, { ...rejecting, name: 'new', when: 'card == "V"', verdict: 'veto' }],
-      new Map(),
-    ),
-  });
-  await network.node(0).answerReview(quiet[2], 'APPROVE');
-  for (const id of [...quiet, keyed, keyless, late]) {
-    for (const at of [1, 2, 3])
-      await expect
-        .poll(
-          () =>
-            network
-              .node(at)
-              .answerReview(id, 'APPROVE')
-              .then(
-                () => true,
-                ({ code }) => code === 'REVIEW_ENDED',
-              ),
-          SOON,
-        )
-        .toBe(true);
-    await expect.poll(async () => (await network.node(0).get(id)).review?.answer, SOON).toBe('APPROVE');
-  }
-  const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.verdict, data.id]] : []));
-  const yesOf = async (id) => (await network.node(0).get(id)).copyOf;
-  await expect.poll(() => warned().length, SOON).toBe(3);
-  expect(warned()).toEqual([
-    ['reject', await yesOf(keyed)],
-    ['reject', keyless],
-    ['veto', await yesOf(late)],
-  ]);
-});
+test.runIf(IS_FULL_RUN)(
+  'the log warns if a ruling approves against a rule, also against a veto that came after the vote',
+  async () => {
+    const { network, agents, logs } = await start({ review: { card: { sender: false } } });
+    const rejecting = { kind: 'card', name: 'rather not', when: 'card == "R"', verdict: 'reject' };
+    agents[0].use({ rulebook: await Rulebook.of([rejecting], new Map()) });
+    const open = async (at, key, name) => {
+      const { id, act } = await network.node(at).propose(card(key, { card: name, doubt: true }));
+      expect(act).toBe('NOT_YET');
+      return id;
+    };
+    const quiet = [await open(0, 'plain', 'A'), await open(1, 'foreign', 'R'), await open(0, 'overruled', 'R')];
+    const [keyed, keyless, late] = [await open(0, 'r', 'R'), await open(0, undefined, 'R'), await open(0, 'v', 'V')];
+    agents[0].use({
+      rulebook: await Rulebook.of(
+        [rejecting, { ...rejecting, name: 'new', when: 'card == "V"', verdict: 'veto' }],
+        new Map(),
+      ),
+    });
+    await network.node(0).answerReview(quiet[2], 'APPROVE');
+    for (const id of [...quiet, keyed, keyless, late]) {
+      for (const at of [1, 2, 3])
+        await expect
+          .poll(
+            () =>
+              network
+                .node(at)
+                .answerReview(id, 'APPROVE')
+                .then(
+                  () => true,
+                  ({ code }) => code === 'REVIEW_ENDED',
+                ),
+            SOON,
+          )
+          .toBe(true);
+      await expect.poll(async () => (await network.node(0).get(id)).review?.answer, SOON).toBe('APPROVE');
+    }
+    const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.verdict, data.id]] : []));
+    const yesOf = async (id) => (await network.node(0).get(id)).copyOf;
+    await expect.poll(() => warned().length, SOON).toBe(3);
+    expect(warned()).toEqual([
+      ['reject', await yesOf(keyed)],
+      ['reject', keyless],
+      ['veto', await yesOf(late)],
+    ]);
+  },
+);
 
-test('the log warns of an approval against a veto that did not fire at the vote', async () => {
+test.runIf(IS_FULL_RUN)('the log warns of an approval against a veto that did not fire at the vote', async () => {
   const { network, agents, logs } = await start();
   const slow = Promise.withResolvers();
   const waiting = () => slow.promise.then(() => ({ verdict: 'approve', weight: 1 }));
@@ -331,19 +338,22 @@ test('a member that has been away checks its vetoes only after it has caught up'
   await expect.poll(async () => (await own.getReview(id)).finding, SOON).toMatchObject({ answer: 'APPROVE' });
 });
 
-test('a member does not warn of its rules when it reviews a record that was decided in its absence', async () => {
-  const { network, logs } = await start({
-    review: { card: {} },
-    rules: { card: [{ when: 'spent > 1000', verdict: 'reject' }] },
-  });
-  await network.stop(0);
-  const { id } = await network.node(1).propose(card('missed', { doubt: true }));
-  await network.restart(0);
-  const isForPerson = async () =>
-    (await network.node(0).listReviews({ unanswered: true })).cases.map((each) => each.id);
-  await expect.poll(isForPerson, SOON).toEqual([id]);
-  expect(logs.filter(({ code }) => code === 'MODEL_PROBLEM')).toEqual([]);
-});
+test.runIf(IS_FULL_RUN)(
+  'a member does not warn of its rules when it reviews a record that was decided in its absence',
+  async () => {
+    const { network, logs } = await start({
+      review: { card: {} },
+      rules: { card: [{ when: 'spent > 1000', verdict: 'reject' }] },
+    });
+    await network.stop(0);
+    const { id } = await network.node(1).propose(card('missed', { doubt: true }));
+    await network.restart(0);
+    const isForPerson = async () =>
+      (await network.node(0).listReviews({ unanswered: true })).cases.map((each) => each.id);
+    await expect.poll(isForPerson, SOON).toEqual([id]);
+    expect(logs.filter(({ code }) => code === 'MODEL_PROBLEM')).toEqual([]);
+  },
+);
 
 test('a member without a quorum refuses a record whose veto reads windows, and takes it again afterwards', async () => {
   const { network } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });

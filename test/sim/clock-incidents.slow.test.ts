@@ -5,6 +5,7 @@ import { probe } from '../../src/api/pages.ts';
 import { Rulebook } from '../../src/records/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/records/windows/window-set.ts';
 import { CALM } from '../../src/sim/settings.ts';
+import { seeds } from '../support/seeds.ts';
 import { simulate } from './run.ts';
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
@@ -181,11 +182,16 @@ test('a member whose blocks are ahead stops nobody, also after another such memb
     expect([await it.send('b'), await it.send('c'), it.status().problem]).toEqual(['YES', 'YES', null]);
   }));
 
-test.each([
-  [100_000, 1],
-  [100_000, 20],
-  [DAY, 1],
-])('a validator whose clock was %i ms ahead for %i records decides later ones', (errorMs, count) =>
+test.each(
+  seeds(
+    [
+      [100_000, 1],
+      [100_000, 20],
+      [DAY, 1],
+    ],
+    { gate: 0 },
+  ),
+)('a validator whose clock was %i ms ahead for %i records decides later ones', (errorMs, count) =>
   play(4, async (it) => {
     it.stage.restart(it.all[0], 2000);
     await it.sleep(1000);

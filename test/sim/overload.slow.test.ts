@@ -6,6 +6,7 @@ import { loadKernels } from '../../src/kernels/load.ts';
 import { encodeProposal, identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import { CALM, type ModelSettings, type Settings } from '../../src/sim/settings.ts';
 import { Simulation } from '../../src/sim/simulation.ts';
+import { IS_FULL_RUN, seeds } from '../support/seeds.ts';
 
 const kernels = loadKernels({ kind: 'wasm' });
 const CALL_MS = 200;
@@ -82,18 +83,21 @@ async function run(
 
 const ALL = [0, 1, 2, 3];
 
-test('a kind with far too much load is refused at the door, none of it expires, and a fast kind is as quick as alone', async () => {
-  const recordMs = (_: number, kind: string) => (kind === 'slow' ? 100 : 0.1);
-  const fast = { kind: 'fast', at: ALL, perSecond: 20 };
-  const [alone] = (await run(recordMs, [fast], 1500)).results;
-  const [beside, slow] = (await run(recordMs, [fast, { kind: 'slow', at: ALL, perSecond: 50 }], 4000)).results;
-  expect(slow!.refused).toBeGreaterThan(slow!.taken);
-  expect(slow!.approved).toBe(slow!.taken);
-  // The models can judge ten in a second.
-  expect((1000 * slow!.approved) / slow!.lastMs).toBeGreaterThan(8);
-  expect(beside).toMatchObject({ refused: 0, approved: beside!.taken });
-  expect(beside!.slowestMs).toBeLessThan(1.5 * alone!.slowestMs);
-});
+test.runIf(IS_FULL_RUN)(
+  'a kind with far too much load is refused at the door, none of it expires, and a fast kind is as quick as alone',
+  async () => {
+    const recordMs = (_: number, kind: string) => (kind === 'slow' ? 100 : 0.1);
+    const fast = { kind: 'fast', at: ALL, perSecond: 20 };
+    const [alone] = (await run(recordMs, [fast], 1500)).results;
+    const [beside, slow] = (await run(recordMs, [fast, { kind: 'slow', at: ALL, perSecond: 50 }], 4000)).results;
+    expect(slow!.refused).toBeGreaterThan(slow!.taken);
+    expect(slow!.approved).toBe(slow!.taken);
+    // The models can judge ten in a second.
+    expect((1000 * slow!.approved) / slow!.lastMs).toBeGreaterThan(8);
+    expect(beside).toMatchObject({ refused: 0, approved: beside!.taken });
+    expect(beside!.slowestMs).toBeLessThan(1.5 * alone!.slowestMs);
+  },
+);
 
 test('one validator of four with very slow models does not slow the others down, and counts its missing votes', async () => {
   const load = [{ kind: 'loan', at: [0, 1, 2], perSecond: 100 }];
@@ -112,20 +116,22 @@ test('one validator that fills the models leaves the others their share', async 
   expect(modest!.slowestMs).toBeLessThan(2000);
 });
 
-test.for([
-  [4, 20],
-  [4, 250],
-  [7, 140],
-])(
-  'with %i validators and %i ms for a record, none expires when floods at all others join a first one',
-  async (row) => {
-    const [validators, recordMs] = row;
-    const first = { kind: 'loan', at: [0], perSecond: 100 };
-    const others = { ...first, at: Array.from({ length: validators - 1 }, (_, i) => i + 1), fromMs: 3000 };
-    const { results } = await run(() => recordMs, [first, others], 6000, validators);
-    for (const { taken, refused, approved } of results) expect([approved, refused > 0]).toEqual([taken, true]);
-  },
-);
+test.for(
+  seeds(
+    [
+      [4, 20],
+      [4, 250],
+      [7, 140],
+    ],
+    { gate: 0 },
+  ),
+)('with %i validators and %i ms for a record, none expires when floods at all others join a first one', async (row) => {
+  const [validators, recordMs] = row;
+  const first = { kind: 'loan', at: [0], perSecond: 100 };
+  const others = { ...first, at: Array.from({ length: validators - 1 }, (_, i) => i + 1), fromMs: 3000 };
+  const { results } = await run(() => recordMs, [first, others], 6000, validators);
+  for (const { taken, refused, approved } of results) expect([approved, refused > 0]).toEqual([taken, true]);
+});
 
 test('a call with 1000 records loses none although two validators need seconds to judge them', async () => {
   const recordMs = (validator: number) => (validator < 2 ? 0.1 : 4);
@@ -133,11 +139,16 @@ test('a call with 1000 records loses none although two validators need seconds t
   expect(call).toMatchObject({ taken: 1000, approved: 1000 });
 });
 
-test.for([
-  [4, 20],
-  [4, 250],
-  [7, 100],
-])(
+test.for(
+  seeds(
+    [
+      [4, 20],
+      [4, 250],
+      [7, 100],
+    ],
+    { gate: 0 },
+  ),
+)(
   'of %i validators, one has a very fast model, and none of its flood expires at models that need %i ms',
   async (row) => {
     const [validators, othersMs] = row;
@@ -153,7 +164,10 @@ test.for([
   },
 );
 
-test.for([5, 40])('models that get a tenth of a core and need %i ms for a record let none expire', async (recordMs) => {
-  const [flood] = (await run(() => recordMs, [{ kind: 'loan', at: ALL, perSecond: 500 }], 4000, 4, 0.1)).results;
-  expect([flood!.approved, flood!.refused > 0]).toEqual([flood!.taken, true]);
-});
+test.for(seeds([5, 40], { gate: 0 }))(
+  'models that get a tenth of a core and need %i ms for a record let none expire',
+  async (recordMs) => {
+    const [flood] = (await run(() => recordMs, [{ kind: 'loan', at: ALL, perSecond: 500 }], 4000, 4, 0.1)).results;
+    expect([flood!.approved, flood!.refused > 0]).toEqual([flood!.taken, true]);
+  },
+);

@@ -8,12 +8,13 @@ import { RecordReader } from '../../src/records/reader.ts';
 import { largeRowsIn } from '../../src/records/size-bound.ts';
 import { valueIn, without } from '../../src/tables/row.ts';
 import { openTable } from '../../src/tables/table.ts';
+import { draws } from '../support/seeds.ts';
 import { fileOf } from './files.ts';
 
 /** Names that hold, split, misspell or respell each other. */
 const NAMES = 'a,A,a.b,a.B,a.1,a．1,a.b.c,a_b,a b,a_b.c,a_b_c,b,b.0,c.d,__proto__,toString,label,label.x'.split(',');
 const CELLS = ['', '', '0', '7', '-1.25', '0.1234567890123', 'true', 'x', 'X', 'größe'];
-const TABLES = 400;
+const TABLES = draws({ gate: 100, all: 400 });
 
 function drawn(seed) {
   const random = generator(seed);

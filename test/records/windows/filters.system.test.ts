@@ -4,12 +4,13 @@ import { homePaths } from '../../../src/disk/home-layout.ts';
 import { startTestNetwork } from '../../../src/testing.ts';
 import { recount, seededPayments } from '../../member/windows/recount.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { seeds } from '../../support/seeds.ts';
 import { jsonFile, policyNode } from '../policy-node.ts';
 
 const SOON = { timeout: 30_000, interval: 10 };
 const WAYS = ['approve', 'reject', 'reject, approve', 'reject, reject', 'ruled approve', 'ruled reject', 'import'];
 
-test.each([1, 2])(
+test.each(seeds([1, 2], { gate: 0 }))(
   'where, only and for equal a plain recount through repeats, reviews, imports and restarts (seed %i)',
   async (seed) => {
     const { set, payments, pick } = seededPayments(seed, 36, 60);
