@@ -1,5 +1,3 @@
-import sys
-
 import lightgbm
 import pandas
 from photon_quasar import save_model
@@ -10,8 +8,7 @@ cut = len(history) * 2 // 3
 
 rows = lightgbm.Dataset(features[FIELDS][:cut], features["label"][:cut])
 model = lightgbm.train({"objective": "binary", "num_leaves": 6, "verbose": -1}, rows, 40)
-thresholds = tuple(map(float, sys.argv[1:])) or None
-save_model(model, "model.txt", kind="card", records=features, features=features[FIELDS], thresholds=thresholds)
+save_model(model, "model.txt", kind="card", records=features, features=features[FIELDS])
 
 history[:cut].to_csv("earlier.csv", index=False)
 history[cut:].assign(python_p=model.predict(features[FIELDS][cut:])).to_csv("recent.csv", index=False)

@@ -75,16 +75,19 @@ def test_entries_that_were_fitted_stay_only_with_their_model(change, save, tmp_p
         assert (name in said) == (change is not None)
 
 
-def test_a_changed_model_needs_new_thresholds_or_keep(save, tmp_path):
+def test_a_changed_model_is_saved_without_the_old_thresholds(save, tmp_path):
     chosen = {"approveBelow": 0.12, "rejectAbove": 0.4}
     model, changed = lgbm().fit(X, Y), lgbm(class_weight="balanced").fit(X, Y)
     save(model, thresholds=(0.12, 0.4))
     assert save(model)[0]["thresholds"] == chosen
-    before = (tmp_path / "model").read_bytes()
-    with pytest.raises(PqError, match=r"^MODEL_ARGUMENT.*keep"):
-        save(changed)
-    assert (tmp_path / "model").read_bytes() == before
     assert save(changed, thresholds="keep")[0]["thresholds"] == chosen
+    before = (tmp_path / "model").read_bytes()
+    card, said = save(model)
+    assert card["thresholds"] == "unchosen"
+    assert "pq rehearse --save" in said
+    assert (tmp_path / "model").read_bytes() != before
+    assert save(model)[0]["thresholds"] == "unchosen"
+    assert save(changed, thresholds="keep")[0]["thresholds"] == "unchosen"
     assert save(model, thresholds=(0.2, 0.5))[0]["thresholds"]["approveBelow"] == 0.2
 
 

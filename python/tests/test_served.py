@@ -102,11 +102,13 @@ def test_a_calibration_goes_with_the_model_that_it_was_fitted_to(tmp_path):
     save_served_model(path, **call, scores=p)
     assert json.loads(path.read_text()).items() >= fitted.items()
 
-    with pytest.raises(PqError, match=r"^MODEL_ARGUMENT.*keep"):
-        save_served_model(path, **call, scores=p / 20)
     with pytest.warns(UserWarning, match="earlier model"):
         save_served_model(path, **call, scores=p / 20, thresholds="keep")
     assert not json.loads(path.read_text()).keys() & fitted.keys()
+
+    with pytest.warns(UserWarning, match="pq rehearse --save"):
+        save_served_model(path, **call, scores=p / 30)
+    assert json.loads(path.read_text())["thresholds"] == "unchosen"
 
 
 @pytest.mark.parametrize(

@@ -130,8 +130,12 @@ export function parseThresholdsByKind(value: unknown): ThresholdsByKind {
   return Object.fromEntries(entries.map(([kind, pair]) => [kind, parseThresholds(pair, `thresholds.${kind}`)]));
 }
 
+/** Stands for `"thresholds": "unchosen"`, which the card of a retrained model has. It abstains on every score, and a validator refuses it. */
+export const UNCHOSEN: Thresholds = Object.freeze({ approveBelow: 0, rejectAbove: 1 });
+
 /** The thresholds in a model's file. Older files may use the field `thresholds` for other facts, which are ignored. */
 export function thresholdsOfFile({ thresholds }: Readonly<Record<string, unknown>>): Thresholds | undefined {
+  if (thresholds === 'unchosen') return UNCHOSEN;
   const isObject = typeof thresholds === 'object' && thresholds !== null;
   const isMeant = isObject && Object.keys(thresholds).some((name) => /^(approve_?below|reject_?above)$/i.test(name));
   return isMeant ? parseThresholds(thresholds, '"thresholds" of the model') : undefined;

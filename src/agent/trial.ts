@@ -1,6 +1,6 @@
 /** Tries new models on recent records before they replace others. */
 import { isDeepStrictEqual } from 'node:util';
-import { PqError } from '../common/errors.ts';
+import { PqError, type Refuse, throwAtOnce } from '../common/errors.ts';
 import { cannotJudgeText, WHOLE_RECORD } from '../records/fields.ts';
 import { ANY_KIND, type ProposalData } from '../records/proposals.ts';
 import { isAbsent } from '../records/values.ts';
@@ -16,7 +16,12 @@ export const TRIAL_RECORDS = 100;
  * Throws `MODEL_CARD_GONE` if a model has lost its card, which may have reversed its classes. Throws `MODEL_UNREADABLE` if a new model can read none of the records that one of the `old` ones can read. Returns warnings: about a model
  * that reads none of its records, as the old ones, and about fields that no record has.
  */
-export function tryModels(added: readonly Model[], old: readonly Model[], recent: readonly ProposalData[]): string[] {
+export function tryModels(
+  added: readonly Model[],
+  old: readonly Model[],
+  recent: readonly ProposalData[],
+  refuse: Refuse = throwAtOnce,
+): string[] {
   const wasRead = (item: ProposalData): boolean =>
     old.some((each) => isFor(each, old, item) && (each.reader?.missing(item).length ?? 0) === 0);
   const lost = recent.find((item) => !added.some((model) => isFor(model, added, item)) && wasRead(item));
@@ -25,7 +30,7 @@ export function tryModels(added: readonly Model[], old: readonly Model[], recent
   return added.flatMap((model) => {
     const { name, reader } = model;
     if (!hasCard(model) && old.some((each) => each.name === name && hasCard(each)))
-      throw new PqError('MODEL_CARD_GONE', `The model ${name} had a card, and has none now: put it back.`, { name });
+      refuse(new PqError('MODEL_CARD_GONE', `The model ${name} had a card, and has none now: put it back.`, { name }));
     const items = recent.filter((item) => !item.kind.startsWith('pq.') && isFor(model, added, item));
     if (reader === undefined || items.length === 0) return [];
     const records = items.length === 1 ? 'the only recent record' : `any of the ${items.length} recent records`;
@@ -34,7 +39,7 @@ export function tryModels(added: readonly Model[], old: readonly Model[], recent
       const isNew = !old.some(
         ({ sha256, reader: own }) => sha256 === model.sha256 && isDeepStrictEqual(own?.fields, reader.fields),
       );
-      if (isNew && items.some(wasRead)) throw new PqError('MODEL_UNREADABLE', message, { name });
+      if (isNew && items.some(wasRead)) refuse(new PqError('MODEL_UNREADABLE', message, { name }));
       return [message];
     }
     const absent = reader.fields.filter(

@@ -14,7 +14,7 @@ import { type NodeChoice, withClient } from './reach.ts';
 
 const POLL_MS = 200;
 
-export interface Question extends NodeChoice, Pick<TargetOptions, 'clientCert' | 'clientKey'> {
+export interface Question extends NodeChoice, Pick<TargetOptions, 'clientCert' | 'clientKey' | 'profile'> {
   /** The API to ask in place of `endpoint`. */
   readonly api?: string;
   /** Seconds to wait for a final decision. */
@@ -38,7 +38,7 @@ export async function askDecision(id: Uint8Array, question: Question): Promise<T
     if (target !== undefined) return await askApi(id, target, question, deadlineMs);
   } catch (error) {
     // An API that nobody has named may be off, or ask for a certificate. The node's QZMQ port still has the decision.
-    if (question.api !== undefined || !isPqError(error) || UNPROVEN.test(error.code)) throw error;
+    if ((question.api ?? question.profile) !== undefined || !isPqError(error) || UNPROVEN.test(error.code)) throw error;
   }
   return askQzmq(id, question, deadlineMs);
 }
@@ -46,6 +46,7 @@ export async function askDecision(id: Uint8Array, question: Question): Promise<T
 /** The named API, or else that of the node at `endpoint` if it runs in the home or in the test network. */
 async function apiOf({ api, endpoint, ...files }: Question): Promise<TargetOptions | undefined> {
   const { home } = files;
+  if (files.profile !== undefined) return { ...files, api: [] };
   if (api !== undefined) return { ...files, api: [api] };
   if (home !== undefined) return runsAt(home, endpoint) ? { ...files, api: [] } : undefined;
   const member = (await import('../devnet/testnet-layout.ts')).apiAt(endpoint);

@@ -1,7 +1,7 @@
 /** The network that a command works with: a development network, or that of a genesis document. */
 
 import { UsageError } from '../common/errors.ts';
-import { parseUserJson, RefusedJson } from '../common/json.ts';
+import { isJsonObject, parseUserJson, RefusedJson } from '../common/json.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
@@ -47,12 +47,18 @@ export async function networkWith(genesis: Genesis, epochs: string | undefined):
 
 /** Throws `FILE_JSON`, `GENESIS_…`, and the system's errors. */
 export async function readGenesis(path: string): Promise<Genesis> {
-  return parseGenesis(parseJson(await readText(path, MAX_GENESIS_BYTES), path));
+  return parseGenesis(await documentIn(path));
 }
 
 /** As {@link readGenesis}, for commands that only verify or export: protocol version 1 is accepted too. */
 export async function readGenesisToRead(path: string): Promise<Genesis> {
-  return parseGenesisToRead(parseJson(await readText(path, MAX_GENESIS_BYTES), path));
+  return parseGenesisToRead(await documentIn(path));
+}
+
+/** The profile of a client stands for the document in it. */
+async function documentIn(path: string): Promise<unknown> {
+  const value = parseJson(await readText(path, MAX_GENESIS_BYTES), path);
+  return isJsonObject(value) && 'token' in value ? value.genesis : value;
 }
 
 /** Throws `FILE_JSON`, `CHECKPOINT_…`, and the system's errors. `chainId`: that of the network, in hex. */

@@ -1,13 +1,13 @@
 /** A folder whose config.yaml holds a whole policy. It may be a home. Options and variables do not change its settings. */
-import { existsSync, realpathSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { UsageError } from '../common/errors.ts';
 import { layoutIn } from '../devnet/testnet-layout.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { knownTerms } from '../home/known-terms.ts';
 import { readPolicyFolder } from '../validator/given-settings.ts';
 import { type OpenPolicy, withPolicy } from '../validator/policy/equip.ts';
-import { filesNamedIn } from '../validator/setting-files.ts';
+import { unreadCopies } from '../validator/policy/unread-copies.ts';
 import type { Settings } from '../validator/settings.ts';
 import { printRemarks } from './model/output.ts';
 import { readGenesis } from './network.ts';
@@ -43,25 +43,6 @@ export function checkedSettingsOf(folder: string): Settings {
   const settings = readPolicyFolder(folder);
   printRemarks(unreadCopies(folder, settings).map(({ note }) => note));
   return settings;
-}
-
-/** Somebody who copies a folder and edits a file in it expects that file to count. */
-export function unreadCopies(folder: string, settings: Settings): Record<'path' | 'copy' | 'note', string>[] {
-  return filesNamedIn(settings).flatMap(({ path }) => {
-    const isUnread = (name: string): boolean =>
-      existsSync(join(folder, name)) && (!existsSync(path) || realpathSync(path) !== realpathSync(join(folder, name)));
-    const name = [path, nameInItsFolder(path)].find(isUnread);
-    if (name === undefined) return [];
-    const note = `${homePaths(folder).config} names ${path} of ${name === path ? 'the working' : 'another'} folder. For its own, write home:${name}.`;
-    return { path, copy: join(folder, name), note };
-  });
-}
-
-/** The path from the nearest folder that has a config.yaml. */
-function nameInItsFolder(path: string): string {
-  for (let above = dirname(resolve(path)); above !== dirname(above); above = dirname(above))
-    if (existsSync(homePaths(above).config)) return relative(above, path);
-  return path;
 }
 
 /** Throws `HOME_MISSING` for a node of a test network, whose policy lies elsewhere. */

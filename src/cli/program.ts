@@ -87,6 +87,29 @@ function findExamples(command: Command): void {
   }
 }
 
+/** The `--home` of these commands is no home of `pq init`. */
+const OTHER_HOMES = ['demo', 'node', 'signer'];
+/** These options name another node or policy than that of `PQ_HOME`. */
+const OTHER_PLACES = ['api', 'profile', 'endpoint', 'policy'];
+
+function letVariableNameHome(command: Command): void {
+  if (OTHER_HOMES.includes(command.name())) return;
+  const { PQ_HOME } = process.env;
+  if (PQ_HOME && command.options.some(({ long }) => long === '--home'))
+    command.setOptionValueWithSource('home', PQ_HOME, 'env');
+  for (const each of command.commands) letVariableNameHome(each);
+}
+
+/** The home's token must not go to a node that the command line names. New keys, a consent and a reload need the home all the same. */
+function preferNamedPlace(command: Command): void {
+  const isNeeded =
+    command.options.some(({ long, mandatory }) => long === '--home' && mandatory) ||
+    ['rotate', 'consent', 'reload'].includes(command.name());
+  if (command.getOptionValueSource('home') !== 'env' || isNeeded) return;
+  const isNamed = OTHER_PLACES.some((name) => command.getOptionValueSource(name) === 'cli');
+  if (isNamed || (command.name() === 'test' && command.args.length > 0)) command.setOptionValue('home', undefined);
+}
+
 /** Loads only the commands that the first argument `name` needs, or all without it. The list in the help needs only their names. */
 export async function buildProgram(name?: string): Promise<Command> {
   const program = new PqCommand('pq')
@@ -95,6 +118,7 @@ export async function buildProgram(name?: string): Promise<Command> {
     .showSuggestionAfterError()
     .showHelpAfterError('(add --help for what can be given)')
     .hook('preAction', (_, command) => findExamples(command))
+    .hook('preAction', (_, command) => preferNamedPlace(command))
     .exitOverride();
   const needsAll = name === undefined || ['completion', 'help', '--'].includes(name);
   for (const [heading, group] of Object.entries(GROUPS)) {
@@ -104,5 +128,6 @@ export async function buildProgram(name?: string): Promise<Command> {
       else program.command(each);
     }
   }
+  letVariableNameHome(program);
   return program;
 }

@@ -64,7 +64,7 @@ export function addNodeChoice(
       const home = withHome ? more.home : undefined;
       if (home !== undefined && genesis === undefined && existsSync(homePaths(home).genesis))
         command.setOptionValue('genesis', homePaths(home).genesis);
-      if (withApi && command.getOptionValue('api') !== undefined) return;
+      if (withApi && (command.getOptionValue('api') ?? command.getOptionValue('profile')) !== undefined) return;
       const hasFiles = more.epochs !== undefined && command.getOptionValue('genesis') !== undefined;
       if (worksOffline && hasFiles && endpoint === undefined && (home === undefined || !mayRun(home))) return;
       // Another validator may have keys that only the home's chain of epochs proves.

@@ -23,3 +23,11 @@ export class UsageError<Code extends string = string> extends PqError<Code> {}
 export function isPqError(error: unknown, code?: string): error is PqError {
   return error instanceof PqError && (code === undefined || error.code === code);
 }
+
+/** Takes each refusal of a check. If it returns, the check goes on, so that the user sees all refusals at once. @internal */
+export type Refuse = (error: PqError) => void;
+
+/** @internal */
+export const throwAtOnce: Refuse = (error) => {
+  throw error;
+};

@@ -6,7 +6,7 @@ const DAY_MS = 86_400_000;
 /** The alert PqTlsCertificateExpires has the same number. Issuers of 90-day certificates renew before that. */
 const WARNING_DAYS = 21;
 const LOOK_EVERY_MS = 60_000;
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** The time when the first certificate of a file expires. */
 export interface Expiry {

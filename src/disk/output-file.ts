@@ -21,6 +21,7 @@ const FORMATS = {
   'learning curve': /^<svg [^>]* font-size="12" fill="#57606a">/,
   period: /^\{"format":"pq-period"/,
   'picture of a rehearsal': /^<svg [^>]* font-size="12" fill="#24292f">/,
+  profile: /^\{\s*"format": "pq-profile\//,
   proof: /^[^\cD]\0\0\0|^\{\s*"id": ?"[0-9a-f]{64}"/,
   'report of a benchmark': object('machine'),
   'page of a benchmark': /^# Benchmarks of the WebAssembly core/,

@@ -1,7 +1,8 @@
 /** The one list of all that a home holds. Backups, new keys, the start and `pq doctor` go through it. */
 
 import { existsSync, statSync } from 'node:fs';
-import { copyFile } from '../disk/folders.ts';
+import { join } from 'node:path';
+import { copyFile, filesIn } from '../disk/folders.ts';
 import { HOME_LAYOUT as AT, homePaths } from '../disk/home-layout.ts';
 import { FEATURE_PARTS } from '../member/features.ts';
 import { plainFiles } from '../member/stored/carried-files.ts';
@@ -40,6 +41,10 @@ const POLICY_NOTE: Carrier = {
   },
 };
 
+function wholeFolder(name: string): Carrier {
+  return { copy: (from, to) => plainFiles(...filesIn(join(from, name))).copy(join(from, name), join(to, name)) };
+}
+
 export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'keys',
@@ -60,14 +65,16 @@ export const HOME_PARTS: readonly HomePart[] = [
   },
   {
     name: 'settings',
-    what: 'settings, their files inside the home, and approvals',
+    what: 'settings, their files, the policy, the certificate that the home has made, and approvals',
     check: checkSettings,
     travel: [
       { ...plainFiles(AT.config, AT.approvals), isBackupOnly: true },
       plainFiles(AT.unmovedSettings),
       POLICY_NOTE,
+      wholeFolder(AT.policyCopy),
+      wholeFolder(AT.apiTls),
     ],
-    paths: [AT.config, AT.approvals, AT.unmovedSettings, AT.policyNote],
+    paths: [AT.config, AT.approvals, AT.unmovedSettings, AT.policyNote, AT.policyCopy, AT.apiTls],
   },
   MASKS_PART,
   {

@@ -15,6 +15,8 @@ export interface PolicyNote {
   readonly folder?: string | undefined;
   /** The folder that the settings have named. It differs if a reload has chosen another one. */
   readonly configured?: string | undefined;
+  /** The settings of the API that the last start has got from flags and variables. */
+  readonly api?: Readonly<Record<string, unknown>> | undefined;
   /** The parts that no config.yaml has. */
   readonly parts: readonly { readonly part: string; readonly source: string }[];
 }
@@ -31,6 +33,17 @@ export function policyNoteOf(home: string): PolicyNote | undefined {
 
 export function keepPolicyNote(home: string, note: PolicyNote): void {
   replaceFile(homePaths(home).policyNote, jsonFileOf(note));
+}
+
+/** Marks the folder `policy-copy` of a backup as a copy of the policy in its note. */
+export function markPolicyCopy(backup: string): void {
+  replaceFile(homePaths(backup).policyCopyNote, jsonFileOf({ serial: policyNoteOf(backup)?.serial ?? 0 }));
+}
+
+/** True for a backup with a copy of its policy, and for a restored home until its first start. After that, the copy may be outdated. */
+export function hasPolicyCopy(home: string): boolean {
+  const file = homePaths(home).policyCopyNote;
+  return existsSync(file) && contentOf<PolicyNote>(readFileSync(file))?.serial === (policyNoteOf(home)?.serial ?? 0);
 }
 
 /**

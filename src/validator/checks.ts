@@ -8,6 +8,8 @@ export class Checks {
   readonly passed = new Set<string>();
   /** False for a policy that is only compared with a newer one. It may have a fault for which a start is refused. */
   willVote = true;
+  /** True for a rehearsal, which takes a retrained model without thresholds. */
+  choosesThresholds = false;
   /** Puts each message into the words of the user's settings. */
   reword = (message: string): string => message;
   readonly #onError: 'throw' | 'list';

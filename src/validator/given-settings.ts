@@ -10,7 +10,7 @@ import { UsageError } from '../common/errors.ts';
 import { spellingAdvice } from '../common/spelling.ts';
 import { homePaths } from '../disk/home-layout.ts';
 import { readTextSync } from '../disk/input-file.ts';
-import { policyNoteOf, replaceAdvice } from '../home/policy-note.ts';
+import { hasPolicyCopy, policyNoteOf, replaceAdvice } from '../home/policy-note.ts';
 import { asText, givenInRulesFile } from './rules-option.ts';
 import { IN_HOME, resolveInHome } from './setting-files.ts';
 import {
@@ -132,7 +132,12 @@ function policyFolderOf(home: string | undefined, given: readonly Given[], chose
     note?.folder !== undefined &&
     replaceAdvice(home, note.folder, replacePolicy) === undefined &&
     !existsSync(homePaths(pathOf(note.folder)).config);
-  const folder = chosen ?? (isAsNoted && !isDropped ? note?.folder : undefined);
+  const noted = isAsNoted && !isDropped ? note?.folder : undefined;
+  const usual = noted === undefined ? paths[0] : pathOf(noted);
+  // A misspelt --policy must not stand for the backup's policy.
+  const isOwnChoice = isAsNoted || named.every(({ source }) => source === homePaths(home).config);
+  const isLost = isOwnChoice && usual !== undefined && !existsSync(homePaths(usual).config);
+  const folder = chosen ?? (isLost && hasPolicyCopy(home) ? homePaths(home).policyCopy : noted);
   if (folder === undefined || (paths.length > 0 && pathOf(folder) === resolve(paths[0]!))) return named.at(-1);
   return { name: 'policy', values: [pathOf(folder)], source: homePaths(home).policyNote, insteadOf: paths[0] };
 }

@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs';
 import { isPqError, PqError } from '../common/errors.ts';
 import { homePaths } from '../disk/home-layout.ts';
-import { type Actor, auditOf } from '../node/audit-log.ts';
+import { policyNoteOf } from '../home/policy-note.ts';
+import { type Actor, auditOf, processUser } from '../node/audit-log.ts';
 import { ProblemLog } from '../node/monitor/problem-log.ts';
 import { errorText } from '../records/budget.ts';
 import { policyAdvice } from '../records/policy-check.ts';
@@ -32,11 +33,11 @@ export interface Run {
   /** Waits for the start, and for earlier reloads. */
   reload(
     actor: Actor,
-    isForced?: boolean,
+    forced?: readonly string[],
     folder?: string,
   ): Promise<Omit<ReloadResult, 'isReplaced'> & { readonly warnings: string[] }>;
   /** Tells the effect of a reload. It changes nothing, and neither log gets a line. */
-  tryReload(isForced: boolean, folder?: string): Promise<ReloadResult>;
+  tryReload(forced: readonly string[], folder?: string): Promise<ReloadResult>;
   /** Call it once the start is announced, because a long table takes time. Throws `RECORD_…`. */
   teach(): Promise<void>;
 }
@@ -71,9 +72,18 @@ export function runValidator(
     };
     reloading = reloading.then(() => started.then(take, () => undefined));
   };
+  const audit = auditOf(home, log);
   const plugged = new PluggedValidator({ ...config, problems: () => files.problems, onAgreed: onNewKeys && onAgreed });
   const started = plugged.start().then(async (validator) => {
     try {
+      const last = policyNoteOf(home)?.id;
+      const { id } = config.agent.policy;
+      // The entry comes before the note, so that a crash between them cannot hide the change.
+      if (last !== undefined && !id.startsWith(last)) {
+        const message = `This validator starts with the policy ${id.slice(0, 16)}, and its last one was ${last}. If that is not meant, compare the two with pq policy show.`;
+        log({ level: 'warn', code: 'POLICY_DIFFERS', message });
+        await audit({ subject: 'reloads', action: 'started', ...processUser(), details: { policy: id, before: last } });
+      }
       onPolicy?.();
     } catch (error) {
       await validator.stop({ drain: false });
@@ -88,14 +98,13 @@ export function runValidator(
     if (!isDry) hadFile = existsSync(file);
     return readSettings(folder);
   };
-  const audit = auditOf(home, log);
   // Reloads take turns, or one that reads a long list could end after a later one, and undo it.
   let reloading: Promise<unknown> = Promise.resolve();
-  const reload: Run['reload'] = async (actor, isForced = false, folder = undefined) => {
+  const reload: Run['reload'] = async (actor, forced = [], folder = undefined) => {
     const validator = await started;
     const turn = reloading.then(async () => {
       const stamps = files.stamps();
-      const result = await plugged.reload(() => readWhole(false, folder), validator, { isForced, isDry: false });
+      const result = await plugged.reload(() => readWhole(false, folder), validator, { forced, isDry: false });
       try {
         if (!result.isReplaced) {
           files.refused(stamps);
@@ -121,14 +130,14 @@ export function runValidator(
       subject: 'reloads',
       action: 'requested',
       ...actor,
-      details: { result: result.code, force: isForced, ...(folder !== undefined && { folder }) },
+      details: { result: result.code, force: forced.length > 0, ...(folder !== undefined && { folder }) },
     });
     return { ...result, warnings: advice.map((message) => `warn POLICY_DOUBTFUL: ${message}`) };
   };
-  const tryReload: Run['tryReload'] = async (isForced, folder) => {
+  const tryReload: Run['tryReload'] = async (forced, folder) => {
     const validator = await started;
     const turn = reloading.then(() =>
-      plugged.reload(() => readWhole(true, folder), validator, { isForced, isDry: true }),
+      plugged.reload(() => readWhole(true, folder), validator, { forced, isDry: true }),
     );
     reloading = turn;
     return turn;

@@ -5,6 +5,7 @@ import { freePorts } from '../../src/devnet/ports.ts';
 import { LAST_RELEASE } from '../compatibility/release.ts';
 import { csvOf, FAMILIES, loans, USUAL } from '../member/forests/loans.ts';
 import { releasedProgram } from '../support/released-program.ts';
+import { idsIn } from '../validator/override.ts';
 import { runPq, SOON, startMembers } from './members.ts';
 import { folderWith } from './plugins/files.ts';
 import { mainFile } from './program.ts';
@@ -119,7 +120,10 @@ ${name === 'alice' ? `metricsListen: ${metricsPort}` : ''}`,
   appendFileSync(join(files, 'blocked.csv'), 'weapons\n');
   await restart('alice');
   writeFileSync(join(files, 'blocked.csv'), 'purpose\ndrugs\nivory\n');
-  expect(await pq('model reload --home alice --force')).toMatchObject({ stderr: saying('All changes are in force') });
+  const [override] = idsIn((await pq('model reload --home alice')).stderr);
+  expect(await pq(`model reload --home alice --force ${override}`)).toMatchObject({
+    stderr: saying('All changes are in force'),
+  });
   // The forests are a part of the stored policy, and must not make it look new.
   await restart('alice');
   await expect.poll(() => status('alice'), SOON).toContain('1 of 3 tests has not passed');

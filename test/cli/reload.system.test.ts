@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { idsIn } from '../validator/override.ts';
 import { Running } from './running.ts';
 
 test('a validator reloads its models under load, keeps them if a file is broken, and explains', async () => {
@@ -68,11 +69,12 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   expect(before.output + after.output).not.toContain('changed');
 
   write('loan.json', model(30).replace('amount', 'amuont'));
-  expect(await pq('model reload --home a')).toEqual({
+  const refused = await pq('model reload --home a');
+  expect(refused).toEqual({
     code: 2,
     output: expect.stringMatching(/MODEL_UNREADABLE.*amuont/s),
   });
-  expect(await pq('model reload --home a --force')).toEqual({
+  expect(await pq(`model reload --home a --force ${idsIn(refused.output)}`)).toEqual({
     code: 0,
     output: expect.stringContaining('needs amuont'),
   });

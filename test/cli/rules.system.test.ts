@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { idsIn } from '../validator/override.ts';
 import { Running } from './running.ts';
 
 const RULES = `lists: {blocked: blocked.csv}
@@ -74,8 +75,9 @@ test('a validator reloads rules and lists together, and explains a vote by the r
   write('a/config.yaml', `${reading}windows: [n.json]\n`);
   expect(await pq('model reload --home a')).toMatchObject({ code: 0 });
   write('a/config.yaml', reading);
-  expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('window n is gone') });
-  expect(await pq('model reload --force --home a')).toMatchObject({ code: 0 });
+  const refused = await pq('model reload --force --home a');
+  expect(refused).toEqual({ code: 2, output: expect.stringContaining('window n is gone') });
+  expect(await pq(`model reload --force ${idsIn(refused.output)} --home a`)).toMatchObject({ code: 0 });
 });
 
 test('a rehearsal counts how often each rule fires, rightly fires and fails', async () => {

@@ -22,12 +22,12 @@ import { freshClone, openShell, stepsOf, strictestShell, wholePatternOf } from '
 
 const ROOT = join(import.meta.dirname, '../..');
 const BLOCK_AFTER_PARAGRAPH = /(?:^(.+)\n\n)?^```(\w*)\n([\s\S]*?)^```$/gm;
-const ADDRESS = /\b\w+\.example:5001\b|(?<=:|--api |--port |api: )(?:610\d|820\d|8080|4318|9090|16686)\b/g;
+const ADDRESS = /\b\w+\.example:(?:5001|8080)\b|(?<=:|--api |--port |api: )(?:610\d|820\d|8080|4318|9090|16686)\b/g;
 const TESTNET_API = /(?<=(?:localhost|127\.0\.0\.1):)810([1-4])\b/g;
 const ID = /\b(?:[0-9a-f]{32,}|[0-9a-z]{31})\b(?!…)/g;
 const TIME = /: \d+ ms\b/g;
 const FAILURE = /^error |^(?:\S+ +)?REFUSED|: expected \w+, got | newly approved\.$/m;
-const MAX_ADDRESSES = 12;
+const MAX_ADDRESSES = 16;
 
 /** The clone's programs import the package by its name, as in a real clone. */
 function cloneWithPackage() {
@@ -88,6 +88,8 @@ export async function openClone() {
     if (command === 'npm ci') return;
     if (name !== '' && command.startsWith('pq start ')) {
       await enter(`${localise(command)} > ${name}.log 2>&1 & echo $! > ${name}.pid`);
+      // A reader sees the validator start before the next command.
+      await enter(`until grep -qs '"STARTED"' ${name}.log || ! kill -0 $!; do sleep 0.2; done`);
       return;
     }
     const newIds = (shown.match(ID) ?? []).filter((id) => !ids.has(id));

@@ -217,7 +217,7 @@ async function reloadable(first, home = temporaryDirectory()) {
   return {
     validator,
     act: async (data) => (await node.propose({ kind: 'card', data })).act,
-    reload: (next, isDry = false) => reload(config, () => settingsOf(next), validator, { isForced: false, isDry }),
+    reload: (next, isDry = false) => reload(config, () => settingsOf(next), validator, { isDry }),
   };
 }
 

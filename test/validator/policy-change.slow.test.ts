@@ -1,6 +1,7 @@
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { recordData } from '../../src/node/drive/described.ts';
 import { Agent } from '../../src/validator/agent.ts';
 import { Checks } from '../../src/validator/checks.ts';
 import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
@@ -9,6 +10,7 @@ import { loadPolicy } from '../../src/validator/policy/policy.ts';
 import { reload } from '../../src/validator/policy/reload.ts';
 import { startValidator } from '../../src/validator/start.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { idsIn, overriding } from './override.ts';
 
 const BLOCK = { when: 'terminal in blocked', verdict: 'reject' };
 const APPROVE = { otherwise: 'approve' };
@@ -27,14 +29,17 @@ function workspace() {
     onTestFinished(() => validator.stop());
     const node = new LocalNode(validator, genesis);
     return {
+      agent: config.agent,
       stop: validator.stop,
       windows: validator.node.service.windows,
       pay: async (terminal) => {
         const { act, cause } = await node.propose({ kind: 'card', data: { terminal } });
         return cause?.code === 'VETO' ? 'VETO' : act;
       },
-      reload: (changes = {}, isForced = false) =>
-        reload(config, () => ({ ...settings, ...changes }), validator, { isForced, isDry: false }),
+      reload: (changes = {}, isForced = false, forced = []) => {
+        const inMode = (mode) => reload(config, () => ({ ...settings, ...changes }), validator, mode);
+        return isForced ? overriding(inMode) : inMode({ forced, isDry: false });
+      },
     };
   };
   return { folder, write, start };
@@ -63,6 +68,70 @@ test('a failed download replaces a list neither at a reload nor at the next star
   write('blocked.csv', listOf(0));
   const emptied = await start({ ...settings, lists: { blocked: { file, mayShrink: true } } });
   expect(await emptied.pay('T-1')).toBe('YES');
+}, 120_000);
+
+test('a reload shows all its refusals, and their id overrides no other', async () => {
+  const { write, start } = workspace();
+  const lists = { shops: write('shops.csv', listOf(20)), blocked: write('blocked.csv', listOf(2000)) };
+  const rules = { card: [{ when: 'terminal in shops || terminal in blocked', verdict: 'veto' }, APPROVE] };
+  const node = await start({ lists, rules });
+  write('shops.csv', listOf(5));
+  const first = await node.reload();
+  expect(idsIn(first.message)).toHaveLength(1);
+
+  write('blocked.csv', listOf(3));
+  const both = await node.reload({}, false, idsIn(first.message));
+  expect(both).toMatchObject({ code: 'MODEL_KEPT', message: expect.stringMatching(/list shops.*\n.*list blocked/) });
+  expect(await node.pay('T-1500')).toBe('VETO');
+
+  write('blocked.csv', listOf(2));
+  expect(await node.reload({}, false, idsIn(both.message))).toMatchObject({ code: 'MODEL_KEPT' });
+  write('blocked.csv', listOf(2000));
+  expect(await node.reload({}, false, idsIn(first.message))).toMatchObject({ code: 'MODEL_RELOADED' });
+  expect(await node.pay('T-1500')).toBe('VETO');
+}, 120_000);
+
+test('stale thresholds do not hide a failed test', async () => {
+  const { write, start } = workspace();
+  const modelOf = (weight) => write('m.json', { kind: 'card', input: ['risk'], weights: [weight], bias: -5 });
+  const thresholds = { card: { approveBelow: 0.1, rejectAbove: 0.5 } };
+  const tests = { card: write('tests.csv', 'risk,expect\n0,approve\n1,stop\n') };
+  const node = await start({ models: [modelOf(10)], thresholds, tests });
+  modelOf(1);
+  expect((await node.reload()).message).toMatch(/THRESHOLDS_STALE.*\nTESTS_FAILED.*line 3.*\nIf all 2 changes/);
+}, 120_000);
+
+test('a copied folder whose list is read from elsewhere is refused, and its entries stop records', async () => {
+  const { folder, write, start } = workspace();
+  const settings = { lists: { blocked: join(folder, 'v1/blocked.csv') }, rules: { card: [BLOCK, APPROVE] } };
+  for (const [name, entries] of Object.entries({ v1: 1, v2: 2 })) {
+    mkdirSync(join(folder, name));
+    write(`${name}/config.yaml`, settings);
+    write(`${name}/blocked.csv`, listOf(entries));
+  }
+  const node = await start({ ...settings, policy: join(folder, 'v1') });
+  const copied = { ...settings, policy: join(folder, 'v2') };
+  const { code, message } = await node.reload(copied);
+  expect(code).toBe('MODEL_KEPT');
+  expect(message).toContain('write home:blocked.csv');
+  expect(idsIn(message)).toEqual([]);
+  expect(await node.pay('T-1')).toBe('NO');
+  await node.stop();
+  await expect(start(copied)).rejects.toMatchObject({ code: 'POLICY_IGNORED' });
+}, 120_000);
+
+test('a model that has drifted stays so through a reload, and a retrained one votes again', async () => {
+  const { write, start } = workspace();
+  const modelOf = (bias) =>
+    write('m.json', { kind: 'card', input: ['risk'], weights: [1], bias, metrics: { brier: 0.03 } });
+  const node = await start({ models: [modelOf(-5)] });
+  for (let i = 0; i < 200; i++) node.agent.noteLabel(recordData({ kind: 'card', data: { risk: 0 } }), i % 2 === 0);
+  await expect.poll(() => node.agent.stats().models, { timeout: 60_000 }).toMatchObject([{ hasDrifted: true }]);
+  expect(await node.reload()).toMatchObject({ isReplaced: true });
+  expect(node.agent.stats().models).toMatchObject([{ hasDrifted: true }]);
+  modelOf(-4);
+  await node.reload();
+  expect(node.agent.stats().models).toMatchObject([{ hasDrifted: false }]);
 }, 120_000);
 
 test('a reload keeps a working policy if the new one can approve nothing, unless that is meant', async () => {

@@ -96,7 +96,8 @@ def cause_in(raw: Json) -> Cause | None:
         return None
     limit = LimitState(*map(said["limit"].get, ("room", "resets"))) if "limit" in said else None
     members = tuple(said.get("members", ()))
-    return Cause(said["code"], *map(said.get, ("field", "rule", "model", "message")), limit, members)
+    field, rule, model, message = map(said.get, ("field", "rule", "model", "message"))
+    return Cause(said["code"], field, rule, model, message, limit, members)
 
 
 def vetoed(record: Json, refused: Json) -> Answer:

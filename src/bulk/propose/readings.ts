@@ -46,7 +46,7 @@ interface StartWait {
 export async function askForReadings(nodes: readonly HttpNode[], startWait?: StartWait): Promise<Told> {
   const asked = await Promise.allSettled(
     nodes.map(async (node) => {
-      const answer = await kindsAt(node);
+      const answer = await kindsAt(node, nodes.length === 1 ? startWait?.waitMs : 0);
       return { readings: readingsIn(answer, node.url), entries: answer as JsonKind[] };
     }),
   );
@@ -67,8 +67,8 @@ export async function askForReadings(nodes: readonly HttpNode[], startWait?: Sta
   };
 }
 
-function kindsAt(node: HttpNode): Promise<unknown> {
-  return node.get('/v1/kinds');
+function kindsAt(node: HttpNode, waitMs = 0): Promise<unknown> {
+  return node.get('/v1/kinds', waitMs);
 }
 
 /** The place of the starting node to wait for, or -1. Only the first node applies its vetoes, so another one is needed only if none answers. */

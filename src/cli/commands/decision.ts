@@ -13,7 +13,7 @@ import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
 import { EXIT, type ExitCode, withExitCode } from '../exit.ts';
 import { integer } from '../options.ts';
-import { addClientCertificate } from '../propose/target.ts';
+import { addApiAccess } from '../propose/target.ts';
 import { addNodeChoice } from '../reach.ts';
 import { answerLines, laterRuling, uncheckedOf } from '../ui/answer.ts';
 import { decisionText } from '../ui/outcomes.ts';
@@ -32,7 +32,7 @@ interface DecisionOptions extends Question {
 }
 
 export function addDecisionCommand(program: Command): void {
-  addClientCertificate(addNodeChoice(program.command('decision'), { withApi: true }))
+  addApiAccess(addNodeChoice(program.command('decision'), { withApi: true }))
     .description('ask a node for the decision on a proposal')
     .argument('<id>', 'id of the proposal, 64 hex digits: pq client prints it', proposalId)
     .addOption(

@@ -78,8 +78,8 @@ async function printDecisions(options: DecisionsOptions): Promise<void> {
   }
   if (options.after !== undefined && options.lapsed !== true) requireCursor(options.after);
   const target = await findTarget(options);
-  // A proof for each decision makes a long list slow, so only --genesis asks for it.
-  const { nodes, verifier } = await reachTarget({ ...target, genesis: options.genesis });
+  // A proof for each decision makes a long list slow, so only --genesis and --profile ask for it.
+  const { nodes, verifier } = await reachTarget({ ...target, genesis: options.genesis ?? options.profile });
   const columns = [...COLUMNS, ...(options.records === true ? ['data'] : []), ...ANSWER_COLUMNS];
   let header = options.json === true ? '' : `${columns.join(',')}\n`;
   if (options.follow === true) {

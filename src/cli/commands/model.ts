@@ -27,6 +27,14 @@ const LABEL = [
   DEFAULT_LABEL,
 ] as const;
 
+function overrideIds(id: string, earlier: readonly string[] | true = []): string[] {
+  if (/^[0-9a-f]{16}$/.test(id)) return [...(earlier === true ? [] : earlier), id];
+  throw new UsageError(
+    'USAGE_ID',
+    '--force takes the 16 digits and letters of the id that a refused reload has printed.',
+  );
+}
+
 export function addModelCommand(program: Command): void {
   const model = program.command('model').description('check, try and reload the models that judge records');
   const add = (name: string): Command =>
@@ -72,7 +80,7 @@ export function addModelCommand(program: Command): void {
     .option('--home <folder>', 'home of the validator; default: all nodes of pq testnet in this folder')
     .option('--policy <folder>', 'change to the policy of this folder; the choice lasts through a restart')
     .option('--dry-run', 'show what differs and which recent votes would change, and change nothing')
-    .option('--force', 'take the policy even if a card or most of a list is gone, or it fits no recent record')
+    .option('--force [id]', 'override the refusals that a reload has shown with this id; may be repeated', overrideIds)
     .action(withExitCode(async (options: ReloadOptions) => (await import('../operator/reload.ts')).reloadAll(options)));
   addReading('features')
     .description('print the numbers that a model gets for each record, as CSV: train on them')

@@ -11,7 +11,7 @@ export interface Topic {
   readonly isRare?: boolean;
 }
 
-const API = ['--home', '--api', '--api-token-file'];
+const API = ['--profile', '--home', '--api', '--api-token-file'];
 const CHANGES = ['--join', '--leave', '--rotate'];
 
 /** The keys are the words that name a command. */
@@ -117,15 +117,15 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
 
   init: {
     summary: 'make the home of a new validator',
-    example: '--home alice --name alice --address alice.example:5001',
+    example: '--home alice --name alice --address alice.example:5001 --api alice.example:8080',
   },
   genesis: { summary: 'make or show the document that defines a network' },
   'genesis create': { example: 'alice/validator.json bob/validator.json --chain loans' },
   'genesis show': { example: 'genesis.json' },
   start: {
     summary: 'run the validator of a home',
-    example: '--home alice --genesis genesis.json --models fraud.onnx --api 8080',
-    usual: ['--listen', '--password-file'],
+    example: '--home alice --genesis genesis.json --policy v1',
+    usual: ['--models', '--api', '--listen', '--password-file'],
   },
   status: { summary: 'show the state of a running validator', example: '--home alice' },
   doctor: {
@@ -137,7 +137,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   'clock confirm': { example: '--home alice --now 2030-01-31T14:05Z' },
   config: { isRare: true, summary: 'print the settings of a home', example: '--home alice', usual: ['--json'] },
   clients: { isRare: true, summary: 'manage the tokens of programs and people' },
-  'clients add': { example: 'shop --role propose,read --home alice' },
+  'clients add': { example: 'shop --out shop.json --home alice', usual: ['--role', '--scope', '--kinds'] },
   'clients change': { example: 'shop --new-token --keep-old --home alice' },
   'clients assign': { example: 'shop --kind loan --file keys.txt --home alice' },
   'clients list': { example: '--home alice' },
@@ -147,6 +147,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   'keys show': { example: '--home alice' },
   'keys export': { example: '--home alice --out alice.keys' },
   'keys import': { example: 'alice.keys --home alice' },
+  'keys certificate': { example: '--home alice' },
   'keys hand-over': { example: '--home alice-2 --from alice' },
   signer: { isRare: true, summary: 'keep the signing key in another process or an HSM' },
   'signer init': { example: '--home signer' },

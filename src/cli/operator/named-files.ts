@@ -11,12 +11,14 @@ import {
 } from '../../agent/card-paths.ts';
 import { isPqError } from '../../common/errors.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
-import { homePaths, PLUGIN_DATA } from '../../disk/home-layout.ts';
+import { HOME_LAYOUT, homePaths, PLUGIN_DATA } from '../../disk/home-layout.ts';
 import { readTextSync } from '../../disk/input-file.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { partOfFile } from '../../home/manifest.ts';
+import { hasPolicyCopy } from '../../home/policy-note.ts';
 import { givenSettings } from '../../validator/given-settings.ts';
 import { filesNamedIn, IN_HOME } from '../../validator/setting-files.ts';
+import type { Given } from '../../validator/settings.ts';
 
 /** A backup is often kept where more people can read it. */
 const SECRETS: readonly unknown[] = ['passwordFile', 'apiTokenFile', 'apiKey', 'signerTls'];
@@ -36,8 +38,35 @@ export interface NamedFiles {
 }
 
 /** Copies the named files that lie inside a home, and lets the config.yaml of `to` name the copies. Throws `CONFIG_…`. */
-export async function carryNamedFiles(home: string, to: string, withSecrets: boolean): Promise<NamedFiles> {
-  const given = givenSettings(resolve(home), {}, process.env, { needed: [] });
+export async function carryNamedFiles(
+  home: string,
+  to: string,
+  withSecrets: boolean,
+  flags: Readonly<Record<string, unknown>> = {},
+): Promise<NamedFiles> {
+  const given = givenSettings(resolve(home), flags, process.env, { needed: [] });
+  // A backup and its restored home have a copy of the policy's folder.
+  const own = hasPolicyCopy(to) || hasPolicyCopy(home) ? given.filter(({ name }) => name !== 'policy') : given;
+  const files = await carry(home, to, own, { withSecrets, isOfManifest: (file) => partOfFile(file) !== undefined });
+  const pluginData = join(home, PLUGIN_DATA);
+  if (filesIn(pluginData).length === 0) return files;
+  const doubt = `The plugins' data is not copied: copy ${pluginData} yourself, while the validator is stopped.`;
+  return { ...files, doubts: [...files.doubts, doubt] };
+}
+
+interface Carrying {
+  readonly withSecrets: boolean;
+  /** True for a file that is copied or left out elsewhere. */
+  readonly isOfManifest: (file: string) => boolean;
+}
+
+/** Copies the files that `given` names inside the folder `home`, which has a config.yaml. */
+export async function carry(
+  home: string,
+  to: string,
+  given: readonly Given[],
+  { withSecrets, isOfManifest }: Carrying,
+): Promise<NamedFiles> {
   const operators = given.flatMap(({ name, values }) => (name === 'allowOperator' ? values.map(String) : []));
   const [copied, leftOut, doubts] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const cards: string[] = [];
@@ -47,6 +76,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     path,
   } of named) {
     const inside = placeIn(home, path);
+    if (inside === HOME_LAYOUT.apiKey) continue;
     const staysBehind = !withSecrets && SECRETS.includes(setting);
     const doubt = staysBehind || inside !== undefined ? undefined : doubtAbout(home, path);
     if (doubt !== undefined) doubts.add(doubt);
@@ -65,8 +95,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
       cards.push(...[...likelyCardPathsOf(file), samplePathOf(file)].map((card) => withSlashes(relative(home, card))));
     }
     for (const each of files.map((one) => withSlashes(relative(home, one)))) {
-      // The manifest alone decides about its files.
-      if (partOfFile(each) !== undefined || each.startsWith('../') || !existsSync(join(home, each))) continue;
+      if (isOfManifest(each) || each.startsWith('../') || !existsSync(join(home, each))) continue;
       // A plugin's folder may link to the folders of packages.
       if (statSync(join(home, each)).isDirectory()) {
         leftOut.add(join(home, each));
@@ -76,9 +105,6 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
       copied.add(each);
     }
   }
-  const pluginData = join(home, PLUGIN_DATA);
-  if (filesIn(pluginData).length > 0)
-    doubts.add(`The plugins' data is not copied: copy ${pluginData} yourself, while the validator is stopped.`);
   nameCopies(home, to);
   return { copied: [...copied], cards, leftOut: [...leftOut], doubts: [...doubts] };
 }
@@ -101,7 +127,7 @@ function nameCopies(home: string, to: string): void {
 const withSlashes = (path: string): string => path.replaceAll(sep, '/');
 
 /** The place of a file in a home; undefined if it is outside, or if the path fits different files. */
-function placeIn(home: string, path: string): string | undefined {
+export function placeIn(home: string, path: string): string | undefined {
   const [file, ...others] = filesAt(home, path);
   const differs = (other: string): boolean => checksumOf(other) === '' || checksumOf(other) !== checksumOf(file!);
   const place = file === undefined || others.some(differs) ? '' : withSlashes(relative(home, file));

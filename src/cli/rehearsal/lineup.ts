@@ -18,12 +18,13 @@ import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { LabelFlags } from '../../tables/labels.ts';
 import { type OpenPolicy, withPolicy } from '../../validator/policy/equip.ts';
 import { policySettings, withMaskSchema } from '../../validator/policy/flags.ts';
+import { unchosenIn } from '../../validator/policy/ignored-settings.ts';
 import { faultsText } from '../../validator/policy/tests.ts';
 import { picked, type SettingName, type Settings } from '../../validator/settings.ts';
 import { loadingFor } from '../model/classes.ts';
 import { printRemarks } from '../model/output.ts';
 import { filesIn } from '../options.ts';
-import { refuseTestNode, unreadCopies } from '../policy-folder.ts';
+import { refuseTestNode } from '../policy-folder.ts';
 
 export interface LineupFlags extends LabelFlags {
   readonly policy?: string;
@@ -65,10 +66,15 @@ export async function withLineup(
   const texts = genesis.validators.map((_, i) => flags.member[i] ?? '');
   const distinct = [...new Set(texts)];
   const all = await Promise.all(distinct.map((text) => settingsOf(flags, filesIn(text))));
-  if (folder !== undefined) printRemarks(unreadCopies(folder, all[0]!).map(({ note }) => note));
   const isPart = folder === undefined;
   const network = flags.genesis === undefined ? undefined : genesis;
-  const common = { genesis: network, terms: network && knownTerms(network, folder), isPart, opensReviews: !isPart };
+  const common = {
+    genesis: network,
+    terms: network && knownTerms(network, folder),
+    isPart,
+    opensReviews: !isPart,
+    choosesThresholds: true,
+  };
   const sources = all.map((settings) => {
     const { thresholds, ...others } = settings;
     return { ...common, settings: isPart ? others : settings };
@@ -126,7 +132,9 @@ async function ofFlags(opened: readonly OpenPolicy[], flags: LineupFlags): Promi
 async function ofFolder(opened: readonly OpenPolicy[], flags: LineupFlags): Promise<Judges> {
   const [first, ...others] = opened as [OpenPolicy, ...OpenPolicy[]];
   const faults: string[] = [];
-  for (const { agent, settings } of opened) faults.push(faultsText(await runTests(agent.twin(), settings.tests ?? {})));
+  // A retrained model would fail all tests until it has its thresholds.
+  for (const { agent, settings } of opened.filter(({ agent }) => unchosenIn(agent.models()).length === 0))
+    faults.push(faultsText(await runTests(agent.twin(), settings.tests ?? {})));
   const { agents, policy, windows, needsSchema } = await forTable(
     first,
     kindFor(opened, flags.kind),

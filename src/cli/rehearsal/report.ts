@@ -56,6 +56,7 @@ export function showRehearsal(
   figures: Rehearsal,
   hasModels: boolean,
   agents: readonly Agent[],
+  saved?: readonly string[],
 ): void {
   const { kind, members, rule, budgets, quorum, pooled, time } = figures;
   terminal.line(`${titleOf(figures)}.\n`);
@@ -88,7 +89,12 @@ export function showRehearsal(
     time === undefined
       ? 'fit this table, so expect slightly worse figures on new records'
       : `were chosen on the ${plural(time.earlier, 'record')} before ${time.from}`;
-  terminal.line(`\nThe thresholds ${fit}. Write each line in one place:`);
+  if (saved !== undefined) {
+    for (const line of [`\nThe thresholds ${fit}.`, ...saved.map(harmless)]) terminal.line(line);
+    return;
+  }
+  const how = agents.every((agent) => takesCard(agent, kind)) ? 'Add --save, or write' : 'Write';
+  terminal.line(`\nThe thresholds ${fit}. ${how} each line in one place:`);
   for (const [i, { name, thresholds }] of members.entries()) {
     const isForCard = takesCard(agents[i]!, kind);
     const place = isForCard ? "in the model's card" : "in config.yaml, with no thresholds in the models' cards";

@@ -18,6 +18,8 @@ const TLS_CODE = /CERT|SSL|TLS|SIGNATURE/;
 /** The codes with which Node.js reports a connection that the other side has closed. */
 const CLOSED_CODE = /^(?:ECONNRESET|EPIPE|UND_ERR_SOCKET)$/;
 
+const SLOW = 'the time is up. The node may be busy, or the way to it blocked: try again, and check pq status there';
+
 /** The part of `fetch` that a client of the API uses. */
 export type Fetch = (
   url: string,
@@ -76,8 +78,8 @@ export class HttpNode {
   }
 
   /** The JSON at a path such as `/v1/kinds`. Throws as {@link call}. */
-  get(path: string): Promise<unknown> {
-    return this.#request(path, '', { headers: this.#headers }, 0);
+  get(path: string, waitMs = 0): Promise<unknown> {
+    return this.#request(path, '', { headers: this.#headers }, waitMs);
   }
 
   /** The events at `path` as text: each chunk is what has arrived. Throws as {@link call}, also when the node falls silent. */
@@ -158,8 +160,10 @@ export class HttpNode {
 
   #gone(cause: unknown, signal: AbortSignal | undefined): never {
     if (signal?.aborted) throw signal.reason;
-    const { code } = ((cause as Error | undefined)?.cause ?? {}) as { readonly code?: unknown };
-    const remedy = remedyFor(this.url, String(code));
+    const { code, name } = ((cause as Error | undefined)?.cause ?? cause ?? {}) as Partial<
+      Record<'code' | 'name', unknown>
+    >;
+    const remedy = name === 'TimeoutError' || name === 'AbortError' ? SLOW : remedyFor(this.url, String(code));
     throw new PqError('API_UNREACHABLE', `No answer from ${this.url}: ${remedy}.`, { url: this.url }, cause);
   }
 }
@@ -168,7 +172,7 @@ function remedyFor(url: string, code: string): string {
   const certificate = 'give --client-cert, or fetchWithCertificate in a program';
   if (code.endsWith('CERTIFICATE_REQUIRED')) return `it asks for a client certificate: ${certificate}`;
   if (TLS_CODE.test(code))
-    return `TLS failed with ${code}. Check the name in the URL, and name a private authority in NODE_EXTRA_CA_CERTS`;
+    return `TLS failed with ${code}. Check the name in the URL. Use the profile of this node, or without one, name a private authority in NODE_EXTRA_CA_CERTS`;
   if (url.startsWith('https:') && CLOSED_CODE.test(code))
     return `it closed the connection. It may have stopped, or need a client certificate of its authority: ${certificate}`;
   return 'start this node and wait until it is ready, or check the address of its API';

@@ -4,7 +4,7 @@
  * A reload gives up after four minutes, but the filling goes on, so a later reload can succeed.
  *
  * A start or reload fails if a window or computed field is gone that the policy still reads, because a client could then set that field.
- * `pq model reload --force` allows it.
+ * `pq model reload --force ID` allows it.
  */
 import { PqError } from '../../common/errors.ts';
 import { guardedIn, judgedFieldsOf, type KindReaders } from '../../records/kind-readers.ts';

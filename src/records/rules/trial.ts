@@ -1,5 +1,5 @@
 /** Tries new rules on recent records before they replace others. A misspelt field shows only here. */
-import { PqError } from '../../common/errors.ts';
+import { PqError, type Refuse, throwAtOnce } from '../../common/errors.ts';
 import { fieldValue } from '../fields.ts';
 import type { ProposalData } from '../proposals.ts';
 import type { PolicyRule, Rulebook } from './rulebook.ts';
@@ -8,7 +8,12 @@ import type { PolicyRule, Rulebook } from './rulebook.ts';
  * Throws `MODEL_UNREADABLE` if a new rule fails on all recent records, or on some while none has a field that it needs. `old`: the rules that are
  * known. Returns warnings about other failures, and about other fields that no record has.
  */
-export function tryRules(book: Rulebook, old: readonly PolicyRule[], recent: readonly ProposalData[]): string[] {
+export function tryRules(
+  book: Rulebook,
+  old: readonly PolicyRule[],
+  recent: readonly ProposalData[],
+  refuse: Refuse = throwAtOnce,
+): string[] {
   const failures = recent.flatMap((item) => book.judge(item)?.failed ?? []);
   return book.rules.flatMap((rule) => {
     const { kind, name, when } = rule;
@@ -27,7 +32,7 @@ export function tryRules(book: Rulebook, old: readonly PolicyRule[], recent: rea
     const failsOnAll = own.filter(({ problem }) => !problem.includes('divides by zero')).length === items.length;
     const isBroken = failsOnAll || (own.length > 0 && unseen.some(({ isOptional }) => !isOptional));
     if (isBroken && !old.some((each) => each.kind === kind && each.when === when))
-      throw new PqError('MODEL_UNREADABLE', message, { name });
+      refuse(new PqError('MODEL_UNREADABLE', message, { name }));
     return [message];
   });
 }

@@ -1,5 +1,5 @@
 /** Checks a change of the windows before it is made. */
-import { PqError } from '../../common/errors.ts';
+import { PqError, type Refuse, throwAtOnce } from '../../common/errors.ts';
 import type { ReadingModel } from '../kind-readers.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import type { Rulebook } from '../rules/rulebook.ts';
@@ -13,6 +13,7 @@ export function requireWindows(
   after: readonly WindowSet[],
   models: readonly ReadingModel[],
   rulebook: Rulebook,
+  refuse: Refuse = throwAtOnce,
 ): void {
   const readers = [
     ...after.flatMap(({ kind, fields = [] }) =>
@@ -38,7 +39,7 @@ export function requireWindows(
       if (reader === undefined) continue;
       const subject = windows.some((window) => window.name === name) ? 'window' : 'computed field';
       const message = `The ${subject} ${name} is gone, but ${reader.name} reads it, and would take a client's word for it: put it back into the setting windows.`;
-      throw new PqError('MODEL_UNREADABLE', message, { name: reader.name });
+      refuse(new PqError('MODEL_UNREADABLE', message, { name: reader.name }));
     }
   }
 }
@@ -51,6 +52,7 @@ export function tryFields(
   before: readonly WindowSet[],
   after: readonly WindowSet[],
   recent: readonly ProposalData[],
+  refuse: Refuse = throwAtOnce,
 ): string[] {
   return after.flatMap(({ kind, fields = [], windows }) => {
     const items = recent.filter((item) => item.kind === kind);
@@ -61,7 +63,7 @@ export function tryFields(
       const message = `In all recent records of ${kind}, the field ${name} ${values[0]!.problem}.`;
       const isCounted = windows.some(({ computed }) => computed?.[name] !== undefined);
       if (isCounted && computedNamed(earlier, name)?.text !== text)
-        throw new PqError('MODEL_UNREADABLE', message, { name });
+        refuse(new PqError('MODEL_UNREADABLE', message, { name }));
       return message;
     });
   });

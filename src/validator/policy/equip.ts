@@ -48,13 +48,18 @@ export interface OpenPolicy extends PolicySource {
 
 /** Opens a policy as a start does, but without a home or a node. Its models and plugins are closed when `work` has ended. */
 export async function withPolicy<Result>(
-  source: PolicySource & { readonly opensReviews?: boolean; readonly willVote?: boolean },
+  source: PolicySource & {
+    readonly opensReviews?: boolean;
+    readonly willVote?: boolean;
+    readonly choosesThresholds?: boolean;
+  },
   work: (policy: OpenPolicy) => Promise<Result>,
 ): Promise<Result> {
   const config = { ...source, agent: new Agent(), reviewers: new Map<string, Agent>(), log: (): void => undefined };
   const plugins = new Plugins();
   const checks = new Checks();
   checks.willVote = source.willVote ?? true;
+  checks.choosesThresholds = source.choosesThresholds ?? false;
   try {
     await plugins.load(source.settings.plugins, config.agent);
     await equipAgent(config, checks);

@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import type { Agent } from '../../agent/agent.ts';
 import { modelsFor, type Policy, singleModelsOf } from '../../agent/policy.ts';
-import { PqError } from '../../common/errors.ts';
+import { PqError, type Refuse, throwAtOnce } from '../../common/errors.ts';
 import { type Field, fieldValue } from '../../records/fields.ts';
 import { sortedJson } from '../../records/json-hash.ts';
 import { judgedFieldsOf, type PolicyReaders } from '../../records/kind-readers.ts';
@@ -23,6 +23,7 @@ export function requireWholeLists(
   before: Policy,
   { lists }: Pick<Rulebook, 'lists'>,
   settings: Pick<Settings, 'lists'>,
+  refuse: Refuse = throwAtOnce,
 ): void {
   for (const { name, entries } of lists) {
     const setting = settings.lists![name]!;
@@ -32,12 +33,12 @@ export function requireWholeLists(
     const earlier = old?.entries ?? 0;
     if (!isGuarded || earlier < MIN_GUARDED_ENTRIES || 2 * entries >= earlier) continue;
     const message = `The list ${name} had ${earlier} entries, and its file has only ${entries}. Fetch the file again. For a list that may lose most entries, write {file: FILE, holds: TYPE, mayShrink: true}.`;
-    throw new PqError('CONFIG_LIST_SHRUNK', message, { name });
+    refuse(new PqError('CONFIG_LIST_SHRUNK', message, { name }));
   }
 }
 
 /** Throws `MODEL_UNREADABLE` if a model stays, and a window or computed field that it reads has another meaning. */
-export function requireSameInputs(before: Policy, after: Agent, advice = ''): void {
+export function requireSameInputs(before: Policy, after: Agent, advice = '', refuse: Refuse = throwAtOnce): void {
   for (const set of after.parts.windows) {
     const old = before.windows?.find(({ kind }) => kind === set.kind);
     const earlier = modelsFor(before, set.kind).map(({ sha256 }) => sha256);
@@ -45,10 +46,10 @@ export function requireSameInputs(before: Policy, after: Agent, advice = ''): vo
       if (old === undefined || !earlier.includes(sha256)) continue;
       const isChanged = ({ path }: Field): boolean =>
         addedNamesOf(old).includes(path) && meaningOf(old, path) !== meaningOf(set, path);
-      const path = reader?.fields.find(isChanged)?.path;
-      if (path === undefined) continue;
+      const path = [...new Set(reader?.fields.filter(isChanged).map((field) => field.path))].join(', ');
+      if (path === '') continue;
       const message = `The definition of ${path} has changed, but the model ${basename(name)} was made for the former one. Undo that change, and give the new definition another name. Or train the model again.${advice}`;
-      throw new PqError('MODEL_UNREADABLE', message, { name });
+      refuse(new PqError('MODEL_UNREADABLE', message, { name }));
     }
   }
 }
@@ -74,11 +75,11 @@ export function requireApprovals(
   after: PolicyReaders,
   recent: readonly ProposalData[],
   isJudged: (kind: string) => boolean,
+  refuse: Refuse = throwAtOnce,
 ): void {
-  const [refused] = new Set(kindsRefusedByMasks(after)).difference(new Set(kindsRefusedByMasks(before)));
-  if (refused !== undefined) {
+  for (const refused of new Set(kindsRefusedByMasks(after)).difference(new Set(kindsRefusedByMasks(before)))) {
     const message = `The new policy would refuse your clients' records of ${refused}, because a validator with masks takes only kinds that have a schema. Write one with pq schema.`;
-    throw new PqError('POLICY_APPROVES_NOTHING', message, { kind: refused });
+    refuse(new PqError('POLICY_APPROVES_NOTHING', message, { kind: refused }));
   }
   const obstacleIn = (policy: PolicyReaders, kind: string): string | undefined => {
     if (!isJudged(kind) && !isSettled(policy, kind)) return 'no model or rule approves them';
@@ -95,7 +96,7 @@ export function requireApprovals(
     const obstacle = obstacleIn(after, kind);
     if (obstacle === undefined || obstacleIn(before, kind) !== undefined) continue;
     const message = `The new policy could approve no records of kind ${kind}, because ${obstacle}.`;
-    throw new PqError('POLICY_APPROVES_NOTHING', message, { kind });
+    refuse(new PqError('POLICY_APPROVES_NOTHING', message, { kind }));
   }
 }
 

@@ -4,13 +4,23 @@ import { PqError } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { keepPolicyNote, type PolicyNote, policyNoteOf, replaceAdvice } from '../../home/policy-note.ts';
 import { isFlag } from '../rules-option.ts';
-import { IN_HOME } from '../setting-files.ts';
+import { filesNamedIn, IN_HOME } from '../setting-files.ts';
 import { addsUp, type Given, parseSettings, type SettingName } from '../settings.ts';
 
 /** The source of a program's options. */
 export const OF_PROGRAM = 'startNode';
 /** Without these, no record is approved that was stopped before. */
 const HARMLESS: readonly SettingName[] = ['shadowModels', 'allowOperator'];
+const OF_API: readonly SettingName[] = [
+  'api',
+  'apiCert',
+  'apiKey',
+  'apiClientCa',
+  'apiTokenFile',
+  'apiOrigins',
+  'openApi',
+  'plainHttp',
+];
 /** A message names so many parts. */
 const MAX_SHOWN = 50;
 
@@ -54,7 +64,18 @@ export function notePolicy(home: string, given: readonly Given[], id: string): v
     folder: folder && noted(folder),
     configured: configured === undefined ? folder && policyNoteOf(home)?.configured : noted(configured),
     parts: given.filter(({ source }) => !files.includes(source)).flatMap(partsIn),
+    api: apiOfFlags(given),
   });
+}
+
+/** The settings as lines of a config.yaml, with whole paths. Undefined without an API. */
+function apiOfFlags(given: readonly Given[]): PolicyNote['api'] {
+  const flags = given.filter(({ name, source }) => OF_API.includes(name) && isFlag(source));
+  if (flags.length === 0 || given.every(({ name }) => name !== 'api')) return undefined;
+  const address = flags.find(({ name }) => name === 'api')?.values.at(-1);
+  const settings = { ...parseSettings(flags), ...(address !== undefined && { api: address }) };
+  for (const { keys, path } of filesNamedIn(settings)) Reflect.set(settings, keys[0]!, resolve(path));
+  return settings;
 }
 
 /** A refused reload changes the id if it takes new entries of lists. */

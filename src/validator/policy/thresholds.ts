@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { modelsFor, type Policy } from '../../agent/policy.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
-import { PqError } from '../../common/errors.ts';
+import { PqError, type Refuse, throwAtOnce } from '../../common/errors.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { withPeriods } from '../../member/policies/periods.ts';
 import { entryFor } from '../../records/proposals.ts';
@@ -35,7 +35,13 @@ export function doubleThresholdsIn(policy: Policy): string[] {
 }
 
 /** Throws `THRESHOLDS_STALE` if a kind has other models and the same thresholds, unless the home has judged by that pairing before. */
-export function requireFreshThresholds(home: string, before: Policy, after: Policy, advice = ''): void {
+export function requireFreshThresholds(
+  home: string,
+  before: Policy,
+  after: Policy,
+  advice = '',
+  refuse: Refuse = throwAtOnce,
+): void {
   const hashesOf = (policy: Policy, kind: string): string[] =>
     modelsFor(policy, kind)
       .map(({ sha256 }) => sha256)
@@ -49,6 +55,6 @@ export function requireFreshThresholds(home: string, before: Policy, after: Poli
     const earlier = withPeriods(homePaths(home).policies, (periods) => periods.all('')) ?? [];
     if (earlier.some(({ policy }) => hasPair(policy) && hasModels(policy))) continue;
     const message = `The models of ${kind} have changed, but the setting thresholds still has ${pairText(pair)}, which were chosen for the former ones. Choose new ones with pq rehearse, and put them where it says.${advice}`;
-    throw new PqError('THRESHOLDS_STALE', message, { kind });
+    refuse(new PqError('THRESHOLDS_STALE', message, { kind }));
   }
 }

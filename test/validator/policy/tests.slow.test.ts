@@ -13,6 +13,7 @@ import { changeAtStart } from '../../../src/validator/policy/tests.ts';
 import { startValidator } from '../../../src/validator/start.ts';
 import { startNode } from '../../../src/validator/start-node.ts';
 import { folderWith } from '../../cli/plugins/files.ts';
+import { overriding } from '../override.ts';
 
 const SOON = { timeout: 30_000 };
 const BLOCK = { when: 'terminal in blocked', verdict: 'reject' };
@@ -42,8 +43,10 @@ function workspace(rows = ['T-1,stop', 'T-2,approve']) {
       stop: validator.stop,
       problems: () => validator.node.status().problems.filter(({ code }) => code === 'TESTS_FAILED'),
       pay: async (terminal) => (await node.propose({ kind: 'card', data: { terminal } })).act,
-      reload: (changes = {}, isForced = false, kept = undefined) =>
-        reload(config, () => ({ ...settings, ...changes }), validator, { isForced, isDry: false }, kept),
+      reload: (changes = {}, isForced = false, kept = undefined) => {
+        const inMode = (mode) => reload(config, () => ({ ...settings, ...changes }), validator, mode, kept);
+        return isForced ? overriding(inMode) : inMode({ isDry: false });
+      },
     };
   };
   return { home, usual, write, writeTests, start };

@@ -14,7 +14,7 @@ from .._errors import PqError
 from .amounts import with_amounts
 from .arguments import probabilities, records_table, stated_entries, without_tensor
 from .conversion import CLOSE, TOLERANCE, Conversion, convert, scores_agree
-from .features import Array, Field, list_columns
+from .features import Array, list_columns
 from .files import card_text, earlier_card, replace_files, sample_of, sample_rows
 from .graph import BATCH_FIRST, Graph
 from .lists import ListInput, list_input
@@ -50,7 +50,7 @@ def save_card(
             sequence must be the unchanged lists of a field, such as records.history. They may differ in length.
         scores: Your probabilities of a rejection for these rows. They show which output and which class to read.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). If the earlier card has some, a
-            changed model needs new ones, or "keep".
+            changed model votes only after `pq rehearse --save`, unless you give new ones or "keep".
         each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
             are single items. Default: the earlier card's.
 
@@ -84,9 +84,7 @@ def save_card(
         warnings.warn(warning, stacklevel=2)
 
 
-def _with_any_lists(
-    path: Path, table: pd.DataFrame, features: Any, p: Array
-) -> tuple[Graph, Conversion]:
+def _with_any_lists(path: Path, table: pd.DataFrame, features: Any, p: Array) -> tuple[Graph, Conversion]:
     """Single fields come first, because clients may not send a list that the records have beside them."""
     names = list_columns(table)
     single = table.drop(columns=names)

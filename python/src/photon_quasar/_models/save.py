@@ -21,7 +21,7 @@ from .features import Array, Field, list_columns
 from .files import earlier_card, sample_of, write_files
 from .lookups import MAX_NOVELTY, MAX_NUMBER_KEYS, has_dates
 from .pipelines import closed_columns, final_step, splits, unwrapped, with_all_categories
-from .retraining import is_same_model, stale_entries, stale_warning
+from .retraining import is_same_model, stale_entries, stale_warning, without
 from .trees import booster_of, booster_scores
 
 FEW_ROWS = 100
@@ -52,7 +52,7 @@ def save_model(
         scores: Your probabilities of a rejection for these rows. Default: those of `predict_proba`, or of a booster's
             plain `predict`. Give them if you score with `iteration_range`, or with `missing` in a DMatrix.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). If the earlier card has some, a
-            changed model needs new ones, or "keep".
+            changed model votes only after `pq rehearse --save`, unless you give new ones or "keep".
         reject: The class that means "reject". Default: your earlier choice, or else a name such as "fraud",
             or 1 unless that rejects most rows.
         each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
@@ -85,7 +85,7 @@ def save_model(
     stale = stale_entries(is_same_model(path, found.export.content, earlier, card), earlier, thresholds)
     # The remark tells a calibration that Python's model had from one that was added to the card.
     was_own = card.pop("_calibration", None) == "from Python"
-    card = {name: entry for name, entry in card.items() if name not in stale and (name != "calibration" or not was_own)}
+    card = without(card, [*stale, *(["calibration"] if was_own else [])])
     notes = [stale_warning(name) for name in stale if name != "calibration" or not (was_own or calibration)]
     errors = np.zeros(len(p))
     if calibration is not None:
@@ -126,9 +126,7 @@ def _calibrated(
     raise PqError("MODEL_SCORES", "scores must be this model's unrounded probabilities for these rows.")
 
 
-def _saved(
-    model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path
-) -> tuple[Conversion, Array]:
+def _saved(model: Any, records: pd.DataFrame, features: Any, scores: Any, path: Path) -> tuple[Conversion, Array]:
     """The model as a validator gets it, and Python's scores."""
     if library_of(final_step(model)) not in TREE_LIBRARIES and path.suffix == ".json":
         raise PqError("MODEL_ARGUMENT", f"This model is saved as ONNX: name its file {path.with_suffix('.onnx')}.")

@@ -51,7 +51,7 @@ def save_served_model(
         body: The form of a request, such as {"parcels": "$records"}. Default: by the end of the url.
         output: Where the answer has them, such as {"tensor": "predict_proba"} or {"rejectClasses": [0]}.
         thresholds: Such as {"approveBelow": 0.1, "rejectAbove": 0.6}, or (0.1, 0.6). If the earlier file has some, a
-            changed model needs new ones, or "keep".
+            changed model votes only after `pq rehearse --save`, unless you give new ones or "keep".
         each: A list in the kind's records, such as "transactions". The model then judges its items, and `records`
             are single items. Default: the earlier file's.
 

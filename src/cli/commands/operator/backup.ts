@@ -13,8 +13,8 @@ import { StoredArchive } from '../../../node/archive/stored-archive.ts';
 import { notedMembers } from '../../../node/known-network.ts';
 import { EXIT } from '../../exit.ts';
 import { requireNewFolder } from '../../files.ts';
+import { type Carried, carrySettings } from '../../operator/backup-settings.ts';
 import { entryOfHome } from '../../operator/entry.ts';
-import { carryNamedFiles, type NamedFiles } from '../../operator/named-files.ts';
 import { Terminal } from '../../ui/terminal.ts';
 
 interface BackupOptions {
@@ -27,7 +27,9 @@ interface BackupOptions {
 export function addBackupCommand(program: Command): void {
   program
     .command('backup')
-    .description('copy the keys, settings, decisions and own data of a validator; exit code 1 if a part cannot be read')
+    .description(
+      'copy the keys, settings, policy, decisions and own data of a validator; exit code 1 if a part cannot be read',
+    )
     .requiredOption('--home <folder>', 'home that pq init made')
     .requiredOption('--out <folder>', 'a folder that does not exist yet')
     .option('--no-archive', 'leave out the decisions; the reasons of votes stay')
@@ -43,9 +45,9 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   await entryOfHome(home);
   parseKeystore(readFileSync(keystore, 'utf8'), keystore);
   readClients(home);
-  let named: NamedFiles = { copied: [], cards: [], leftOut: [], doubts: [] };
+  let named: Carried = { lines: [], leftOut: [], doubts: [] };
   const complete = async (draft: string): Promise<void> => {
-    named = await carryNamedFiles(home, draft, false);
+    named = await carrySettings(home, draft, isLast);
   };
   const problems = await checkHome(home);
   const { parts, leftOut, unread } = await backUp(home, out, {
@@ -59,6 +61,7 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   const names = HOME_PARTS.map(({ name }) => name).filter((name) => name in parts && !(name in unread));
   const never = HOME_PARTS.filter(({ travel }) => 'never' in travel).map(({ name }) => name);
   terminal.line(`${out} has ${names.join(', ')}.`);
+  for (const line of named.lines) terminal.line(harmless(line));
   terminal.line(`It leaves out ${[...leftOut, ...never].join(', ')}. Keep the password elsewhere.`);
   if (named.leftOut.length > 0)
     terminal.line(harmless(`Back up these files of the settings yourself: ${named.leftOut.join(', ')}`));

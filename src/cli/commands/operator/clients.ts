@@ -14,19 +14,21 @@ import {
 import { ROLES, type Role } from '../../../node/access/rules.ts';
 import { SCOPES, type Scope } from '../../../node/access/scope.ts';
 import { kindNamed } from '../../kind-options.ts';
+import { addProfileOptions, type ProfileOptions, tokenWriter } from '../../operator/client-profile.ts';
 import { defineAssign } from '../../operator/clients-assign.ts';
 import { requireHome } from '../../operator/require-home.ts';
 import { Terminal } from '../../ui/terminal.ts';
 import { auditCommand } from './audit.ts';
 
-interface ClientsOptions extends ClientScope {
-  readonly home: string;
-  readonly role: readonly Role[];
+interface ClientsOptions extends ClientScope, ProfileOptions {
+  readonly role?: readonly Role[];
   readonly json?: boolean;
   readonly newToken?: boolean;
   readonly keepOld?: boolean;
   readonly endOld?: boolean;
 }
+
+const USUAL_ROLES: readonly Role[] = ['propose', 'read'];
 
 /** Any member may have windows, now or later, so every scope gets this warning. */
 const WINDOWS_WARNING =
@@ -55,12 +57,12 @@ export function addClientsCommand(program: Command): void {
         'the kinds that it proposes and sees, such as loan,lease, or * for every kind. A new client has *',
         kindsOf,
       );
-  withScope('add')
-    .description('print the token of a new client, once')
+  addProfileOptions(withScope('add'))
+    .description('write the profile of a new client, or print its token once')
     .argument('<name>', 'name of the client')
-    .requiredOption('--role <roles>', `one or more of ${ROLES.join(',')}`, rolesOf)
+    .option('--role <roles>', `one or more of ${ROLES.join(',')}; default: ${USUAL_ROLES.join(',')}`, rolesOf)
     .action(add);
-  withScope('change')
+  addProfileOptions(withScope('change'))
     .description('change the rights or the token of a client. It keeps its records')
     .argument('<name>', 'name of the client')
     .option('--role <roles>', `one or more of ${ROLES.join(',')}`, rolesOf)
@@ -81,13 +83,15 @@ export function addClientsCommand(program: Command): void {
 }
 
 /** Only the token goes to standard output, so that it can be written into a file. */
-async function add(name: string, { home, role, scope, kinds }: ClientsOptions): Promise<void> {
+async function add(name: string, options: ClientsOptions): Promise<void> {
+  const { home, role = USUAL_ROLES, scope, kinds } = options;
   requireUsable({ roles: role, scope, kinds });
+  const handOut = await tokenWriter(options);
   const usual = role.includes('propose') ? 'own' : 'all';
   const terminal = new Terminal(process.stderr, process.env);
-  process.stdout.write(`${addClient(home, name, role, { scope: scope ?? usual, kinds })}\n`);
+  const token = addClient(home, name, role, { scope: scope ?? usual, kinds });
   await auditClient(home, 'added', name);
-  terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again.`);
+  terminal.line(`Added ${name}. ${handOut(token)}`);
   if (scope === undefined && usual === 'own')
     terminal.advice(
       `It sees only its own records. To change that, use pq clients change ${name} --scope all --home ${shellWord(home)}.`,
@@ -104,6 +108,9 @@ async function change(name: string, options: ClientsOptions): Promise<void> {
       'USAGE_CLIENT',
       'Say what to change: give --role, --scope, --kinds, --new-token or --end-old.',
     );
+  if (options.out !== undefined && !newToken)
+    throw new UsageError('USAGE_CLIENT', 'The home keeps no token that a profile could have: add --new-token.');
+  const handOut = await tokenWriter(options);
   const before = readClients(home).find((each) => each.name === name);
   requireUsable({
     roles: roles ?? before?.roles ?? [],
@@ -112,13 +119,13 @@ async function change(name: string, options: ClientsOptions): Promise<void> {
   });
   const keepsOldTokens = endOld ? false : keepOld;
   const token = changeClient(home, name, { roles, scope, kinds, hasNewToken: newToken, keepsOldTokens });
-  if (token !== undefined) process.stdout.write(`${token}\n`);
+  const handed = token === undefined ? '' : handOut(token);
   await auditClient(home, 'changed', name, { newToken, keepOld, endOld });
   const isNarrowed = before?.scope === 'all' && (scope ?? 'all') !== 'all';
   const warning =
     ' It no longer sees records that it sent before release 0.2.0, because their owner is unknown. If some are still open, give it --scope all until they end.';
   const terminal = new Terminal(process.stderr, process.env);
-  terminal.line(`Changed ${name}.${isNarrowed ? warning : ''}`);
+  terminal.line(`Changed ${name}.${options.out === undefined ? '' : ` ${handed}`}${isNarrowed ? warning : ''}`);
   if (keepOld) terminal.advice(oldTokensNote(name));
   if ((scope ?? 'all') !== 'all') terminal.line(WINDOWS_WARNING);
 }

@@ -10,10 +10,12 @@ import { replaceFile, replaceJsonFile } from '../../../disk/replace-file.ts';
 import { initKeys } from '../../../home/home.ts';
 import { entryOf, type ValidatorDetails } from '../../../home/new-genesis.ts';
 import { unusedKeyOf } from '../../../signer/remote-signer.ts';
-import { variableOf } from '../../../validator/given-settings.ts';
-import { picked, type Settings } from '../../../validator/settings.ts';
+import { givenSettings, variableOf } from '../../../validator/given-settings.ts';
+import { httpAddress } from '../../../validator/setting-values.ts';
+import { parseSettings, picked, type Settings } from '../../../validator/settings.ts';
 import { isSignerAddress, openIdentity, signerSetting } from '../../../validator/signer.ts';
 import { requireNewFolder } from '../../files.ts';
+import { API_OPTION, certify, isOwnCertificate, OWN_CERTIFICATE } from '../../operator/api-address.ts';
 import { passwordFrom } from '../../operator/password.ts';
 import { configTemplate } from '../../operator/settings.ts';
 import { endpoint, integer } from '../../options.ts';
@@ -25,6 +27,7 @@ interface InitOptions extends SignerOptions {
   readonly home: string;
   readonly name: string;
   readonly address: string;
+  readonly api?: string;
   readonly stake: number;
   readonly passwordFile?: string;
 }
@@ -36,15 +39,25 @@ export function addInitCommand(program: Command): void {
     .requiredOption('--home <folder>', 'a new folder, or one with a config.yaml to keep')
     .requiredOption('--name <name>', 'name of the validator, for people')
     .requiredOption('--address <host:port>', 'where the other validators reach it', endpoint)
+    .option(...API_OPTION)
     .option('--stake <n>', 'its weight in decisions', integer('stake', 1, Number.MAX_SAFE_INTEGER), 1)
     .option('--password-file <file>', 'file with a password for the keystore; default: PQ_PASSWORD, or you type it');
-  addSignerOptions(init).action(async ({ home, passwordFile, name, stake, address, ...signer }: InitOptions) => {
-    await makeHome(home, { name, stake, endpoint: address }, { ...signer, passwordFile, config: configTemplate() });
+  addSignerOptions(init).action(async ({ home, passwordFile, name, stake, address, api, ...signer }: InitOptions) => {
     const { keystore, config, entry } = homePaths(home);
+    const isCertified = api !== undefined && !hasOperatorsCertificate(home);
+    const more = { ...(api !== undefined && { api }), ...(isCertified && OWN_CERTIFICATE) };
+    const options = { ...signer, passwordFile, config: configTemplate(), more };
+    await makeHome(home, { name, stake, endpoint: address }, options);
     const terminal = new Terminal(process.stdout, process.env);
     terminal.line(`Made ${keystore} (encrypted: keep a copy in a safe place) and ${config} (settings).`);
+    if (isCertified) terminal.line(await certify(home, httpAddress(api, '--api'), address));
     terminal.line(`Send ${entry} to the person who makes the genesis document. It has public keys only.`);
   });
+}
+
+function hasOperatorsCertificate(home: string): boolean {
+  const { apiCert } = parseSettings(givenSettings(home, {}, process.env, { needed: [] }));
+  return apiCert !== undefined && !isOwnCertificate(home, apiCert);
 }
 
 /** Adds the options that say where the signing key of a new home is. */
@@ -60,6 +73,8 @@ interface NewHome extends SignerOptions {
   readonly passwordFile: string | undefined;
   /** The text of config.yaml, unless the folder has that file. The signer's options are set in it. */
   readonly config: string;
+  /** Further lines of config.yaml. */
+  readonly more?: Readonly<Record<string, string>>;
   /** Public keys that the signer's must differ from. */
   readonly usedKeys?: readonly Uint8Array[];
 }
@@ -80,7 +95,7 @@ export async function makeHome(home: string, details: ValidatorDetails, options:
   const paths = homePaths(home);
   requireNoHome(home);
   const own = existsSync(paths.config) ? readTextSync(paths.config) : undefined;
-  const text = withSettings(own ?? config, picked(options, 'signer', 'signerTls'));
+  const text = withSettings(own ?? config, { ...picked(options, 'signer', 'signerTls'), ...options.more });
   const seed = new Uint8Array(randomBytes(32));
   const signerKey = isSignerAddress(signer) ? await unusedKeyOf(signer, signerTls, usedKeys) : undefined;
   const identity = openIdentity({ seed, signerKey }, signer, () => undefined, signerTls);
@@ -92,7 +107,7 @@ export async function makeHome(home: string, details: ValidatorDetails, options:
 }
 
 /** Sets values in the text of a config.yaml, and keeps its comments. */
-function withSettings(config: string, settings: Settings): string {
+export function withSettings(config: string, settings: object): string {
   if (Object.keys(settings).length === 0) return config;
   const document = parseDocument(config);
   if (document.errors.length > 0 || !(document.contents === null || isMap(document.contents)))

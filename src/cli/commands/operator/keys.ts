@@ -15,6 +15,7 @@ import { requireInPlace, requireSamePassword, rotateInPlace } from '../../operat
 import { keysOfHome, passwordFrom, unlock } from '../../operator/password.ts';
 import { addNodeChoice } from '../../reach.ts';
 import { Terminal } from '../../ui/terminal.ts';
+import { defineCertificate } from './certificate.ts';
 import { addHandOverCommand } from './hand-over.ts';
 import { addSignerOptions } from './init.ts';
 
@@ -61,6 +62,7 @@ export function addKeysCommand(program: Command): void {
       options.to === undefined ? rotateInPlace(options) : rotateToNewHome(options.to, options),
     );
   addHandOverCommand(keys);
+  defineCertificate(ofHome('certificate'));
 }
 
 async function show({ home, json }: HomeOptions & { readonly json?: boolean }): Promise<void> {

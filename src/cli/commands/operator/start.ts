@@ -7,13 +7,14 @@ import { shellWord } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
 import { readGenesis as genesisOfHome, refuseVersion1 } from '../../../home/home.ts';
 import { keysForStart, nextKeyOf } from '../../../home/next-keys.ts';
+import { policyNoteOf } from '../../../home/policy-note.ts';
 import { loadKernels } from '../../../kernels/load.ts';
 import type { Log } from '../../../node/log.ts';
 import { chainIdOf, type Genesis } from '../../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../../qzmq/endpoint.ts';
 import { policyAdvice } from '../../../records/policy-check.ts';
 import { Agent } from '../../../validator/agent.ts';
-import { givenSettings, readPolicyFolder } from '../../../validator/given-settings.ts';
+import { givenSettings } from '../../../validator/given-settings.ts';
 import { notePolicy, requireLastParts } from '../../../validator/policy/sources.ts';
 import { type Given, parseSettings, type Settings } from '../../../validator/settings.ts';
 import type { Validator } from '../../../validator/start.ts';
@@ -30,7 +31,6 @@ import { announce, announceModels, announceStart } from '../../operator/running.
 import { addSettings } from '../../operator/settings.ts';
 import { keepStatusFile } from '../../operator/status-file.ts';
 import { captureStderr } from '../../operator/stderr-capture.ts';
-import { unreadCopies } from '../../policy-folder.ts';
 import { Terminal } from '../../ui/terminal.ts';
 
 interface StartOptions extends Readonly<Record<string, unknown>> {
@@ -68,6 +68,11 @@ async function start(options: StartOptions): Promise<ExitCode> {
   // Without a listener, a reload during the start would end the process.
   process.on('SIGHUP', () => undefined);
   for (const event of folderNotes(given, settings)) log(event);
+  const lastApi = policyNoteOf(home)?.api?.api;
+  if (settings.api === undefined && lastApi !== undefined) {
+    const message = `The last start had an API at ${lastApi}, and this one has none. If clients need it, give the same options again, or write them into config.yaml.`;
+    log({ level: 'warn', code: 'API_GONE', message });
+  }
   const keys = await unlock(settings.passwordFile, (password) => keysForStart(home, password));
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));
@@ -140,15 +145,8 @@ function folderNotes(given: readonly Given[], settings: Settings): Parameters<Lo
   const chosen =
     named === undefined
       ? ''
-      : ` A reload has chosen it in place of ${named}. To go back, run pq model reload with --policy ${shellWord(named)}.`;
-  return [
-    { level: 'info', code: 'POLICY', message: `The policy is in the folder ${policy}.${chosen}` },
-    ...unreadCopies(policy, readPolicyFolder(policy)).map(({ note }) => ({
-      level: 'warn' as const,
-      code: 'POLICY_DOUBTFUL',
-      message: note,
-    })),
-  ];
+      : ` A reload or a restore has chosen it in place of ${named}. To go back, run pq model reload with --policy ${shellWord(named)}.`;
+  return [{ level: 'info', code: 'POLICY', message: `The policy is in the folder ${policy}.${chosen}` }];
 }
 
 /** The genesis document of the home, or the given one at the first start. Throws `HOME_OTHER_CHAIN`, `GENESIS_MISSING`. */

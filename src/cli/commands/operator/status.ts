@@ -10,6 +10,7 @@ import type {
   ShadowStatus,
 } from '../../../client/messages.ts';
 import { CODES } from '../../../common/codes.ts';
+import { isPqError } from '../../../common/errors.ts';
 import { age, bytes, harmless, percent, plural, shellWord } from '../../../common/format.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
 import { policyNoteOf } from '../../../home/policy-note.ts';
@@ -17,17 +18,23 @@ import { refusalText, wantedText } from '../../../node/archive/wanted.ts';
 import { lineOf, problemsIn } from '../../../node/problem.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../../protocol/constants.ts';
 import { EXIT } from '../../exit.ts';
+import { requireHome } from '../../operator/require-home.ts';
 import { awaitsUpgrade, refuseWhileStarting, runningAddress } from '../../operator/running.ts';
 import { statusInFile } from '../../operator/status-file.ts';
 import { termsText } from '../../operator/terms-text.ts';
+import { integer } from '../../options.ts';
 import { withClient } from '../../reach.ts';
 import { proposedChangeLines } from '../../ui/proposed-changes.ts';
 import { Terminal } from '../../ui/terminal.ts';
 
 const WATCH_MS = 2000;
+const WAIT_POLL_MS = 250;
+const WAIT_SECONDS = 300;
+const MAX_WAIT_SECONDS = 86_400;
 
 interface StatusOptions {
   readonly home: string;
+  readonly wait?: number | true;
   readonly watch?: boolean;
   readonly json?: boolean;
 }
@@ -37,18 +44,38 @@ export function addStatusCommand(program: Command): void {
     .command('status')
     .description('show the state of the running validator of a home; exit code 1 if nothing can be decided')
     .requiredOption('--home <folder>', 'home of the validator')
+    .option(
+      '--wait [seconds]',
+      `first wait until the validator is ready, also if it has not started yet; default: ${WAIT_SECONDS}`,
+      integer('wait', 0, MAX_WAIT_SECONDS),
+    )
     .option('--watch', 'ask again every two seconds')
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
       const terminal = new Terminal(process.stdout, process.env);
+      const { home, wait } = options;
+      let awaited = wait === undefined ? undefined : await untilReady(home, wait === true ? WAIT_SECONDS : wait);
       do {
-        const status = await ask(options.home);
+        const status = awaited ?? (await ask(home));
+        awaited = undefined;
         process.exitCode = status.problem === null ? EXIT.OK : EXIT.NEGATIVE;
         const policy = policyOf(options.home);
         if (options.json === true) terminal.line(JSON.stringify({ ...status, policy }));
         else for (const line of describe(status, policy)) terminal.advice(line);
       } while (options.watch === true && (await delay(WATCH_MS, true)));
     });
+}
+
+/** Undefined if the time is up. The next question then tells what is wrong. Throws `HOME_MISSING`. */
+async function untilReady(home: string, seconds: number): Promise<NodeStatus | undefined> {
+  requireHome(home);
+  for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs; await delay(WAIT_POLL_MS)) {
+    const status = await ask(home).catch((error: unknown) => {
+      if (!isPqError(error)) throw error;
+    });
+    if (status?.problem === null) return status;
+  }
+  return undefined;
 }
 
 function policyOf(home: string): { readonly id: string; readonly folder: string | undefined } | undefined {
