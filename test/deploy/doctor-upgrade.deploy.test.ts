@@ -11,21 +11,18 @@ import { mainFile } from '../cli/program.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { POLL } from './processes.ts';
 
-/** The doctor's steps are those from release 0.12.0. */
-const RELEASE = '186db699';
+/** The doctor's steps are those from release 0.13.0. */
+const RELEASE = 'e0d93e27';
 const MAX_TRIES = 200;
 const PAUSE_MS = 200;
 /** Binary numbers add this amount exactly, and the whole load stays below its card's limit. */
 const SMALL = 1 / 16;
 
-const CARD_THRESHOLDS = ',"thresholds":{"approveBelow":0.1,"rejectAbove":0.9}';
 const modelOf = (field) => JSON.stringify({ kind: 'card', input: [field], weights: [1], bias: 0 });
 const LAUNDERING = modelOf('laundering');
 const FILES = {
   'config.yaml': `
-models: [home:retired.json]
 thresholds: {card: {approveBelow: 0.3, rejectAbove: 0.6}}
-confidenceThreshold: 0.8
 windows: [home:windows.json]
 plugins: [home:check.mjs]
 review: {card: {}}
@@ -35,7 +32,7 @@ roundDelay: 100
 lists: {blocked: {entries: [T-11], holds: ids}}
 rules:
   card:
-    - {name: limit, when: has(spent) && spent + amount > 1000, verdict: veto}
+    - {name: limit, when: spent + amount > 1000, verdict: veto}
     - {name: blocked, when: terminal in blocked, verdict: reject}
     - {name: abroad, when: channel == "abroad", verdict: review}
 `,
@@ -45,12 +42,11 @@ rules:
     late: '1h',
     windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)', only: 'approved' } },
   }),
-  'check.mjs': `export default ({ agent }) => agent.addCheck('no-fax', ({ data }) => data.channel !== 'fax', ['card']);`,
-  'fraud.json': modelOf('fraud').replace(/}$/, `${CARD_THRESHOLDS}}`),
-  'retired.json': modelOf('retired'),
+  'check.mjs': `export default ({ agent }) => agent.addCheck('faxes', ({ data }) => data.channel !== 'fax' || data.spent > 500, ['card']);`,
+  'fraud.json': modelOf('fraud'),
 };
 
-/** Log-odds of both models. A p of 0.27 is approved only by the setting's pair, and only if `confidenceThreshold` does not tighten it. */
+/** Log-odds of both models. A p of 0.27 is approved only by the setting's pair. */
 const GOOD = [-4, -2, -1].map((score) => ({ fraud: score, laundering: score }));
 /** Each bad record has one fault, and this end. */
 const BAD = [
@@ -62,12 +58,11 @@ const BAD = [
 ];
 const ROUND = [...GOOD.map((data) => ({ data, end: 'YES' })), ...BAD];
 
-/** These steps only inform this set-up: it has no labels, refunds, look-alike ids, or code that reads a window. */
+/** These steps only inform this set-up: its records all have a card, which is a text, and it has no refunds. */
 const NOTES = [
-  /^warn +upgrade: A model that has drifted/,
-  /^warn +upgrade: .* loose form.* restart one member at a time/,
-  /^warn +upgrade: A check or module now fails/,
-  /^warn +upgrade: A record of card with a negative amount/,
+  /^warn +upgrade: A check or module that names spent of card is no longer called/,
+  /^warn +upgrade: A record or imported row that would lower spent of card/,
+  /^warn +upgrade: In spent of card, a number with a sign/,
 ];
 
 function payment(key, data) {
@@ -80,7 +75,7 @@ async function endOf(client, record) {
   let last = {};
   for (let tries = 0; tries < MAX_TRIES; tries++) {
     last = await client.propose(record).catch((error) => error);
-    if (last.code === 'RECORD_VETOED') return 'VETO';
+    if (last.cause?.code === 'VETO') return 'VETO';
     if (last.act === 'YES' || last.copyOf !== undefined) return 'YES';
     if (last.act === 'NO') return 'NO';
     await delay(PAUSE_MS);
@@ -129,7 +124,7 @@ function edit(file, from, to) {
   writeFileSync(file, text.replace(from, to));
 }
 
-/** Follows the doctor until it names no fault. Returns the option that it asks for at the start. */
+/** Follows the doctor until it names no fault. */
 async function followDoctor(home, flags) {
   async function doctor(...options) {
     const lines = (await pq(mainFile(), 'doctor', '--home', home, ...options)).trim().split('\n');
@@ -137,47 +132,14 @@ async function followDoctor(home, flags) {
     return lines.filter((line) => !/^well |^\w+ +(?:running validator|validator v\d):/.test(line));
   }
   const matching = (...patterns) => patterns.map((pattern) => expect.stringMatching(pattern));
-  const config = join(home, 'config.yaml');
 
-  expect(await doctor()).toContainEqual(
-    expect.stringMatching(
-      /lacks: the model laundering.json, the model fraud.json, the rule limit of card, .* Give their flags/,
-    ),
-  );
-
-  expect(await doctor(...flags)).toEqual(
-    matching(
-      /^wrong +limits: The rule limit .* Remove that test.* write \(has\(spent\) \? spent : 0\) in place of spent/,
-      /^warn +upgrade: .* seeing all: desk, shop\. Unless one needs that, run pq clients change NAME --scope own/,
-      /^warn +upgrade: Flags and variables now add .*: models\. Delete the entries that you do not want/,
-      /^warn +upgrade: confidenceThreshold now tightens .* To vote as before, remove it/,
-      ...NOTES,
-    ),
-  );
-  edit(join(home, 'rules.yaml'), 'has(spent) && spent + amount > 1000', '"(has(spent) ? spent : 0) + amount > 1000"');
-  await pq(mainFile(), 'clients', 'change', 'shop', '--scope', 'own', '--home', home);
-  edit(config, 'models: [home:retired.json]\n', '');
-  edit(config, 'confidenceThreshold: 0.8\n', '');
-  // The desk reviews the cases of all members.
-  const notes = [/^warn +upgrade: .* seeing all: desk\./, ...NOTES];
-
-  expect(await doctor(...flags)).toEqual(
-    matching(/^wrong +thresholds: .*fraud.json .* models together, remove the thresholds of/, ...notes),
-  );
-  edit(join(home, 'fraud.json'), CARD_THRESHOLDS, '');
-
-  // The card is a part of this model's file, so the model has another hash now.
-  const lines = await doctor(...flags);
-  expect(lines).toEqual(
-    matching(/^wrong .* If they fit the new models too, start once with --replace-policy/, ...notes),
-  );
-  const option = /--replace-policy \w+/.exec(lines[0])[0].split(' ');
-
-  expect(await doctor(...flags, ...option)).toEqual(matching(...notes));
-  return option;
+  expect(await doctor()).toContainEqual(expect.stringMatching(/lacks: .*laundering.json.* Give their flags/));
+  expect(await doctor(...flags)).toContainEqual(expect.stringMatching(/^wrong .*faxes.*windows: \[/));
+  edit(join(home, 'check.mjs'), "['card']", "['card'], { windows: ['spent'] }");
+  expect(await doctor(...flags)).toEqual(matching(...NOTES));
 }
 
-test('operators of 0.12.0 who follow the doctor and restart under load lose no record, count, case or approval', async ({
+test('operators of 0.13.0 who follow the doctor and restart under load lose no record, count, case or approval', async ({
   skip,
 }) => {
   const old = releasedProgram(RELEASE, skip);
@@ -188,7 +150,8 @@ test('operators of 0.12.0 who follow the doctor and restart under load lose no r
   const flagsOf = (i) => ['--models', join(homes[i], 'fraud.json'), '--rules', join(homes[i], 'rules.yaml')];
   async function prepare(home) {
     homes.push(folderWith(FILES, home));
-    const add = async (name, roles) => (await pq(old, 'clients', 'add', name, '--role', roles, '--home', home)).trim();
+    const add = async (name, roles) =>
+      (await pq(old, 'clients', 'add', name, '--role', roles, '--scope', 'all', '--home', home)).trim();
     tokens.push({ desk: await add('desk', 'propose,read,review'), shop: await add('shop', 'propose,read') });
   }
   const options = { pq: old, validators: 4, model, needsTokens: true, prepare, settingsOf: flagsOf };
@@ -226,8 +189,8 @@ test('operators of 0.12.0 who follow the doctor and restart under load lose no r
       await load.round();
       for (const [i, home] of homes.entries()) {
         expect(await pq(old, 'backup', '--home', home, '--out', `${home}-backup`)).toContain('has keys, settings');
-        const option = await followDoctor(home, ['--models', model, ...flagsOf(i)]);
-        await network.restart(i, mainFile(), option);
+        await followDoctor(home, ['--models', model, ...flagsOf(i)]);
+        await network.restart(i, mainFile());
         await expect
           .poll(() => pq(mainFile(), 'status', '--home', home), POLL)
           .toMatch(/: ready\n.*4 of 4 validators/s);
@@ -250,7 +213,8 @@ test('operators of 0.12.0 who follow the doctor and restart under load lose no r
     await rejectedLater.ends('NO');
 
     expect(await endOf(shops[3], payment('respelt', { card: 'c 900', amount: 200 }))).toBe('VETO');
-    expect(await endOf(shops[3], payment('rest', { card: 'C-900', amount: 100 }))).toBe('YES');
+    // The check passes a fax only if it sees what this card has spent.
+    expect(await endOf(shops[3], payment('rest', { card: 'C-900', amount: 100, channel: 'fax' }))).toBe('YES');
 
     const good = sent.flat().flatMap(({ key, end }) => (end === 'YES' ? key : []));
     const others = ['spent-0', 'spent-1', 'spent-2', 'rest', 'case-midway', 'case-half', 'case-approved'];
