@@ -17,7 +17,7 @@ const TIMEOUT = 300_000 + 5_000 * RENEWALS;
 const current = { createTransport, connectClient };
 
 async function releasedTransport(): Promise<typeof current | undefined> {
-  const paths = ['src/qzmq', 'src/crypto', 'src/common/errors.ts', 'src/common/descriptors.ts', 'src/common/bytes.ts'];
+  const paths = ['src/qzmq', 'src/crypto', 'src/common'];
   const archive = spawnSync('git', ['archive', LAST_RELEASE, ...paths], { cwd: ROOT, maxBuffer: 2 ** 24 });
   if (archive.status !== 0) return undefined;
   // Inside the project, so that its imports find node_modules.
