@@ -9,6 +9,8 @@ import { partsOf } from '../../../src/protocol/committee/amendment-parts.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { gateOf } from '../../../src/protocol/committee/switch-gate.ts';
 import { emptyUpgrade } from '../../../src/protocol/committee/upgrade.ts';
+import { decodeUpgrade } from '../../../src/protocol/committee/upgrade-codec.ts';
+import { filesOf } from '../../compatibility/release.ts';
 import { testGenesis } from '../../node/test-validator.ts';
 import { makeBlock } from '../../support/chain.ts';
 import { makeJoin, makeKeys, makeUpgrade } from '../../support/upgrades.ts';
@@ -108,4 +110,15 @@ test('the id covers the chain, the epoch and every key, and a gate has the id of
 
 test('a text that is no id finds nothing', () => {
   expect(open().changes.bodiesOf('x'.repeat(5000))).toEqual({ bodies: [], hasPassed: false });
+});
+
+test('stored changes of format 1 keep their ids, words, approvals and bodies', () => {
+  const entries = Object.entries(filesOf('changes-1').json('meta.json'));
+  const { changes } = open(new Map(entries.map(([name, hex]) => [name, Uint8Array.fromHex(hex)])));
+  const [waiting, passed] = changes.list();
+  expect(waiting).toMatchObject({ words: `stake of ${first} is 5`, proposedBy: [first], approvedBy: [second] });
+  expect(changes.bodiesOf(waiting.id).hasPassed).toBe(false);
+  const { bodies, hasPassed } = changes.bodiesOf(passed.id);
+  expect(hasPassed).toBe(true);
+  expect(changeIdOf(decodeUpgrade(Uint8Array.fromHex(bodies[0])))).toBe(passed.id);
 });
