@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { connect } from '../../src/index.ts';
 import { SOON, startMembers } from '../cli/members.ts';
+import { reloadAnyway } from '../validator/override.ts';
 
 const LOAN = { input: ['amount'], weights: [0], bias: -5 };
 
@@ -19,7 +20,7 @@ test('an auditor replays a vote after the model was replaced, and in a later epo
   const client = await members.client('alice');
   const { id } = await client.propose(order);
   writeFileSync(join(folder, 'alice/fraud.onnx.json'), '{"kind": "order", "input": ["amount", "land"]}');
-  expect(await pq('model reload --home alice --force')).toMatchObject({ code: 0 });
+  expect(await reloadAnyway(pq, 'alice')).toMatchObject({ code: 0 });
 
   await pq(`proof ${id} --signed-votes --home alice --out answer.json`);
   const verified = await pq('verify answer.json --genesis genesis.json --signed-votes');

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { decideAt, verifying } from '../cli/disaster.ts';
 import { SOON, startMembers } from '../cli/members.ts';
+import { reloadAnyway } from '../validator/override.ts';
 
 const MODEL = { input: ['risk'], weights: [10], bias: 0 };
 
@@ -114,7 +115,7 @@ test('a member rejects keys that do not open, and takes whole ones with the sett
   // The validator looks at its files once a second.
   const status = async () => (await members.pq('status --home alice')).stdout;
   await expect.poll(status, SOON).toMatch(/POLICY_CHANGED.*alice\.json/s);
-  expect(await members.pq('model reload --home alice --force')).toMatchObject({ code: 0 });
+  expect(await reloadAnyway(members.pq, 'alice')).toMatchObject({ code: 0 });
   const client = await verifying(members, 'alice');
   expect(await client.propose({ kind: 'loan', data: { risk: -1 } })).toMatchObject({ decision: 'REJECTED' });
   await members.stop('alice');

@@ -6,3 +6,10 @@ export async function overriding(reload) {
   const { message } = await reload({ isDry: true });
   return reload({ forced: idsIn(message), isDry: false });
 }
+
+/** Reloads a home, and overrides a refusal as it advises. `pq` runs a command. */
+export async function reloadAnyway(pq, home) {
+  const first = await pq(`model reload --home ${home}`);
+  const [id] = idsIn(first.stderr);
+  return id === undefined ? first : pq(`model reload --home ${home} --force ${id}`);
+}

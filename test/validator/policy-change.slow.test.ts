@@ -81,7 +81,7 @@ test('a reload shows all its refusals, and their id overrides no other', async (
 
   write('blocked.csv', listOf(3));
   const both = await node.reload({}, false, idsIn(first.message));
-  expect(both).toMatchObject({ code: 'MODEL_KEPT', message: expect.stringMatching(/list shops.*\n.*list blocked/) });
+  expect(both).toMatchObject({ code: 'MODEL_KEPT', message: expect.stringMatching(/list shops.*list blocked/) });
   expect(await node.pay('T-1500')).toBe('VETO');
 
   write('blocked.csv', listOf(2));
@@ -98,7 +98,7 @@ test('stale thresholds do not hide a failed test', async () => {
   const tests = { card: write('tests.csv', 'risk,expect\n0,approve\n1,stop\n') };
   const node = await start({ models: [modelOf(10)], thresholds, tests });
   modelOf(1);
-  expect((await node.reload()).message).toMatch(/THRESHOLDS_STALE.*\nTESTS_FAILED.*line 3.*\nIf all 2 changes/);
+  expect((await node.reload()).message).toMatch(/THRESHOLDS_STALE.*TESTS_FAILED.*line 3.*If all 2 changes/);
 }, 120_000);
 
 test('a copied folder whose list is read from elsewhere is refused, and its entries stop records', async () => {

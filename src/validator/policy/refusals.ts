@@ -37,7 +37,7 @@ export class Refusals {
     return hash('sha256', JSON.stringify([this.#subject, causes])).slice(0, ID_DIGITS);
   }
 
-  /** The lines of `thrown` and of all refusals, and the override if there is one. */
+  /** The messages of `thrown` and of all refusals, and the override if there is one. */
   text(thrown: unknown, reword = (message: string): string => message): string {
     const all = [...new Set([thrown, ...this.errors])];
     const lines = all
@@ -48,7 +48,7 @@ export class Refusals {
       lines.push(
         `If ${all.length === 1 ? 'this change is' : `all ${all.length} changes are`} meant, repeat pq model reload with --force ${this.idWith()}.`,
       );
-    return lines.join('\n');
+    return lines.join(' ');
   }
 }
 

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { reloadAnyway } from '../../validator/override.ts';
 import { SOON, startMembers } from '../members.ts';
 
 const UNSURE = { input: ['amount'], weights: [0], bias: 0 };
@@ -18,7 +19,7 @@ test('an approval minds the windows and the open cases of the running validator,
   const config = join(folder, 'alice/config.yaml');
   const usual = readFileSync(config, 'utf8');
   writeFileSync(config, usual.replace(/^models:.*/m, configOf('alice', folder)));
-  expect(await pq('model reload --home alice --force')).toMatchObject({ code: 0 });
+  expect(await reloadAnyway(pq, 'alice')).toMatchObject({ code: 0 });
   const network = await client('alice');
   await network.propose({ kind: 'loan', key: 'k', data: { amount: 1, who: 'a' } });
   await expect.poll(async () => (await network.listReviews()).open, SOON).toBe(1);

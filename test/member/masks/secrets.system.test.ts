@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SOON, startMembers } from '../../cli/members.ts';
 import { CARD_MASK, CARD_SCHEMA, KIND, payment } from '../../support/masked-network.ts';
+import { reloadAnyway } from '../../validator/override.ts';
 
 function configOf(name, folder) {
   writeFileSync(join(folder, name, 'card.json'), JSON.stringify(CARD_SCHEMA));
@@ -52,7 +53,7 @@ test('a home from a backup that is older than its mask refuses a new secret, and
     const file = join(folder, home, 'config.yaml');
     writeFileSync(file, readFileSync(file, 'utf8').replace(plain, configOf(home, folder)));
     writeFileSync(join(folder, home, 'own.secret'), secret.repeat(32));
-    const { code, stdout, stderr } = await pq(`model reload --force --home ${home}`);
+    const { code, stdout, stderr } = await reloadAnyway(pq, home);
     expect(code, stderr).toBe(0);
     return stdout + stderr;
   };
