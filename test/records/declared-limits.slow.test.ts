@@ -110,6 +110,16 @@ test('a refund frees room only in the period of its payment, and no more than wa
   expect(acts).toEqual(steps.map(([, act]) => act));
 });
 
+test('an imported refund without its payment lets no payment above the maximum pass', async () => {
+  const node = await start(REFUNDS);
+  const time = minutesAgo(0);
+  const rows = [{ record: { kind: 'card', data: at(time, 700, { paid: time }) }, time }];
+  await node.call('ImportWindows', { kind: 'card', rows });
+  const record = { kind: 'card', data: at(time, 1001) };
+  await expect(node.call('Propose', { record })).rejects.toMatchObject({ code: NO, data: { limit: { room: 1000 } } });
+  expect(await inTurn(node, [at(time, 1001), at(time, 1000)])).toEqual([NO, 'YES']);
+});
+
 test('neither a negative imported row nor a signed schema makes room', async () => {
   const text = { type: 'string' };
   const properties = { card: text, time: text, amount: { type: 'number', minimum: -999_999_999.99 } };
@@ -178,6 +188,8 @@ test.each([
   ['sum: amout', 'reads amout'],
   ['zone: Berlin', 'a time zone, such as UTC or Europe/Berlin'],
   ['over: 1d', 'or a sliding one'],
+  ['over: 1m', '10min'],
+  ['sum: sum(amount)', 'the amount of one record'],
   ['by: []', 'by'],
   ['late: 1h', 'differ in late'],
   ['name: per_day_room', 'collides'],
