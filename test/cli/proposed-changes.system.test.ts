@@ -102,7 +102,9 @@ test('an amendment of several parts passes by its id, the last member consents l
   rmSync(join(folder, 'sites.json'));
   const [{ id, words, approvedBy }] = await listedAt('bob');
   expect(refused).toMatchObject({ code: 1, stdout: expect.stringContaining(`approve --home HOME ${id}`) });
-  expect(words).toBe('records are kept for 120d, the members train the model sites for loan');
+  const [amended, fields] = words.split('; ');
+  expect(amended).toBe('records are kept for 120d, the members train the model sites for loan');
+  expect(fields).toMatch(/^sites reads \w/);
   expect(approvedBy).toEqual([]);
   for (const name of ['alice', 'bob'])
     expect(await succeed(`committee approve --home ${name} ${id}`)).toMatch(/It reads origin\..*The change waits/);
@@ -112,7 +114,7 @@ test('an amendment of several parts passes by its id, the last member consents l
   expect(readFileSync(join(folder, 'dave/approvals.txt'), 'utf8')).toContain('send gradients for the model sites');
   await succeed('proof --since 1d --home dave --out period.jsonl');
   const { changes, others } = JSON.parse(await succeed('verify period.jsonl --genesis genesis.json --json'));
-  expect(changes).toMatchObject([{ epoch: 1, words }]);
+  expect(changes).toMatchObject([{ epoch: 1, words: amended }]);
   expect(others).not.toHaveProperty('malformed');
 });
 

@@ -8,7 +8,7 @@ import { modelHashOf, type TermsStatus } from '../../app/terms.ts';
 import { utf8 } from '../../common/bytes.ts';
 import { UsageError } from '../../common/errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { fieldsOf } from '../../member/learning/source-reader.ts';
+import { readBy } from '../../member/changes/proposed-change.ts';
 import { membersAfterAmendment, partsOf } from '../../protocol/committee/amendment-parts.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { canonicalJson } from '../../protocol/committee/genesis.ts';
@@ -113,8 +113,4 @@ function retentionText(beforeMs: number | null, nextMs: number | null): string {
 /** Says what an operator allows by approving a model. */
 export function consentText(spec: SharedModelSpec): string {
   return `This member may send gradients for ${spec.name}. They can reveal its labels and these fields: ${readBy(spec)}. With the setting privacy, each record spends a further ε.`;
-}
-
-function readBy({ features }: SharedModelSpec): string {
-  return [...new Set(fieldsOf(features).map(({ path }) => path))].join(', ');
 }

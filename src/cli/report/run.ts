@@ -203,7 +203,7 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, isO
         : `Labels that went to a record which another member has proposed: ${tally.otherMember}.`),
     learned > 0 &&
       !publish &&
-      `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them.`,
+      `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them. Training needs the gradients of most members, such as three of four.`,
     tally.withheld > 0 && `Your node sends no gradients of ${tally.withheld} of them yet: pq status says why.`,
     publish && `Published to all members: ${published}.${unpublished > 0 ? ` Not published: ${unpublished}.` : ''}`,
     publishedWrong > 0 &&

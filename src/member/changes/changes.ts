@@ -14,7 +14,7 @@ import { parseJson } from '../../common/json.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
 import { verdictOf } from '../../node/archive/votes.ts';
-import { checkUpgradePlace, describeUpgrade } from '../../node/drive/upgrades.ts';
+import { checkUpgradePlace, describeUpgrade, shownParameters } from '../../node/drive/upgrades.ts';
 import type { Feature } from '../../node/feature.ts';
 import { approvedPartName, CHANGES_NAME } from '../../node/history/change-names.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
@@ -24,7 +24,7 @@ import type { Committee } from '../../protocol/committee/committee.ts';
 import { endsEpoch, readUpgrade, UPGRADE_KIND } from '../../protocol/committee/upgrade.ts';
 import type { AcceptedBlock, IdentifiedProposal } from '../../protocol/types.ts';
 import type { Store } from '../../store/store.ts';
-import { amendmentFrom, CHANGE_ID, changeIdOf } from './proposed-change.ts';
+import { amendmentFrom, CHANGE_ID, changeIdOf, readBy } from './proposed-change.ts';
 
 /** A further change of one proposer takes the place of its oldest. So no member can push out the changes of another. */
 export const MAX_CHANGES_PER_PROPOSER = 4;
@@ -152,7 +152,7 @@ export class Changes implements Feature {
       change.bodies.push(toHex(proposal.proposal.body));
       change.words = part
         ? this.#amendmentWords(change, new Set(hashesIn(part).map(toHex)).size)
-        : describeUpgrade(proposal, committee).value;
+        : upgradeWords(proposal, committee);
     }
     this.#lists[author] = [...this.#lists[author].filter((each) => each !== change), change].slice(
       -MAX_CHANGES_PER_PROPOSER,
@@ -165,7 +165,8 @@ export class Changes implements Feature {
       const amendment = bodies.length < parts ? undefined : amendmentFrom(bodies);
       if (amendment === undefined) return `an amendment of which ${bodies.length} of ${parts} parts were proposed`;
       requireValid(this.#parts.terms(), amendment);
-      return amendmentWords(amendment);
+      const fields = (amendment.addModels ?? []).map((spec) => `${spec.name} reads ${readBy(spec)}`);
+      return [amendmentWords(amendment), ...fields].join('; ');
     } catch (error) {
       if (!isPqError(error)) throw error;
       return 'an amendment that is not valid';
@@ -189,4 +190,16 @@ export class Changes implements Feature {
   #write(name: string, value: unknown): void {
     this.#parts.store.setMeta(`${CHANGES_NAME}/${name}`, utf8(JSON.stringify(value)));
   }
+}
+
+/** A change states all parameters. These words leave out those that stay as they are. */
+function upgradeWords(proposal: IdentifiedProposal, committee: Committee): string {
+  const { value } = describeUpgrade(proposal, committee);
+  const kept = shownParameters(committee.parameters, false).map((each) => each.join(' is '));
+  return (
+    value
+      .split(', ')
+      .filter((words) => !kept.includes(words))
+      .join(', ') || value
+  );
 }

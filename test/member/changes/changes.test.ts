@@ -52,6 +52,12 @@ test('a change is listed once with its proposers and approvers, and a rejection 
   ]);
 });
 
+test('the words of a change leave out the parameters that stay', () => {
+  const { changes, propose } = open();
+  propose(0, { parameters: { ...committee.parameters, openMs: 3456 } });
+  expect(changes.list()).toMatchObject([{ words: 'openMs is 3456' }]);
+});
+
 test('a proposer pushes out only its own changes', () => {
   const { changes, propose } = open();
   propose(0, stake(5));
