@@ -104,7 +104,7 @@ test.runIf(IS_FULL_RUN)(
   },
 );
 
-test.each(seeds(['3', '2'], { gate: 1 }))(
+test.each(seeds(['3', '2'], { gate: 0 }))(
   'under rules %s, new keys survive a kill at each step after the decision',
   async (rules) => {
     const alice = await startAlone(rules);
