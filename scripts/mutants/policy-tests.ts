@@ -121,8 +121,8 @@ export const POLICY_TEST_MUTANTS: readonly Mutant[] = [
   {
     name: 'tests: a removed entry stops nothing while tests fail',
     file: 'validator/policy/tests.ts',
-    from: 'holdsLists: true',
-    to: 'holdsLists: false',
+    from: 'tested: results, holdsLists: true };\n}',
+    to: 'tested: results, holdsLists: false };\n}',
     tests: OF_CHANGES,
   },
   {
@@ -184,7 +184,7 @@ export const POLICY_TEST_MUTANTS: readonly Mutant[] = [
   {
     name: 'tests: a reload that was kept back leaves no problem',
     file: 'validator/policy/reload.ts',
-    from: 'tests.refused(error);',
+    from: 'tests.refused([error, ...refusals.errors].find(isAboutTests));',
     to: '',
     tests: OF_CHANGES,
   },

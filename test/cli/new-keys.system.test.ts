@@ -33,7 +33,8 @@ test('after every founder has new keys, the printed commands still work, and all
   const rotate = async (name, options) => {
     const to = `${homes.get(name)}2`;
     const printed = await succeeds(`keys rotate --to ${to} ${options}`);
-    const [dryRun, startNew] = [...printed.matchAll(/\$ pq (.*)/g)].map((match) => match[1]);
+    const [, dryRun] = /\$ pq (committee propose .*)/.exec(printed);
+    const [, startNew] = /\$ pq (start .*)/.exec(printed);
     // Without a token for another member's node, that member proposes the change.
     await agree(dryRun.replace(/--endpoint .*/, `--home ${homes.get('b')}`));
     await members.stop(name);

@@ -14,7 +14,7 @@ import { fieldsOf } from '../learning/source-reader.ts';
 const ID_BYTES = 20;
 /** So many digits to the base 36 hold these bytes. */
 const ID_LENGTH = 31;
-export const CHANGE_ID = new RegExp(`^[0-9a-z]{${ID_LENGTH}}$`);
+export const CHANGE_ID = /^[0-9a-z]{31}$/;
 
 /** It covers the chain, the epoch and the whole change. A gate has the id of its switch, and all parts of an amendment have one id. */
 export function changeIdOf(upgrade: Upgrade): string {
