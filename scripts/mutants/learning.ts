@@ -7,7 +7,7 @@ export const LEARNING_MUTANTS: readonly Mutant[] = [
     file: 'member/learning/learner.ts',
     from: 'LIE : 1',
     to: 'LIE : 0',
-    tests: ['member/learning/learner', 'validator/lone-learner.system'],
+    tests: ['member/learning/learner', 'validator/lone-learner.gate.system'],
   },
   {
     name: 'commits wait for local steps',
