@@ -71,8 +71,9 @@ test('windows over computed fields hold through imports, restarts, refills, a ne
 
 test('a model reads a field of a file without windows, and a vote is explained after the expression has changed', async () => {
   const home = temporaryDirectory();
-  const models = [{ kind: 'card', input: ['ratio'], weights: [10], bias: -10 }];
-  const start = (ratio) => policyNode({ home, models, windows: [{ kind: 'card', fields: { ratio } }] });
+  const model = { kind: 'card', input: ['ratio'], weights: [10] };
+  const start = (ratio, bias = -10) =>
+    policyNode({ home, models: [{ ...model, bias }], windows: [{ kind: 'card', fields: { ratio } }] });
   const first = await start('amount / income');
   expect(await first.act({ amount: 1, income: 10 })).toBe('YES');
   expect(await first.act({ amount: 1, income: 0, ratio: 0 })).toBe('KIND_UNJUDGED');
@@ -81,6 +82,7 @@ test('a model reads a field of a file without windows, and a vote is explained a
   const before = await first.call('Explain', { id });
   expect(before.contributions).toMatchObject([{ value: '3' }]);
   await first.node.stop();
-  const second = await start('0 * amount');
+  // A field may change only together with its model.
+  const second = await start('0 * amount', -9);
   expect((await second.call('Explain', { id })).contributions).toEqual(before.contributions);
 }, 60_000);
