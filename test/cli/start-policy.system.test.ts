@@ -233,3 +233,23 @@ test('after a changed plugin and list, the steps of the message free a removed e
   expect(await actOn({ risk: 0, payee: 'B-2' })).toBe('RECORD_VETOED');
   expect((await pq('status --home alice')).stdout).not.toContain('TESTS_FAILED');
 });
+
+test('the advice of a refused folder names that folder, and so keeps its new entries', PATIENCE, async () => {
+  const entries = (count) => Array.from({ length: count }, (_, i) => `S-${i}\n`).join('');
+  const rules = [{ when: 'payee in blocked || payee in old', verdict: 'veto' }, { otherwise: 'approve' }];
+  const config = { lists: { blocked: 'home:blocked.txt', old: 'home:old.txt' }, rules: { order: rules } };
+  const { pq, start, actOn } = await memberWith({
+    'v1/config.yaml': config,
+    'v1/blocked.txt': 'B-1\n',
+    'v1/old.txt': entries(100),
+    'v2/config.yaml': config,
+    'v2/blocked.txt': 'B-1\nB-2\n',
+    'v2/old.txt': entries(3),
+  });
+  await start('--policy v1');
+  const { stderr } = await pq('model reload --home alice --policy v2');
+  const [, command, force] = /repeat pq (model reload .*) with (--force \w+)/.exec(stderr.replace(/\s+/g, ' '));
+  expect(await pq(`${command} ${force} --home alice`)).toMatchObject({ code: 0 });
+  expect(await actOn({ payee: 'B-2' })).toBe('RECORD_VETOED');
+  expect(await actOn({ payee: 'S-50' })).toBe('YES');
+});

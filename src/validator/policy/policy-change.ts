@@ -33,7 +33,7 @@ export function requireWholeLists(
     const earlier = old?.entries ?? 0;
     if (!isGuarded || earlier < MIN_GUARDED_ENTRIES || 2 * entries >= earlier) continue;
     const message = `The list ${name} had ${earlier} entries, and its file has only ${entries}. Fetch the file again. For a list that may lose most entries, write {file: FILE, holds: TYPE, mayShrink: true}.`;
-    refuse(new PqError('CONFIG_LIST_SHRUNK', message, { name }));
+    refuse(new PqError('CONFIG_LIST_SHRUNK', message, { name, earlier }));
   }
 }
 

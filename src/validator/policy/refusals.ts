@@ -1,6 +1,8 @@
 /** The refusals of one reload that an operator may override. Their id covers exactly these refusals, and the policy that has caused them. */
+
 import { hash } from 'node:crypto';
 import { isPqError, PqError } from '../../common/errors.ts';
+import { shellWord } from '../../common/format.ts';
 import { errorText } from '../../records/budget.ts';
 
 const ID_DIGITS = 16;
@@ -37,8 +39,9 @@ export class Refusals {
     return hash('sha256', JSON.stringify([this.#subject, causes])).slice(0, ID_DIGITS);
   }
 
-  /** The messages of `thrown` and of all refusals, and the override if there is one. */
-  text(thrown: unknown, reword = (message: string): string => message): string {
+  /** The messages of `thrown` and of all refusals, and the override if there is one. Without its `folder`, a reload would take the earlier one. */
+  text(thrown: unknown, reword = (message: string): string => message, folder?: string): string {
+    const command = `pq model reload${folder === undefined ? '' : ` --policy ${shellWord(folder)}`}`;
     const all = [...new Set([thrown, ...this.errors])];
     const lines = all
       .slice(0, MAX_SHOWN)
@@ -46,7 +49,7 @@ export class Refusals {
     if (all.length > MAX_SHOWN) lines.push(`There are ${all.length - MAX_SHOWN} more refusals.`);
     else if (this.#subject !== undefined && all.length === this.errors.length)
       lines.push(
-        `If ${all.length === 1 ? 'this change is' : `all ${all.length} changes are`} meant, repeat pq model reload with --force ${this.idWith()}.`,
+        `If ${all.length === 1 ? 'this change is' : `all ${all.length} changes are`} meant, repeat ${command} with --force ${this.idWith()}.`,
       );
     return lines.join(' ');
   }
