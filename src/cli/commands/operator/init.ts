@@ -115,5 +115,5 @@ export function withSettings(config: string, settings: object): string {
   // Without a single setting so far, a block is appended, and the comments stay in place.
   if (document.contents === null) return `${config}\n${stringify(settings)}`;
   for (const [name, value] of Object.entries(settings)) document.set(name, value);
-  return String(document);
+  return document.toString({ flowCollectionPadding: false, lineWidth: 0 });
 }
