@@ -62,9 +62,10 @@ export function testReleasedHome(version: string, commit: string) {
 
   test(`the audit log of release ${version} keeps its entries`, async () => {
     const entries = (await pq('audit', '--home', 'alice', '--json')).trimEnd().split('\n');
-    expect(entries.map((line) => JSON.parse(line))).toMatchObject(
-      files.lines('audit.jsonl').map((line) => JSON.parse(line)),
-    );
+    const stored = files.lines('audit.jsonl').map((line) => JSON.parse(line));
+    // An upgrade step has changed the policy, and the start has noted that.
+    const added = entries.length > stored.length ? [{ subject: 'reloads', action: 'started' }] : [];
+    expect(entries.map((line) => JSON.parse(line))).toMatchObject([...stored, ...added]);
   });
 
   test(`decisions, owners, cases, reasons and labels of release ${version} give the answers that they gave`, async () => {

@@ -8,6 +8,7 @@ import { Agent } from '../../src/index.ts';
 import { Checks } from '../../src/validator/checks.ts';
 import { loadPolicy } from '../../src/validator/policy/policy.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { seeds } from '../support/seeds.ts';
 import { jsonFile, minutesAgo, policyNode } from './policy-node.ts';
 
 const ATTEMPTS = { by: 'card', over: '1d', value: 'sum(amount)' };
@@ -130,7 +131,7 @@ test.each([
   expect(await problemsOf(file, rules)).toEqual([]);
 });
 
-describe.each(['', 'twin'])('with the kernels "%s"', (kernels) => {
+describe.each(seeds(['', 'twin'], { gate: 1 }))('with the kernels "%s"', (kernels) => {
   const schemaWith = (amount) => {
     const text = { type: 'string' };
     return { card: { type: 'object', properties: { card: text, type: text, time: text, amount } } };

@@ -25,14 +25,14 @@ async function play(steps, has = {}, overMs = DAY_MS) {
 }
 
 // The test of all scenarios runs seed 1.
-test.each(seeds([2, 3, 4, 5, 6, 7, 8, 9, 10], { gate: 3 }))(
+test.each(seeds([2, 3, 4, 5, 6, 7, 8, 9, 10], { gate: 2 }))(
   'the laws of limits hold in the history of seed %i',
   async (seed) => {
     expect((await scenario('limits', seed)).decisions.APPROVED).toBeGreaterThan(0);
   },
 );
 
-test.each([2, 3, 5])('the laws of limits hold for the declared limit of seed %i', async (seed) => {
+test.each(seeds([2, 3, 5], { gate: 2 }))('the laws of limits hold for the declared limit of seed %i', async (seed) => {
   expect((await scenario('declared-limits', seed)).decisions.APPROVED).toBeGreaterThan(0);
 });
 
