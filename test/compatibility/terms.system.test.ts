@@ -39,11 +39,7 @@ test.for(['a snapshot', 'its first commit'])('an amended home keeps its terms an
   const pq = async (words) => (await runPq(folder, `${words} --home alice`, undefined, environment)).stdout;
   const [own, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const args = ['start', '--home', 'alice', '--listen', own, '--advertise', own, '--api', api];
-  // The home has got a language model from a flag, and no server for it runs here.
-  const refused = new Running(args, folder, undefined, environment);
-  expect(await refused.code()).toBe(2);
-  const option = /--replace-policy \w+/.exec(refused.output)[0].split(' ');
-  const node = new Running([...args, ...option], folder, undefined, environment);
+  const node = new Running(args, folder, undefined, environment);
   onTestFinished(() => node.stop('SIGKILL'));
   const call = (method, request) => new HttpNode(`http://${api}`, token).call(method, request, 30_000);
   await expect.poll(() => call('Status', {}), SOON).toMatchObject({ ready: true });
