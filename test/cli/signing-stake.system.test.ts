@@ -22,7 +22,7 @@ test('members that refuse a change are named, and so is a restored backup, which
   await members.stop('b');
   members.start('b', 'copy');
   const named =
-    /^c: ready\n.*\n4 of 4 validators connected, 3 signing\nb does not sign: .*needs new keys\n(?:\w is late: [^\n]*\n)?proposed change \w+:\n {2}stake of a is 2\n {2}proposed by a; approved by a, b [^\n]*\n(?: {2}[^\n]*\n)*$/s;
+    /^c: ready\n.*\n4 of 4 validators connected, 3 signing\nb does not sign: .*needs new keys\n(?:\w is late: [^\n]*\n)?proposed change \w+:\n {2}stake of a is 2\n {2}proposed by a; approved by a, b [^\n]*\nIf you agree[^\n]*\n$/s;
   await expect.poll(async () => (await pq('status --home c')).stdout, SOON).toMatch(named);
   const metrics = await get('/metrics');
   const series = ['pq_stake_connected', 'pq_peer_signing{validator="b"}', 'pq_peer_connected{validator="b"}'];
