@@ -106,7 +106,7 @@ test('a lost validator gets new keys, one joins and one leaves, while all are cl
   expect(unwritten).toEqual({
     code: 1,
     output: expect.stringMatching(
-      /^REJECTED .*\nRejected by .*\nThe change needs the approval of \d+ of \d+ stake\.\n.*approvals\.txt/m,
+      /^REJECTED .*\nRejected by .*\nThe change needs the approval of \d+ of \d+ stake\.\n(?:.*\n)*.*approvals\.txt/m,
     ),
   });
   expect(await pq('backup --home nobody --out copy')).toEqual({

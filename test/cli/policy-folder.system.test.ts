@@ -46,6 +46,7 @@ const WRONG = {
   timeoutPhase: ['soon', 'CONFIG_'],
   tests: [{ loan: 'home:gone.csv' }, 'CONFIG_TESTS'],
   review: [{ loan: { limit: 0 } }, 'CONFIG_'],
+  limits: [{ loan: { name: 'daily' } }, 'CONFIG_'],
   forests: [{ loan: { every: 'never' } }, 'CONFIG_'],
 };
 
