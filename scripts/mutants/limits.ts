@@ -96,8 +96,8 @@ export const LIMIT_MUTANTS: readonly Mutant[] = [
   {
     name: 'an empty key is taken for none',
     file: 'api/request-json.ts',
-    from: 'read[i]!.key = null;',
-    to: 'continue;',
+    from: "key !== '' ? key : null",
+    to: "key !== '' ? key : ''",
     tests: ['api/empty-keys'],
   },
   {

@@ -1,7 +1,7 @@
 /** Masks the records of this member's clients. */
 
 import { needsMask } from '../app/masked-format.ts';
-import { type JsonRecord, recordText } from '../app/record-format.ts';
+import { type JsonRecord, recordText, requireNoStrayField } from '../app/record-format.ts';
 import { MAX_BATCH } from '../client/limits.ts';
 import type { Refusal } from '../client/messages.ts';
 import { isPqError, PqError } from '../common/errors.ts';
@@ -68,6 +68,7 @@ export class MaskService {
 function resultOf(mask: Mask, record: JsonRecord, maxBytes: number): MaskResult {
   const { kind, key = '', data } = record;
   try {
+    requireNoStrayField(record);
     if (data !== undefined) return mask.apply(record, maxBytes);
     recordText({ kind, key, data: {} });
     return { record: { kind, key: mask.keyOf(key) } };

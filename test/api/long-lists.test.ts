@@ -8,8 +8,8 @@ test.each([
   ['reportMany', 'labels', 'BATCH_BIG'],
   ['importWindows', 'rows', 'RECORD_MANY'],
 ])('%s counts its %s before it decodes one', (method, field, code) => {
-  const read = (count) => () =>
-    readJson(Decisions.method[method].input, JSON.stringify({ [field]: Array(count).fill(7) }));
-  expect(read(1000)).toThrow(expect.objectContaining({ code: 'API_JSON' }));
-  expect(read(1001)).toThrow(expect.objectContaining({ code }));
+  const read = (count, item) => () =>
+    readJson(Decisions.method[method].input, JSON.stringify({ [field]: Array(count).fill(item) }));
+  expect(read(1000, {})).not.toThrow();
+  expect(read(1001, 7)).toThrow(expect.objectContaining({ code }));
 });

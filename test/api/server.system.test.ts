@@ -104,6 +104,7 @@ describe('the API', () => {
       'API_JSON',
     ],
     ['no record', 'Propose', {}, 400, 'RECORD_VALUE'],
+    ['data that is a number', 'Propose', { record: { kind: 'loan', data: 5 } }, 400, 'RECORD_VALUE'],
     ['a rounded number', 'Propose', '{"record":{"kind":"a","data":{"x":12345678901234567890}}}', 400, 'RECORD_VALUE'],
     ['a kind in capitals', 'Propose', { record: { kind: 'Loan', data: {} } }, 400, 'RECORD_KIND'],
     ['a long record', 'Propose', { record: { kind: 'loan', data: { x: 'x'.repeat(9000) } } }, 400, 'RECORD_BIG'],
@@ -138,7 +139,6 @@ describe('the API', () => {
   it.each([
     ['a record without "record" around it', { kind: 'loan', data: {} }, '{"record": {"kind"'],
     ['a wait without a unit', { wait: '10' }, '"10s"'],
-    ['data that is a number', { record: { kind: 'loan', data: 5 } }, '{"amount": 5000}'],
     ['an expiry that is a number', { expireTime: 5 }, '"2026-01-31T12:00:00Z"'],
   ])('shows the right form to a client that sends %s', async (_, message, form) => {
     const { api } = await startApi();

@@ -110,10 +110,16 @@ test('each wrong record gets its code, and no message has a hidden value', async
   const salted = await network.call(0, 'Propose', { record: marked('e'), salt: Buffer.alloc(16).toString('base64') });
   expect(salted.message).toMatch(/^RECORD_UNMASKED/);
   expect(JSON.stringify(results) + salted.message).not.toContain('HIDDEN7');
-  for (const rest of ['"key": HIDDEN7', '"key": 4711', '"data": "HIDDEN7"', '"data": {"HIDDEN7": 1, "HIDDEN7": 2}']) {
-    const { message } = await network.call(0, 'Mask', `{"records": [{"kind": "${KIND}", ${rest}}]}`);
-    expect(message).toMatch(/^API_JSON/);
-    expect(message).not.toMatch(/HIDDEN|4711/);
+  for (const [code, rest] of [
+    ['API_JSON', '"key": HIDDEN7'],
+    ['API_JSON', '"data": {"HIDDEN7": 1, "HIDDEN7": 2}'],
+    ['RECORD_KEY', '"key": 4711'],
+    ['RECORD_VALUE', '"data": "HIDDEN7"'],
+    ['RECORD_FIELD', '"kye": "HIDDEN7", "data": {}'],
+  ]) {
+    const answer = JSON.stringify(await network.call(0, 'Mask', `{"records": [{"kind": "${KIND}", ${rest}}]}`));
+    expect(answer).toContain(code);
+    expect(answer).not.toMatch(/HIDDEN|4711/);
   }
 });
 

@@ -3,8 +3,8 @@ import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { answerJson } from '../../src/api/answer-json.ts';
-import { readBatch } from '../../src/api/batch-json.ts';
 import {
+  ImportWindowsRequestSchema,
   ProposeManyRequestSchema,
   ProposeManyResponseSchema,
   ProposeRequestSchema,
@@ -57,17 +57,29 @@ const request = withOthers(
   ),
 );
 
+/** Expects the message that the library reads, if it reads one. Returns false if it does not. */
+function isReadAsByLibrary(schema, text) {
+  const expected = orRefused(() => fromJsonString(schema, text));
+  if (expected === 'refused') return false;
+  const plain = (message) =>
+    JSON.parse(
+      JSON.stringify(message, (name, value) =>
+        name === '$typeName' ? undefined : typeof value === 'bigint' ? String(value) : value,
+      ),
+    );
+  expect(plain(readJson(schema, text))).toEqual(plain(expected));
+  return true;
+}
+
 test('a batch that is read directly is the message that the library reads', async () => {
-  let direct = 0;
+  let compared = 0;
   await fc.assert(
     fc.property(request, (text) => {
-      const message = orRefused(() => readJson(ProposeManyRequestSchema, text));
-      expect(message).toEqual(orRefused(() => fromJsonString(ProposeManyRequestSchema, text)));
-      if (message !== 'refused' && readBatch(JSON.parse(text)) !== undefined) direct += 1;
+      compared += Number(isReadAsByLibrary(ProposeManyRequestSchema, text));
     }),
     RUNS,
   );
-  expect(direct).toBeGreaterThan(RUNS.numRuns / 4);
+  expect(compared).toBeGreaterThan(RUNS.numRuns / 4);
 });
 
 test.each([
@@ -75,6 +87,8 @@ test.each([
   ['data that is nested too deeply', `{"records":[{"kind":"a","data":{"a":${'['.repeat(1e5)}${']'.repeat(1e5)}}}]}`],
   ['a text that does not end', '{"records":[{"kind":"a\\'],
   ['no object', 'null'],
+  ['a wait without a unit', '{"records":[],"wait":2}'],
+  ['records that are no list', '{"records":{}}'],
 ])('a batch with %s is refused', (_, text) => {
   expect(() => readJson(ProposeManyRequestSchema, text)).toThrow(expect.objectContaining({ code: 'API_JSON' }));
 });
@@ -82,9 +96,11 @@ test.each([
 test('a single record that is read directly is the message that the library reads', async () => {
   await fc.assert(
     fc.property(record, (json) => {
-      const text = `{"record":${json},"wait":"2s"}`;
-      const message = orRefused(() => readJson(ProposeRequestSchema, text));
-      expect(message).toEqual(orRefused(() => fromJsonString(ProposeRequestSchema, text)));
+      isReadAsByLibrary(ProposeRequestSchema, `{"record":${json},"wait":"2s"}`);
+      isReadAsByLibrary(
+        ImportWindowsRequestSchema,
+        `{"rows":[{"record":${json},"time":"2026-01-01T00:00:00Z","label":"REJECT"}]}`,
+      );
     }),
     { ...RUNS, numRuns: 300 },
   );
@@ -120,11 +136,3 @@ test('answers are written as the library writes them', async () => {
     { ...RUNS, numRuns: 200 },
   );
 });
-
-test.each([{ kind: 'loan', key: 17 }, { kind: 'loan', note: 1 }, { kind: 'loan', data: [] }, null, 'loan'])(
-  'the refusal of a batch names the place of the record %j',
-  (record) => {
-    const text = JSON.stringify({ records: [{ kind: 'loan', data: {} }, record] });
-    expect(() => readJson(ProposeManyRequestSchema, text)).toThrow(/^records\[1\]: /);
-  },
-);
