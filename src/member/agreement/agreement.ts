@@ -45,7 +45,7 @@ export interface AgreementParts {
 export class Agreement implements Feature {
   readonly #parts: AgreementParts;
   readonly #votes = new BlockVotes();
-  /** By the proposer's place in the committee, and by kind. */
+  /** One map of kinds for each proposer, in the order of the committee. */
   #watched: Map<string, Watched>[] = [];
   /** The beginnings of the ids of records on which a review has voted in place of the policy. */
   readonly #ruled = new BoundedMap<number, true>(MAX_RULED);

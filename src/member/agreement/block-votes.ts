@@ -21,7 +21,7 @@ export interface BlockVote {
 
 interface Target {
   readonly count: number;
-  /** By the voter's place in the committee. */
+  /** One vote for each member, in the order of the committee. */
   readonly votes: (BlockVote | undefined)[];
 }
 

@@ -57,7 +57,7 @@ export interface ChangesParts {
 
 export class Changes implements Feature {
   readonly #parts: ChangesParts;
-  /** Both are by the proposer's place in the committee. The oldest change comes first. */
+  /** Both have one entry for each proposer, in the order of the committee. The oldest change comes first. */
   #lists: Change[][] = [];
   #targets: BoundedMap<string, Target>[] = [];
 

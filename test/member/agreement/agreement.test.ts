@@ -84,7 +84,7 @@ test.for([
   ],
   ['there are too few records', { AAUA: 19 }, []],
   ['a model differs on most records, but approves a tenth', { AAUA: 90, AAAA: 10 }, []],
-  ['the own policy stops the records too', { RRRR: 90, AAAA: 10 }, []],
+  ["this member's policy stops the records too", { RRRR: 90, AAAA: 10 }, []],
   ['a member is slow or away', { 'AAA-': 200 }, []],
   ['two members are away', { 'AA--': 200 }, []],
   ['a liar lets a slow member vote only where that one objects', { 'AAA-': 140, 'AA-U': 60 }, []],
