@@ -3,7 +3,6 @@
  * must print exactly what the page shows. Only addresses are replaced, and ids, which the reader copies from an earlier output.
  *
  *   "Save this as `NAME`"      before a block: the block becomes this file
- *   "Repeat the last command"  before a block: that command is repeated until it prints what the page shows; also "each command"
  *   `alice$`                   a terminal of its own. Its reader types a password when asked, and leaves `pq start` running
  *                              until a paragraph before a block says "Press Ctrl-C in Alice's terminal"
  *   `…`                        any text; alone on a line, any lines
@@ -16,7 +15,6 @@ import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { freePorts } from '../../src/devnet/ports.ts';
-import { SOON } from '../cli/members.ts';
 import { readGuide } from './guides.ts';
 import { freshClone, openShell, stepsOf, strictestShell, wholePatternOf } from './transcript.ts';
 
@@ -82,7 +80,7 @@ export async function openClone() {
     return enter;
   }
 
-  async function run(name, { command, shown }, isRepeated) {
+  async function run(name, { command, shown }) {
     const enter = await terminalOf(name);
     // The clone is installed already.
     if (command === 'npm ci') return;
@@ -95,16 +93,12 @@ export async function openClone() {
     const newIds = (shown.match(ID) ?? []).filter((id) => !ids.has(id));
     const { source } = wholePatternOf(localise(shown.replace(ID, (id) => ids.get(id) ?? '§').replace(TIME, ': … ms')));
     const pattern = new RegExp(source.replaceAll('§', '([0-9a-z]+)'));
-    const attempt = async () => {
-      const { code, output } = await enter(localise(command));
-      outputs.set(command, output);
-      const match = pattern.exec(output.replace(/[^\n]$/, '$&\n'));
-      if (match === null || (code !== 0 && !FAILURE.test(shown))) return `${output}(exit code ${code})`;
-      for (const [i, id] of newIds.entries()) ids.set(id, match[i + 1]);
-      return shown;
-    };
-    if (isRepeated) await expect.poll(attempt, { ...SOON, message: command }).toBe(shown);
-    else expect.soft(await attempt(), command).toBe(shown);
+    const { code, output } = await enter(localise(command));
+    outputs.set(command, output);
+    const match = pattern.exec(output.replace(/[^\n]$/, '$&\n'));
+    const isAsShown = match !== null && (code === 0 || FAILURE.test(shown));
+    expect.soft(isAsShown ? shown : `${output}(exit code ${code})`, command).toBe(shown);
+    if (isAsShown) for (const [i, id] of newIds.entries()) ids.set(id, match[i + 1]);
   }
 
   async function save(name, text) {
@@ -122,9 +116,7 @@ export async function openClone() {
       const names = Array.from(text.matchAll(/^(\w*)\$ /gm), ([, name]) => name);
       const steps = stepsOf(`\`\`\`console\n${text.replace(/^\w*\$ /gm, '$ ')}\`\`\``);
       expect(steps, text).toHaveLength(names.length);
-      const [, repeated] = /[Rr]epeat (each|the last) command/.exec(paragraph) ?? [];
-      for (const [i, step] of steps.entries())
-        await run(names[i], step, repeated === 'each' || (repeated === 'the last' && i === steps.length - 1));
+      for (const [i, step] of steps.entries()) await run(names[i], step);
     }
   }
 
