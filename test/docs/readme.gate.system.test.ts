@@ -15,9 +15,14 @@ const RUN_ELSEWHERE = ['npm ci', 'npm start', 'npm test', './pq bench wasm'];
 
 const likely = (token) => ({ choices: [{ logprobs: { content: [{ top_logprobs: [{ token, logprob: -0.01 }] }] } }] });
 
+const read = (page) => readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8');
+
+/** The test of operate.md runs these commands. */
+const OF_REAL_NETWORK = /^alice\$ (.*)\n/gm;
+
 async function follow(page) {
   const ports = await freePorts(3);
-  const text = readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8');
+  const text = read(page).replace(OF_REAL_NETWORK, '');
   const steps = commandsOf(text.replaceAll(/\b500([123])\b/g, (_, node) => ports[node - 1])).filter(
     ({ command }) => !command.split(' && ').every((part) => RUN_ELSEWHERE.includes(part)),
   );
@@ -74,6 +79,15 @@ async function checkTerminals(terminals, client, enter) {
 }
 
 test('the commands of README.md print what the page shows', () => follow('README.md'));
+
+test('the real network and the limit of README.md are those of the guides', () => {
+  const readme = read('README.md');
+  const commands = Array.from(readme.matchAll(OF_REAL_NETWORK), ([, command]) => command);
+  expect(commands).toHaveLength(4);
+  for (const command of commands) expect(read('docs/operate.md')).toContain(`$ ${command}\n`);
+  const [, limit] = /```yaml\n(limits:.*?)```/s.exec(readme);
+  expect(read('docs/limits.md')).toContain(limit);
+});
 
 test('the commands of the first steps print what the page shows', async () => {
   await followGuides('first-steps.md');
