@@ -1,11 +1,11 @@
 // @ts-check
 // Calls the API of the node that served the page.
 import { parseJson } from './json.js';
-import { html, put } from './markup.js';
+import { byId, html, put } from './markup.js';
 
 /** Milliseconds until a question is repeated that the node could not answer. */
 const RETRY_MS = 1000;
-/** Refusals that end by themselves, or with a new token. Null stands for no answer. */
+/** Refusals that end by themselves, or end the session. Null stands for no answer. */
 const PASSING = [null, 'NODE_STARTING', 'NODE_STOPPED', 'NODE_BUSY', 'API_TOKEN'];
 export const NO_ANSWER = 'The node does not answer.';
 
@@ -23,7 +23,8 @@ let waiting = 0;
  * @property {string} [reason]
  * @property {number} [confidence]
  * @property {number} [recordConfidence]
- * @property {{ code: string, field?: string, rule?: string, model?: string, members?: string[] }} [cause]
+ * @property {Cause} [cause]
+ * @property {{ text: string, waiting?: { id: string, approvedBy: string[] }, hasPassed?: true }} [summary] The page adds it.
  * @property {string} [execution]
  * @property {string} [winner]
  * @property {string} [copyOf]
@@ -55,8 +56,10 @@ let waiting = 0;
  * @property {string} [ruleTime]
  * @property {string} [cause]
  * @property {string} [earlier]
+ * @property {string} [ruling]
  */
 
+/** @typedef {{ code: string, field?: string, rule?: string, model?: string, members?: string[], limit?: { room?: number, resets?: string } }} Cause */
 /** @typedef {{ path: string, wants: string, categories?: string[], isBoolean?: boolean }} Field */
 /** @typedef {{ kind: string, fields: Field[], rules?: Field[] }} Kind */
 
@@ -115,7 +118,7 @@ export async function askSession(init) {
  * @template T @param {AbortSignal} signal @param {() => Promise<T>} question @returns {Promise<T>}
  */
 export async function patiently(signal, question) {
-  const notice = /** @type {HTMLElement} */ (document.getElementById('trouble'));
+  const notice = byId('trouble');
   let hasFailed = false;
   try {
     for (;;) {
@@ -126,8 +129,8 @@ export async function patiently(signal, question) {
         if (!(error instanceof NodeError) || !PASSING.includes(error.refusal)) throw error;
         if (!hasFailed) waiting += 1;
         hasFailed = true;
-        const cause = { API_TOKEN: 'Sign in again.', NODE_BUSY: 'The node is busy.' }[String(error.refusal)];
-        put(notice, html`${cause ?? NO_ANSWER} What you see may be old. The page goes on by itself.`);
+        const cause = error.refusal === 'NODE_BUSY' ? 'The node is busy.' : NO_ANSWER;
+        put(notice, html`${cause} What you see may be old. The page goes on by itself.`);
         await pause(RETRY_MS);
       }
     }
@@ -147,7 +150,8 @@ export async function ask(method, message, signal = null) {
   return signal === null ? question() : patiently(signal, question);
 }
 
-/** The kinds that the node's models judge, with their fields. `*` stands for every kind. @param {AbortSignal} signal @returns {Promise<Kind[]>} */
-export function kindsOfNode(signal) {
-  return patiently(signal, () => fromNode('v1/kinds', { signal }).then(jsonOf));
-}
+/** Reads the JSON of a path, {@link patiently}. @param {string} url @param {AbortSignal} signal */
+export const read = (url, signal) => patiently(signal, () => fromNode(url, { signal }).then(jsonOf));
+
+/** The kinds that the node's models judge, with their fields. `*` stands for every kind. @type {(signal: AbortSignal) => Promise<Kind[]>} */
+export const kindsOfNode = (signal) => read('v1/kinds', signal);

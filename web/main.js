@@ -1,13 +1,13 @@
 // The page of a node: messages come in, and every panel draws what has changed.
 
-import { askSession, jsonOf, NO_ANSWER } from './api.js';
+import { jsonOf, NO_ANSWER } from './api.js';
 import { Connection } from './connection.js';
 import { Minute } from './drawn/minute.js';
 import { loadEarlier } from './known/earlier.js';
 import { Network } from './known/network.js';
 import { overviewOf, SILENT_MS } from './known/status.js';
 import { byId, html, put } from './markup.js';
-import { readableOf } from './pages/masks.js';
+import { visible } from './pages/parts.js';
 import { countCases } from './pages/queue.js';
 import { searchAddress, showRoute } from './pages/routes.js';
 import { useToken } from './pages/token-form.js';
@@ -19,7 +19,6 @@ import { Lens } from './panels/lens.js';
 import { drawModels } from './panels/models.js';
 import { Proofs } from './panels/proof.js';
 import { Sheet } from './panels/sheet.js';
-import { Titles } from './panels/titles.js';
 
 /** Lanes of larger committees are thinner. */
 const LANES_HEIGHT = 230;
@@ -42,10 +41,11 @@ let drawn = 0;
 let due;
 let drawnMs = 0;
 let counting;
-/** True from a sign-in until the node's next `hello`. The new token may have other roles. */
-let isNewReader = false;
-/** The reason why the node has refused the page since its last `hello`. */
+/** The reason why the node has refused the page. */
 let refusal;
+/** Says how the session before has ended, if that has loaded this page. */
+let ended = history.state?.ended;
+if (ended !== undefined) history.replaceState(null, '');
 
 const proofs = new Proofs();
 const redraw = () => {
@@ -53,20 +53,18 @@ const redraw = () => {
   lens.look();
   decisions.draw(network);
 };
-const endings = new Endings(redraw);
+const endings = new Endings(proofs, redraw);
 const sheet = new Sheet(proofs, endings);
-const titles = new Titles(async (proposal) => readableOf(await proofs.check(proposal, { withRecord: true })), redraw);
-const decisions = new Decisions(titles, endings);
+const decisions = new Decisions(endings);
 const lens = new Lens(
   () => still.matches,
   (proposal) => proofs.show(network, proposal),
-  titles,
   endings,
 );
 const minute = new Minute(byId('minute'), () => network !== null && minute.draw(network));
 
 function begin(hello) {
-  const [seen, seenBefore] = [hello, network?.hello].map((each) => JSON.stringify([each?.chainId, each?.reader]));
+  const isFirst = network === null;
   network = new Network(hello);
   const { size, self } = network;
   const { style } = document.documentElement;
@@ -82,9 +80,8 @@ function begin(hello) {
   decisions.reset();
   lens.reset(network);
   minute.resize();
-  if (seen !== seenBefore || isNewReader) navigate();
-  isNewReader = false;
-  refusal = undefined;
+  if (isFirst) navigate();
+  put(byId('ended'), html`${ended}`);
   counting?.abort();
   counting = new AbortController();
   void countCases(network, () => !document.hidden && !byId('live').hidden, counting.signal);
@@ -108,8 +105,7 @@ function refusalText({ status, message, hasSession }) {
     return (
       { 0: NO_ANSWER, 503: 'The node is starting.' }[status] ?? (message || `The node refuses this page (${status}).`)
     );
-  const ended = hasSession ? 'Your token has ended. ' : network === null ? '' : 'Your session has ended. ';
-  return `${ended}This node asks for a token. Its operator makes one with: pq clients add NAME --role read --home HOME`;
+  return `${ended ?? (hasSession ? 'Your token has ended.' : '')} This node asks for a token. Its operator makes one with: pq clients add NAME --role read --home HOME`;
 }
 
 /** Names the records that a client with a scope sees. */
@@ -126,10 +122,14 @@ function navigate() {
   sheet.close();
   if (title === undefined) drawSoon();
 }
-addEventListener('hashchange', navigate);
+addEventListener('hashchange', () => {
+  ended = undefined;
+  put(byId('ended'), html``);
+  navigate();
+});
 byId('search').addEventListener('submit', (event) => {
   event.preventDefault();
-  location.hash = searchAddress(event.target[0].value);
+  if (event.target[0].value !== '') location.hash = searchAddress(event.target[0].value);
   event.target.reset();
 });
 
@@ -156,29 +156,19 @@ function draw() {
 }
 
 const connection = new Connection({
-  // A stream may go on with another cookie, and without a new `hello`.
-  onOpen: () => askSession().then((session) => session.status === 204 && showReader(session)),
+  onSession: showReader,
   onHello: begin,
   onMessage: (message) => {
     heardMs = performance.now();
     network.apply(message);
+    put(byId('no-quorum'), html`${byId('live').hidden && !network.hasQuorum && visible(overviewOf(network).status)}`);
     drawSoon();
   },
   onRefused: (session) => {
-    const wantsToken = session.status === 401 || session.status === 403;
-    if (network !== null && !wantsToken) return;
-    // The records are hidden and not deleted, so that a reviewer's note outlasts a new sign-in.
-    document.body.classList.remove('open');
-    sheet.close();
-    showReader({ hasSession: false });
-    byId('door').hidden = false;
-    byId('sign-in').hidden = !wantsToken;
+    byId('sign-in').hidden = session.status !== 401 && session.status !== 403;
     // The question is repeated, and its answer must not replace that of a sign-in.
     if (refusal !== refusalText(session)) put(byId('door-text'), html`${refusalText(session)}`);
     refusal = refusalText(session);
-  },
-  onSignIn: () => {
-    isNewReader = true;
   },
 });
 
@@ -195,6 +185,7 @@ byId('sign-in').addEventListener('submit', async (event) => {
   button.disabled = true;
   const session = await connection.signIn(token);
   button.disabled = false;
+  ended = undefined;
   const isWrong = session.code === 'API_TOKEN' || session.code === 'CLIENT_DENIED';
   const problem = isWrong ? 'This is no token of this node with the role read.' : refusalText(session);
   put(byId('door-text'), html`${session.status === 204 ? 'Welcome.' : problem}`);
@@ -202,15 +193,18 @@ byId('sign-in').addEventListener('submit', async (event) => {
   useToken(token);
   event.target.reset();
 });
-byId('sign-out').addEventListener('click', async () => {
-  if (await connection.signOut()) return;
-  byId('door').hidden = false;
-  put(
-    byId('door-text'),
-    html`You are still signed in, because the node does not answer. Try again, or delete this site's cookies.`,
-  );
-});
+byId('sign-out').addEventListener('click', () => connection.signOut());
 
+// The second half of a double click would send a form again, or press a button of the page that the first half has opened.
+document.addEventListener(
+  'click',
+  (event) => {
+    if (event.detail < 2 || event.target.closest('form button, #route :is(a, button)') === null) return;
+    event.preventDefault();
+    event.stopPropagation();
+  },
+  { capture: true },
+);
 document.addEventListener('click', ({ target }) => {
   const data = target.closest('[data-explain],[data-proposal],[data-earlier],[data-step],[data-replay]')?.dataset;
   if (data === undefined || network === null) return;

@@ -32,4 +32,8 @@ export function put(element, markup) {
 /** True while somebody uses the keyboard in this element. Then it must not be drawn again. */
 export const isInUse = (element) => element.querySelector(':focus-visible') !== null;
 
-export const byId = (id) => document.getElementById(id);
+/** When a session ends, this body leaves the document. Answers that come later are drawn where nobody sees them. */
+const body = globalThis.document?.body;
+
+/** @type {(id: string) => HTMLElement} */
+export const byId = (id) => body.querySelector(`#${id}`);

@@ -1,5 +1,4 @@
 // The texts for figures, verdicts and decisions, the same everywhere on the page.
-import { html } from './markup.js';
 
 export const DECISIONS = {
   A: ['✓', 'Approved'],
@@ -15,7 +14,7 @@ export const REASONS = {
   QUORUM: 'enough validators agree',
   POOLED: 'the pooled score of all votes decided',
   SPLIT: 'the members disagree or are unsure, and neither side has enough votes',
-  TIMEOUT: 'too few members voted in time',
+  TIMEOUT: 'it expired, because there was no quorum in time',
   CLAIMED: 'another proposal was first, and only one of them can hold',
   MALFORMED: 'it makes no sense to the application',
   EPOCH: 'the committee changed',
@@ -33,8 +32,6 @@ export function duration(ms) {
   if (ms === null || ms === undefined) return '–';
   return ms < 995 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
-
-export const tag = (decision) => html`<span class="tag v-${decision}">${DECISIONS[decision].join(' ')}</span>`;
 
 const TRANSFER = /^transfer (\d+) → (\w+)(?: from (.+))?$/;
 

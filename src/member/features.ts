@@ -83,7 +83,10 @@ const FEATURES: readonly ListedFeature[] = [
 export const FEATURE_PARTS: readonly HomePart[] = FEATURES.flatMap(({ parts }) => parts);
 
 export function createFeatures(core: FeatureHost): Features {
-  const policies = createPolicies(core);
+  const policies = createPolicies(core, {
+    isOfClient: ({ cursor, decided }): boolean => owners.at(cursor, decided.id).length > 0,
+    wasRejectedHere: (decision): boolean => reviews.wasRejectedBefore(decision),
+  });
   const masks: MaskGuard = new MaskGuard(core, () => reviews.rulings);
   const windows = createWindows(core, masks);
   const asJudged = asJudgedBy(core, windows, policies);

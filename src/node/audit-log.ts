@@ -19,6 +19,9 @@ const NEWLINE = 10;
 /** Entries that wait for the disk share one sync, because a client can meet thousands of vetoes a second. One write fills this share of a file at most. */
 const MAX_WRITE_SHARE = 1 / 16;
 
+/** A search reads so many of the newest files. */
+const MAX_SEARCHED_FILES = 16;
+
 export const AUDIT_SUBJECTS = ['findings', 'labels', 'reloads', 'clients', 'approvals', 'vetoes'] as const;
 export type AuditSubject = (typeof AUDIT_SUBJECTS)[number];
 
@@ -171,6 +174,23 @@ export async function* readAudit(
     if (at < 0) return;
     yield heads[at]!;
     heads[at] = (await sources[at]!.next()).value;
+  }
+}
+
+/** The entries that have one of `values` as a whole text, the newest first. A last `null` says that older files were not read. */
+export async function* searchAudit(
+  home: string,
+  subject: AuditSubject,
+  values: readonly string[],
+): AsyncGenerator<AuditEntry | null> {
+  const folder = homePaths(home).audit;
+  const texts = values.map((value) => JSON.stringify(value));
+  const isIn = (part: string | Buffer): boolean => texts.some((text) => part.includes(text));
+  for (const [i, number] of (await numbersOf(folder, subject)).reverse().entries()) {
+    if (i === MAX_SEARCHED_FILES) return yield null;
+    const bytes = await readFile(fileOf(folder, subject, number)).catch(unlessMissing);
+    const lines = bytes && isIn(bytes) ? bytes.toString().split('\n').filter(isIn) : [];
+    yield* lines.reverse().flatMap((line) => entryIn(line) ?? []);
   }
 }
 

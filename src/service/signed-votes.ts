@@ -38,11 +38,35 @@ interface Found {
   readonly position: number;
 }
 
+export async function signedVotesOf(parts: SignedVotesParts, decision: ArchivedDecision): Promise<Result> {
+  const found = await findVotes(parts, decision);
+  return Array.isArray(found) ? resultOf(parts.kernels, found) : found;
+}
+
+/**
+ * The members whose vote a proposal lacked when its time ran out. The commit that ends an outage also counts votes from after that time.
+ * A member that had signed the newest round is not named, because without a quorum it could not sign its vote. Empty if blocks are gone.
+ */
+export async function lateVotersOf(parts: SignedVotesParts, decision: ArchivedDecision): Promise<string[]> {
+  const { ballots, expiryMs, timeMs } = decision.entry;
+  const members = decision.committee?.validators ?? [];
+  if (timeMs <= expiryMs) return members.flatMap(({ name, index }) => (ballots[index] === 0 ? name : []));
+  const rounds = members.map(() => 0);
+  const found = await findVotes(parts, decision, ({ ref, header }) => {
+    if (header.timestampMs <= expiryMs) rounds[ref.author] = Math.max(rounds[ref.author]!, ref.round);
+  });
+  if (!Array.isArray(found)) return [];
+  const timely = found.flatMap(({ voter }) => (voter.header.timestampMs <= expiryMs ? voter.ref.author : []));
+  const newest = Math.max(...rounds);
+  return members.flatMap(({ name, index }) => (timely.includes(index) || rounds[index] === newest ? [] : name));
+}
+
 /** Reads backwards from shortly after the decision, until the block that opened the proposal and every counted vote are found. */
-export async function signedVotesOf(
+async function findVotes(
   { kernels, clock, store }: SignedVotesParts,
   decision: ArchivedDecision,
-): Promise<Result> {
+  onBlock?: (block: Block) => void,
+): Promise<Found[] | Result> {
   const { entry, epoch, note } = decision;
   const search = new VoteSearch(decision);
   let readBytes = 0;
@@ -56,6 +80,7 @@ export async function signedVotesOf(
       const bytes = store.block(digest);
       if (bytes === undefined) return { signedVotesProblem: 'BLOCKS_DELETED' };
       const block = decodeOldBlock(kernels, bytes);
+      onBlock?.(block);
       const isCarrier = search.add(block);
       isOpened ||= isCarrier && index <= entry.commit && (note.round === 0 || block.ref.round <= note.round);
       readBytes += bytes.length;
@@ -65,7 +90,7 @@ export async function signedVotesOf(
       await new Promise<void>((resolve) => clock.after(0, resolve));
     }
     const found = isOpened ? search.votes() : undefined;
-    if (found !== undefined) return resultOf(kernels, found);
+    if (found !== undefined) return found;
   }
 }
 

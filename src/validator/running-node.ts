@@ -76,6 +76,7 @@ export class RunningNode {
       agent: core.parts.agent,
       randomSalt: core.parts.randomSalt,
       audit: core.parts.audit,
+      searchVetoes: core.parts.searchVetoes,
       plainKinds: core.parts.plainKinds,
       application: core.application,
       admission: core.admission,

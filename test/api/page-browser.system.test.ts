@@ -219,9 +219,9 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
   it('counts the causes of own records, and names the cause of one', async () => {
     const { id, cause } = await network.propose({ kind: 'memo', data: { note: 'cause', verdict: 'reject' } });
     const page = await open();
-    await expect.poll(() => text(page, '#causes'), SOON).toMatch(new RegExp(`without YES: .*\\d ${cause.code}`));
+    await expect.poll(() => text(page, '#causes'), SOON).toMatch(/without YES: \d+ × The rule “judge” rejects it/);
     await page.goto(`${page.url().split('#')[0]}#/decisions/${id}`);
-    await expect.poll(() => text(page, '#route'), SOON).toMatch(new RegExp(`Cause\\n${cause.code}.*not checked`));
+    await expect.poll(() => text(page, '#route'), SOON).toMatch(new RegExp(`Cause\\n.+\\. ${cause.code}.*not checked`));
   });
 
   it('tries a record, and says what is wrong with a bad one', async () => {

@@ -16,6 +16,8 @@ import { authority } from './certificates.ts';
 
 /** It approves an amount of 10, is in doubt about 1000, and rejects a billion. */
 const MODEL = { input: ['log1p(amount)'], weights: [1], bias: -7 };
+const RULES = { loan: [{ name: 'odd', when: 'amount == 7', verdict: 'veto' }] };
+const NOTE = 'input[name="note"]';
 const APPROVE = 'button[value="APPROVE"]';
 const REJECT = 'button[value="REJECT"]';
 const ALERT = '#route [role="alert"]';
@@ -35,7 +37,7 @@ describe.skipIf(!hasChromium)('the page for clients (skipped without Chromium)',
     agent.addModel(SimpleModel.of({ kind: 'loan', ...MODEL }));
     const apiOrigins = [`https://localhost:${proxyPort}`];
     browser = await launch();
-    node = await startNode({ agent, home, api: 0, apiOrigins, review: { loan: {} }, log: () => {} });
+    node = await startNode({ agent, home, api: 0, apiOrigins, review: { loan: {} }, rules: RULES, log: () => {} });
     addClient(home, 'first', ['read']);
     await vi.waitFor(async () => expect(await node.listReviews()).toMatchObject({ kinds: ['loan'] }), SOON);
   });
@@ -193,6 +195,119 @@ describe.skipIf(!hasChromium)('the page for clients (skipped without Chromium)',
     await reads(page, '#door', 'Your token has ended.');
     expect(await page.isVisible('#live')).toBe(false);
     expect(await page.innerText('body')).not.toMatch(/does not answer|Signed in/);
+  });
+
+  /** The markup of the whole document with its hidden parts, its address, and the values of its fields. */
+  const everythingIn = (page) =>
+    page.evaluate(() =>
+      [
+        document.documentElement.outerHTML,
+        location.href,
+        ...[...document.querySelectorAll('input')].map(({ value }) => value),
+      ].join(),
+    );
+
+  test.each(['a case', 'the table', 'a search'])(
+    'nothing of %s stays in the page of a removed client',
+    async (view) => {
+      const name = view.replace(' ', '-');
+      const { id } = await node.propose(loan(`SECRET-${name}`, 1234));
+      const hash = { 'a case': `/${id}`, 'the table': '', 'a search': `?key=SECRET-${name}` }[view];
+      const page = await openAs(name, ['read', 'review'], `#/decisions${hash}`);
+      await reads(page, '#route', '1234');
+      removeClient(home, name);
+      await reads(page, '#door', 'Your token has ended.');
+      expect(await everythingIn(page)).not.toMatch(/SECRET|\b1234\b|Approve|without YES/);
+    },
+  );
+
+  test("the next reviewer in a tab does not get the first one's note, and the page says that it is gone", async () => {
+    const { id } = await node.propose(loan('N-1'));
+    const page = await openAs('ida', ['read', 'review'], `#/decisions/${id}`);
+    await page.fill(NOTE, 'SECRET of Ida');
+    removeClient(home, 'ida');
+    await reads(page, '#door', 'Your token has ended. The text that you had typed was not saved');
+    await signIn(page, addClient(home, 'jon', ['read', 'review']));
+    await reads(page, '.finding', 'none yet');
+    expect(await page.inputValue(NOTE)).toBe('');
+    expect(await everythingIn(page)).not.toMatch(/SECRET|was not saved/);
+  });
+
+  test("a client with the scope own does not get the proof and the counts of the tab's earlier reader", async () => {
+    const page = await openAs('kim', ['read', 'review']);
+    await node.propose(loan('SECRET-P', 1e9));
+    await reads(page, '#stream', 'SECRET-P');
+    await reads(page, '#subject-text', 'Loan');
+    await reads(page, '#proof', 'is proved');
+    await reads(page, '#causes', 'without YES');
+    removeClient(home, 'kim');
+    await reads(page, '#door', 'Your token has ended.');
+    await signIn(page, addClient(home, 'lee', ['read', 'propose'], { scope: 'own' }));
+    await reads(page, '#nothing', 'You may see no decision yet');
+    expect(await everythingIn(page)).not.toMatch(/SECRET|Loan|is proved|×/);
+  });
+
+  test('a search finds a vetoed record with its rule and time, only for those who may see it', async () => {
+    const key = 'VETO-\u202e1';
+    const own = () => addClient(home, 'vetoed', ['read', 'propose'], { scope: 'own' });
+    const token = own();
+    await sendAs(token, [loan(key, 7)]);
+    const search = async (given) => {
+      const page = await open(`${node.api}/#/decisions?key=${encodeURIComponent(key)}`);
+      await signIn(page, given);
+      await reads(page, '#route footer', 'No final decision');
+      expect(await page.textContent('#route')).not.toMatch(/\p{Cf}/u);
+      await fits(page, 'veto');
+      return page.innerText('#route');
+    };
+    const hidden = [{ scope: 'own' }, { kinds: ['lease'] }].map((scope, i) =>
+      addClient(home, `other-${i}`, ['read'], scope),
+    );
+    const found = async (given) => {
+      const text = await search(given);
+      expect(text).toMatch(
+        /Refused by a veto\s+VETO-\\u202e1 of kind loan, at \d{4}-.* UTC\. The rule “odd” forbids it\./,
+      );
+      expect(text).not.toContain('must match exactly');
+    };
+    await found(token);
+    removeClient(home, 'vetoed');
+    for (const given of [...hidden, own()]) expect(await search(given)).not.toContain('odd');
+    await found(addClient(home, 'auditor', ['read']));
+  });
+
+  test('Live shows a client with the scope own that a review has approved its record', async () => {
+    const token = addClient(home, 'lender', ['read', 'propose'], { scope: 'own' });
+    const page = await open(node.api);
+    await signIn(page, token);
+    await reads(page, '#nothing', 'You may see no decision yet');
+    const { id } = await (await connect(node.api, { token })).propose(loan('W-1'));
+    await reads(page, '#stream', 'In review');
+    await node.answerReview(id, 'APPROVE');
+    await expect.poll(() => page.locator('#stream .tag').allInnerTexts(), SOON).toEqual(['✓ Approved in review']);
+  });
+
+  test.each([0, 30, 150])('two clicks on Decide, %i ms apart, send one record without a key', async (delay) => {
+    const page = await open(`${node.api}/#/try`);
+    await signIn(page, addClient(home, `double-${delay}`, ['read', 'propose'], { scope: 'own' }));
+    await page.fill('textarea', '{"amount": 11}');
+    await page.click('nav a[href="#/decisions"]');
+    await page.click('#try');
+    await expect.poll(() => page.inputValue('textarea'), SOON).toBe('{"amount": 11}');
+    const urls = [];
+    page.on('request', (request) => urls.push(request.url()));
+    await page.getByRole('button', { name: 'Decide' }).dblclick({ delay });
+    await reads(page, '.head h1', '✓ Approved');
+    expect(urls.filter((url) => url.endsWith('/Propose'))).toHaveLength(1);
+  });
+
+  test('a note that is typed while others rule on the case stays in sight, as not saved', async () => {
+    const { id } = await node.propose(loan('N-2'));
+    const page = await openAs('slow', ['read', 'review'], `#/decisions/${id}`);
+    await page.fill(NOTE, '<b>Payslip');
+    await node.answerReview(id, 'REJECT');
+    await reads(page, ALERT, 'Your note was not saved, because the case takes no more answers: “<b>Payslip”');
+    await fits(page, 'unsaved');
   });
 
   test('the sheet of a decision shows characters that reverse a text as escapes', async () => {

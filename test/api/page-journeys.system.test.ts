@@ -128,11 +128,11 @@ test('a note and the queue outlast a time offline, and a double click gives one 
   expect((await network.node(0).getReview(id)).findings).toHaveLength(1);
   await network.stop(2);
   await network.stop(3);
-  await reads(page, '.finding', 'No quorum: nothing can be decided. node-3 and node-4 are not connected');
+  await reads(page, '#no-quorum', 'No quorum: nothing can be decided. node-3 and node-4 are not connected');
   await fits(page, 'case-without-quorum');
 });
 
-test('on a real home with tokens, a note outlasts a restart and a new token, and the reviewer signs out', async ({
+test('on a real home with tokens, a restart ends the session and its note, and a frozen node does not hold up a sign-out', async ({
   skip,
 }) => {
   const page = await open(skip);
@@ -156,26 +156,26 @@ test('on a real home with tokens, a note outlasts a restart and a new token, and
   await reads(page, '#route [role="alert"]', 'Not saved. The node does not answer.');
   await fits(page, 'restart');
   members.start('alice');
-  await reads(page, '#door', 'Your session has ended.');
+  await reads(page, '#door', 'Your session has ended. The text that you had typed was not saved');
+  expect(await page.content()).not.toMatch(/L-2|Payslip/);
+  await fits(page, 'ended');
   await signIn(page, first);
   await reads(page, '.finding', 'none yet');
-  await expect.poll(() => page.innerText('#trouble'), SOON).toBe('');
-  expect(await page.inputValue(NOTE)).toBe('"Payslip" checked');
-
-  const second = addClient(home, 'frank', ['read', 'review']);
-  expect(await members.pq('clients remove erin --home alice')).toMatchObject({ code: 0 });
-  await reads(page, '#trouble', 'Sign in again');
-  await page.waitForSelector('#token');
-  await fits(page, 'new-token');
-  await signIn(page, second);
-  await reads(page, '.finding', 'none yet');
-  expect(await page.inputValue(NOTE)).toBe('"Payslip" checked');
+  expect(await page.inputValue(NOTE)).toBe('');
+  await page.fill(NOTE, '"Payslip" checked');
   await page.click('button[value="APPROVE"]');
   await reads(page, '.head', 'A review has approved this record');
-  await reads(page, '.findings', 'by frank');
+  await reads(page, '.findings', 'by erin');
   await reads(page, '.findings', '“"Payslip" checked”');
 
+  expect(await page.innerText('#route')).not.toContain('not saved');
+
+  const { child } = members.running.get('alice');
+  child.kill('SIGSTOP');
   await page.click('#sign-out');
+  await reads(page, 'body', 'You are still signed in until the node answers');
+  expect(await page.content()).not.toMatch(/L-2|Payslip/);
+  child.kill('SIGCONT');
   await reads(page, '#door', 'This node asks for a token');
   expect(await page.context().cookies()).toEqual([]);
   expect(await page.innerText('body')).not.toContain('L-2');
@@ -280,7 +280,6 @@ test('without a quorum, a record names the missing members, and a silent node ma
   await expect.poll(Date.now, SOON).toBeGreaterThan(expiryMs + 1000);
   await network.restart(2);
   await reads(page, '.head', 'It expired before the network had ordered it.');
-  await reads(page, '.head', 'node-4');
   await fits(page, 'lapsed');
   await page.click('nav a[href="#/"]');
   await reads(page, '#f-here', '3 of 4, 3 needed');
@@ -306,7 +305,7 @@ test('a record that waits for a quorum is found by its key, and after its time n
   await expect.poll(Date.now, SOON).toBeGreaterThan(expiryMs + 1000);
   await network.restart(2);
   await network.restart(3);
-  await reads(page, '.head', 'No vote of node-3 and node-4 was counted.');
+  await reads(page, '.head', 'node-3 and node-4 did not vote in time.');
 });
 
 test('the search finds keys with and without a blank, Back keeps the rows, and a reload keeps the theme', async ({

@@ -4,7 +4,15 @@ import { expect, onTestFinished, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { HttpNode } from '../../src/client/http/http-node.ts';
 import { Agent, startNode } from '../../src/index.ts';
-import { AUDIT_SUBJECTS, auditOf, type Change, expireAudit, processUser, readAudit } from '../../src/node/audit-log.ts';
+import {
+  AUDIT_SUBJECTS,
+  auditOf,
+  type Change,
+  expireAudit,
+  processUser,
+  readAudit,
+  searchAudit,
+} from '../../src/node/audit-log.ts';
 import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from './temporary.ts';
 
@@ -24,6 +32,20 @@ async function pq(home: string, ...args: string[]): Promise<string> {
   expect(await running.code(), running.output).toBe(0);
   return running.output;
 }
+
+test('a search gives the entries with a whole text, the newest first, and says where it has stopped', async () => {
+  const home = temporaryDirectory();
+  const audit = auditOf(home, fail, Date.now, 1);
+  const key = 'K"\u202e\n1';
+  const search = async () =>
+    (await Array.fromAsync(searchAudit(home, 'vetoes', [key]))).map((entry) => entry?.details.number);
+  expect(await search()).toEqual([]);
+  const add = (number, given) => audit({ ...changeOf(number, 'vetoes'), details: { number, key: given } });
+  for (let number = 0; number < 16; number++) await add(number, number % 7 === 0 ? key : `${key}0`);
+  expect(await search()).toEqual([14, 7, 0]);
+  await add(16, key);
+  expect(await search()).toEqual([16, 14, 7, undefined]);
+});
 
 test('the log names who gave a finding, a label, a client and an approval, and has no content and no token', async () => {
   const home = join(temporaryDirectory(), 'home');

@@ -51,6 +51,14 @@ test('a vetoed record is in the audit log when its client gets the answer, witho
   expect(await countOf('failed', 'tiny')).toBe(1);
 });
 
+test("the page's search finds the veto of a masked record by its plain key", async () => {
+  const search = async (key) => (await fetch(`${urls[0]}/v1/vetoes?key=${key}`)).json();
+  const cause = { code: 'VETO', rule: 'barred' };
+  expect(await search('REF-1')).toEqual({ vetoes: [{ kind: KIND, time: expect.any(String), cause }], isWhole: true });
+  expect((await search('REF-2')).vetoes).toMatchObject([{ cause: { code: 'RULE_FAILED', rule: 'tiny' } }]);
+  for (const key of ['', 'barred', 'REF-3']) expect((await search(key)).vetoes).toEqual([]);
+});
+
 test('each of many vetoed records has its entry', async () => {
   const before = (await vetoes()).length;
   await call(0, 'ProposeMany', { records: Array.from({ length: 500 }, (_, i) => payment(`V-${i}`, { amount: 666 })) });

@@ -46,7 +46,7 @@ export class Scores {
     if (cast.length === 0) return;
     this.judged += 1;
     this.areHidden = cast[0].sure === undefined;
-    if (cast.every(({ verdict }) => verdict === cast[0].verdict)) this.unanimous += 1;
+    if (cast.every(({ verdict }) => verdict === cast[0].verdict && verdict !== '-')) this.unanimous += 1;
     for (const { voter, verdict } of cast) if (verdict === '-') this.unsure[voter] += 1;
     // Without a decision, nobody knows which verdicts were right.
     if (decision.decision !== 'E') add(this.byDecision, cast, decision.decision === 'R');

@@ -1,31 +1,22 @@
 // @ts-check
 // The page of one decision. It shows an answer of the node only after the browser has held it against its proof.
-import { ask, NodeError, patiently, pause } from '../api.js';
+import { ask, NodeError, patiently, pause, read } from '../api.js';
 import { html, put } from '../markup.js';
-import { capitalised, listed, percent, REASONS, sentence, VERDICTS } from '../words.js';
+import { listed, percent, sentence, VERDICTS } from '../words.js';
 import { foldedTable, foldedText } from './folded.js';
 import { isMasked, modeOf, withoutBox } from './masks.js';
-import { summariesOf } from './names.js';
-import {
-  actText,
-  decisionTag,
-  keyText,
-  linkTo,
-  one,
-  RULING_KIND,
-  rulingIn,
-  timeText,
-  verdictLetter,
-  visible,
-} from './parts.js';
+import { keyText, linkTo, one, RULING_KIND, rulingIn, timeText, verdictLetter, visible } from './parts.js';
 import { drawReasons } from './reasons.js';
 import { drawReview } from './review.js';
+import { stateOf, withDetails } from './state.js';
 
 /**
  * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.
  * @typedef {object} Shown
  * @property {import('../api.js').Proposal} answer
  * @property {{ epoch: number, commit: { index: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], signedVotes?: { validator: string, late?: true }[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
+ * @property {import('../api.js').Proposal} detailed The answer with the page's additions.
+ * @property {string[]} late The members that did not vote before it expired.
  * @property {AbortSignal} signal
  * @property {import('./routes.js').Visit['networkNow']} networkNow
  */
@@ -75,7 +66,9 @@ export async function drawDecision(visit) {
   const cards = SECTIONS.map(
     ({ name, title }) => html`<section class="card part" data-section="${name}"><h2>${title}</h2><div></div></section>`,
   );
-  const shown = { answer, proof, signal, networkNow };
+  const [detailed = answer] = await withDetails([answer], false);
+  const late = answer.reason === 'TIMEOUT' ? await read(`v1/late?id=${id}`, signal).catch(() => []) : [];
+  const shown = { answer, detailed, late, proof, signal, networkNow };
   put(root, html`${headOf(shown)}${cards}`);
   await Promise.all(
     SECTIONS.map(async ({ name, draw }) => {
@@ -119,8 +112,8 @@ const notice = (title, text) =>
 const problemText = (code, network) => (network.problem === code ? network.status : 'Nothing can be decided now.');
 
 /** Says why a proposal has ended as it has. @param {Shown} shown */
-function whyText({ answer, proof, networkNow }) {
-  const { reason = '', accepted, review, copyOf, votes = [] } = answer;
+function whyText({ answer, detailed, late }) {
+  const { accepted } = answer;
   const ruling = rulingIn(answer);
   if (ruling?.begin !== undefined)
     return html`With this record, the members ${accepted ? 'began' : 'tried to begin'} the reviews of <bdi>${visible(ruling.begin)}</bdi>.`;
@@ -129,25 +122,12 @@ function whyText({ answer, proof, networkNow }) {
     const text = accepted ? 'The members have ruled' : 'This attempt has ended no case. It proposed a ruling';
     return html`${text} ${what} <a href="#/decisions/${ruling.of}">the record of this case</a>.`;
   }
-  const isRuled = review?.state === 'RULED';
-  if (isRuled && accepted) return 'A ruling has approved it, and no model.';
-  if (isRuled && copyOf !== undefined)
-    return html`A review has approved this record. Act on it under <a href="#/decisions/${copyOf}">its new id</a>, and only there.`;
-  const why = `${capitalised(/** @type {Record<string, string>} */ (REASONS)[reason] ?? reason)}.${isRuled ? ' A review has answered it since.' : ''}`;
-  if (reason !== 'TIMEOUT') return why;
-  const network = networkNow();
-  if (answer.commit === undefined)
-    return `It expired before the network had ordered it. ${network.hasAll ? '' : `Now: ${network.status}`}`;
-  // The page knows only the members of the present epoch. A node may have deleted the votes.
-  const isKnown = votes.length > 0 && !(proof instanceof Error) && proof.epoch === network.epoch;
-  const silent = network.names.filter((name) => !votes.some(({ validator }) => validator === name));
-  const missing = isKnown && silent.length > 0 && `No vote of ${listed(silent)} was counted.`;
-  return html`${why} ${missing}`;
+  return html`${stateOf(detailed).why} ${late.length > 0 && `By this node's word, ${visible(listed(late))} did not vote in time.`}`;
 }
 
 /** @param {Shown} shown */
 function headOf(shown) {
-  const { answer, proof } = shown;
+  const { detailed: answer, proof } = shown;
   const { id, kind, execution = 'OK', winner, copyOf, decideTime, proposer, client, review, recordConfidence } = answer;
   /** @param {string} field */
   const isOpen = (field) => (proof instanceof Error ? field === 'act' : proof.unchecked.includes(field));
@@ -157,16 +137,10 @@ function headOf(shown) {
   const key = isOpen('key') ? undefined : answer.key;
   const plainKey = isOpen('plainKey') ? undefined : answer.plainKey;
   const isJudged = kind !== RULING_KIND && !(answer.accepted && review?.state === 'RULED');
-  const isMoved = review?.state === 'RULED' && copyOf !== undefined;
-  const tag = isMoved ? html`<span class="tag v-C">⇄ Approved under a new id</span>` : decisionTag(answer);
+  const { tag, cause, act } = stateOf(answer);
   const title = kind === RULING_KIND || key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(plainKey ?? key);
-  const { cause } = answer;
-  const named = cause?.field ?? cause?.rule ?? cause?.model ?? cause?.members?.join(' & ') ?? '';
   const facts = [
-    [
-      'Act on it',
-      kind !== RULING_KIND && marked('act', html`<b>${isMoved ? 'Only under the new id' : actText(answer)}</b>`),
-    ],
+    ['Act on it', kind !== RULING_KIND && marked('act', html`<b>${act}</b>`)],
     ['Confidence in this record', isJudged && recordConfidence !== undefined && percent(recordConfidence)],
     ['Kind', marked('kind', kind)],
     ['Key at other members', plainKey && key],
@@ -174,7 +148,7 @@ function headOf(shown) {
     ['Proposer', proposer],
     ['Client', client],
     ['Not carried out', execution !== 'OK' && execution],
-    ['Cause', marked('cause', cause && visible(`${cause.code} ${named}`))],
+    ['Cause', marked('cause', cause && html`${cause} <code>${answer.cause?.code}</code>`)],
     ['Approved under the id', marked('copyOf', copyOf && linkTo(copyOf))],
     ['Key held by', marked('winner', copyOf === undefined && winner && linkTo(winner))],
     ['Id', html`<span class="id">${id}</span>`],
@@ -197,10 +171,8 @@ function checkText({ act }, proof) {
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
-async function drawRecord(body, { answer, signal }) {
-  const { id, record, plain, kind } = answer;
-  const summary = record === undefined && (await summariesOf([answer], signal))[id];
-  if (summary) return put(body, html`<p><bdi>${visible(sentence(summary))}</bdi> (not checked)</p>`);
+function drawRecord(body, { detailed: { record, plain, kind, summary } }) {
+  if (summary) return put(body, html`<p><bdi>${visible(sentence(summary.text))}</bdi> (not checked)</p>`);
   if (record === undefined) {
     const text = kind
       ? 'This node has deleted the content of the record.'
@@ -240,7 +212,7 @@ function fieldsIn(data, prefix) {
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
-function drawVotes(body, { answer, proof }) {
+function drawVotes(body, { answer, proof, late }) {
   const { votes = [], accepted, review } = answer;
   if (accepted && review?.case !== undefined)
     return put(
@@ -254,7 +226,7 @@ function drawVotes(body, { answer, proof }) {
     const letter = verdictLetter(verdict);
     if (rulingIn(answer) !== undefined) return html`<tr><th>${validator}</th><td>${ON_RULING[letter]}</td></tr>`;
     const sure = letter !== '-' && confidence > 0 && `, ${percent(confidence)} sure`;
-    return html`<tr><th>${validator}</th><td><b class="v-${letter}">${VERDICTS[letter].join(' ')}</b>${sure}</td>
+    return html`<tr><th>${validator}</th><td><b class="v-${letter}">${VERDICTS[letter].join(' ')}</b>${sure}${late.includes(validator) && html` <span class="tag v-E">late</span>`}</td>
       <td class="id">${model && `models ${model.slice(0, 8)}`}</td></tr>`;
   });
   const table = html`<table class="pairs">${rows}</table><p>Votes that came after the decision are not counted.</p>`;

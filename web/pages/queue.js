@@ -5,6 +5,7 @@ import { html, put } from '../markup.js';
 import { recordLink } from './names.js';
 import { REVIEWER_ADVICE, timeText, visible } from './parts.js';
 import { causeList, findingText } from './review.js';
+import { stateOf, withDetails } from './state.js';
 
 /**
  * `ListReviewsResponse` of the API's schema as JSON.
@@ -48,7 +49,10 @@ export async function drawQueue({ root, query, signal }) {
   while (!signal.aborted) {
     try {
       const request = { unanswered, limit: PAGE_ROWS, after: query.get('after') ?? '' };
-      put(root, queueOf(await ask('ListReviews', request, signal), unanswered));
+      /** @type {Queue} */
+      const queue = await ask('ListReviews', request, signal);
+      const proposals = await withDetails(queue.cases?.map(({ proposal }) => proposal) ?? []);
+      put(root, queueOf(queue, proposals, unanswered));
     } catch (error) {
       const { refusal, message } = /** @type {import('../api.js').NodeError} */ (error);
       const isDenied = refusal === 'CLIENT_DENIED';
@@ -60,16 +64,22 @@ export async function drawQueue({ root, query, signal }) {
   }
 }
 
-/** @param {Queue} queue @param {boolean} isUnanswered */
-function queueOf({ cases = [], next, open = 0, unanswered = 0, kinds = [], waitingKinds = [] }, isUnanswered) {
+/** @param {Queue} queue @param {import('../api.js').Proposal[]} detailed @param {boolean} isUnanswered */
+function queueOf(
+  { cases = [], next, open = 0, unanswered = 0, kinds = [], waitingKinds = [] },
+  detailed,
+  isUnanswered,
+) {
   if (kinds.length + waitingKinds.length === 0) {
     return html`<header class="head"><h1>Reviews</h1>
       <p>This validator reviews nothing. Give it the setting <code>review</code>, or run <code>pq testnet start --review</code>.</p></header>`;
   }
-  const rows = cases.map((open) => {
+  const rows = cases.map((open, i) => {
     const { proposal, finding, sender = '' } = open;
-    return html`<tr><td>due ${timeText(proposal.review?.deadline)}</td>
-      <td>${recordLink(proposal)}${proposal.review?.earlier && ' (reconsidered)'}${causeList(open)}</td>
+    const { tag, cause } = stateOf(detailed[i] ?? proposal);
+    // The list of the case names the rules itself.
+    return html`<tr><td>${tag}<br>due ${timeText(proposal.review?.deadline)}</td>
+      <td>${recordLink(proposal)}${proposal.review?.earlier && ' (reconsidered)'}${!detailed[i]?.cause?.rule && cause && html`<p class="cause">${cause}</p>`}${causeList(open)}</td>
       <td>${proposal.kind} from <bdi>${visible(sender)}</bdi></td><td>${findingText(finding, false)}</td></tr>`;
   });
   const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Record, and why it waits</th><th>Kind and sender</th><th>This validator says</th></tr></thead>

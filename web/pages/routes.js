@@ -1,8 +1,7 @@
 // @ts-check
 // The addresses of the page. Every address that has no route shows the live view.
-import { html, put } from '../markup.js';
+import { byId, html, put } from '../markup.js';
 import { drawDecision } from './decision.js';
-import { one } from './parts.js';
 import { drawQueue } from './queue.js';
 import { drawTable } from './table.js';
 import { drawTry } from './try.js';
@@ -11,11 +10,8 @@ import { drawTry } from './try.js';
  * The network as the live view knows it.
  * @typedef {object} Overview
  * @property {boolean} isDevelopment
- * @property {boolean} hasQuorum
- * @property {boolean} hasAll True if every member is connected.
  * @property {string[]} names
  * @property {string} self The name of this node.
- * @property {number} epoch
  * @property {string} [problem] The code of this node's problem.
  * @property {string} status The sentences of the headline.
  * @property {string} approvals The stake that approves, in words. The next two are in words too.
@@ -54,9 +50,9 @@ export function showRoute(shared) {
   const [path = '', ...search] = location.hash.split('?');
   const route = ROUTES.find((each) => each.path.test(path));
   const root = document.createElement('div');
-  one(document, '#route').replaceChildren(root);
-  one(document, '#route').hidden = route === undefined;
-  one(document, '#live').hidden = route !== undefined;
+  byId('route').replaceChildren(root);
+  byId('route').hidden = route === undefined;
+  byId('live').hidden = route !== undefined;
   for (const link of document.querySelectorAll('nav a')) {
     const target = link.getAttribute('href') ?? '';
     link.ariaCurrent = (target === '#/' ? route === undefined : path.startsWith(target)) ? 'page' : null;
@@ -71,5 +67,5 @@ export function showRoute(shared) {
 /** The address of a search for an id or a key. @param {string} text */
 export function searchAddress(text) {
   if (/^[0-9a-f]{64}$/i.test(text.trim())) return `#/decisions/${text.trim().toLowerCase()}`;
-  return text === '' ? '#/decisions' : `#/decisions?${new URLSearchParams({ key: text })}`;
+  return `#/decisions?${new URLSearchParams({ key: text })}`;
 }

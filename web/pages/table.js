@@ -1,10 +1,11 @@
 // @ts-check
 // The table of all final decisions. Its filters are in the address, so a link shows the same table to a colleague.
-import { ask, kindsOfNode } from '../api.js';
+import { ask, kindsOfNode, read } from '../api.js';
 import { html, put } from '../markup.js';
 import { DECISION_NAMES, DECISIONS } from '../words.js';
-import { recordLink, summariesOf } from './names.js';
-import { actText, decisionTag, filledIn, one, timeText } from './parts.js';
+import { recordLink } from './names.js';
+import { filledIn, keyText, one, timeText } from './parts.js';
+import { causeText, replacedIn, stateOf, withDetails } from './state.js';
 import { ANY_KIND } from './try.js';
 
 /** @typedef {import('../api.js').Proposal} Proposal */
@@ -44,8 +45,8 @@ export async function drawTable({ root, query, signal }) {
     else location.hash = hash;
   });
 
-  /** Rows by cursor. @type {Map<string, unknown>} */
-  const rows = new Map();
+  /** The proposals of the rows, the newest first. @type {Proposal[]} */
+  let rows = [];
   let warning = '';
   /** @param {object} request @returns {Promise<string>} The token of the next page. */
   const addPage = async (request) => {
@@ -54,34 +55,25 @@ export async function drawTable({ root, query, signal }) {
     const page = await ask('List', { ...asked, votes: true }, signal).catch(() => ask('List', asked, signal));
     const { proposals = [], nextPageToken = '' } = page;
     warning = page.warning ?? '';
-    const summaries = await summariesOf(proposals, signal);
-    for (const proposal of await Promise.all(
-      proposals.map((/** @type {Proposal} */ each) => lastAnswerOf(each, proposals, signal)),
-    )) {
-      if (!fitsFilter(proposal, query)) continue;
-      const summary = summaries[proposal.id];
-      if (summary?.startsWith(LEARNING) || proposal.kind === SAMPLE_LABELS) continue;
-      rows.set(proposal.cursor, rowOf(proposal, summary));
-    }
-    const sorted = [...rows].sort(([a], [b]) => (a < b ? 1 : -1));
-    put(one(root, 'tbody'), html`${sorted.map(([, row]) => row)}`);
-    one(root, 'table').hidden = rows.size === 0;
+    const found = (await withDetails(proposals)).filter((each) => isShown(each, query));
+    const sorted = [...rows, ...found].sort((a, b) => (String(a.cursor) < String(b.cursor) ? 1 : -1));
+    const isReplaced = replacedIn(sorted);
+    rows = sorted.filter((_, i) => !isReplaced[i]);
+    put(one(root, 'tbody'), html`${rows.map(rowOf)}`);
+    one(root, 'table').hidden = rows.length === 0;
     return nextPageToken;
   };
   let pageToken = '';
-  let waits = false;
-  const load = async (wanted = rows.size + PAGE_ROWS) => {
+  let isUndecided = false;
+  const load = async (wanted = rows.length + PAGE_ROWS) => {
     more.hidden = true;
     status.textContent = 'Searching…';
     try {
       const filter = filterOf(query);
       if (query.get('key') && pageToken === '') {
-        const waiting = await waitingUnder(query, kinds, signal);
-        const lines = waiting.map(
-          (each) => html`<p>${recordLink(each)} of kind ${each.kind} waits for its decision.</p>`,
-        );
+        const lines = await undecidedUnder(query, kinds, signal);
         put(one(root, '.waiting'), html`${lines}`);
-        waits = waiting.length > 0;
+        isUndecided = lines.length > 0;
       }
       // Only kind and key together have an index. It gives the likely rows at once, while the search of all kinds goes on.
       if (query.get('key') && !query.get('kind') && pageToken === '') {
@@ -89,17 +81,17 @@ export async function drawTable({ root, query, signal }) {
       }
       let calls = 0;
       do pageToken = await addPage({ ...filter, pageToken });
-      while (pageToken !== '' && rows.size < wanted && ++calls < MAX_CALLS);
+      while (pageToken !== '' && rows.length < wanted && ++calls < MAX_CALLS);
       const key = query.get('key') ?? '';
       // A key may end with a blank, but mostly the blank was copied by mistake.
-      if (rows.size === 0 && !waits && pageToken === '' && key !== key.trim())
+      if (rows.length === 0 && !isUndecided && pageToken === '' && key !== key.trim())
         return location.replace(
           `#/decisions?${new URLSearchParams({ ...Object.fromEntries(query), key: key.trim() })}`,
         );
-      const count = countText(rows.size, pageToken === '', query.size > 0);
-      const note = warning || (rows.size === 0 && !waits && query.get('key') ? EXACT_KEY : '');
+      const count = countText(rows.length, pageToken === '', query.size > 0);
+      const note = warning || (rows.length === 0 && !isUndecided && query.get('key') ? EXACT_KEY : '');
       status.textContent = note === '' ? count : `${count.replace(/\.$/, '')}. ${note}`;
-      more.textContent = rows.size < wanted ? 'Search older decisions' : 'Show older decisions';
+      more.textContent = rows.length < wanted ? 'Search older decisions' : 'Show older decisions';
       more.hidden = pageToken === '';
     } catch (error) {
       status.textContent = /** @type {Error} */ (error).message;
@@ -109,48 +101,47 @@ export async function drawTable({ root, query, signal }) {
   };
   more.addEventListener('click', () => load());
   // After Back, as many rows are fetched again, because reviews may have changed them.
-  one(root, 'tbody').addEventListener('click', () => history.replaceState({ rows: rows.size, scrollY }, ''));
+  one(root, 'tbody').addEventListener('click', () => history.replaceState({ rows: rows.length, scrollY }, ''));
   const left = history.state;
   await load(Math.max(left?.rows ?? 0, PAGE_ROWS));
   if (left !== null && !signal.aborted) scrollTo(0, left.scrollY);
 }
 
-/**
- * A review approves a record with a key under a new id, which any member proposes. Both ids get the same row: the new id, with the member
- * that sent the record. If the node has deleted the other id, the row stays as it is.
- * @param {Proposal} proposal @param {Proposal[]} page @param {AbortSignal} signal @returns {Promise<Proposal>}
- */
-async function lastAnswerOf(proposal, page, signal) {
-  if (proposal.review?.state !== 'RULED') return proposal;
-  /** @param {string | undefined} id @returns {Promise<Proposal | undefined>} */
-  const find = async (id) =>
-    id === undefined
-      ? undefined
-      : (page.find((each) => each.id === id) ?? ask('Get', { id, votes: true }, signal).catch(() => undefined));
-  const last = (await find(proposal.copyOf)) ?? proposal;
-  const proposer = last.accepted && (await find(last.review?.case))?.proposer;
-  return proposer ? { ...last, proposer } : last;
-}
-
 /** The node filters by the vote and the proposer of an id, and a review changes both. @param {Proposal} proposal @param {URLSearchParams} query */
-function fitsFilter({ review, proposer }, query) {
+function isShown({ review, proposer, kind, summary }, query) {
+  if (summary?.text.startsWith(LEARNING) || kind === SAMPLE_LABELS) return false;
   if (review?.state !== 'RULED') return true;
   return query.get('decision')?.toUpperCase() !== 'EXPIRED' && (query.get('proposer') || proposer) === proposer;
 }
 
 /**
- * The records under the key of an address that are not final yet. The node finds them only by kind and key. Without a kind, this tries
- * those that the models name, and those of the newest decisions.
- * @param {URLSearchParams} query @param {string[]} named @param {AbortSignal} signal @returns {Promise<Proposal[]>}
+ * Lines about the records under the key of an address that are vetoed, or not final yet. The node finds the latter only by kind and key.
+ * Without a kind, this tries those that the models name, and those of the newest decisions.
+ * @param {URLSearchParams} query @param {string[]} named @param {AbortSignal} signal
  */
-async function waitingUnder(query, named, signal) {
-  const { key, kind } = Object.fromEntries(query);
+async function undecidedUnder(query, named, signal) {
+  const { key = '', kind } = Object.fromEntries(query);
   /** @type {{ proposals?: Proposal[] }} */
   const { proposals = [] } = kind ? {} : await ask('List', { pageSize: PAGE_ROWS }).catch(() => ({}));
   const kinds = new Set(kind ? [kind] : [...named, ANY_KIND, ...proposals.flatMap((each) => each.kind ?? [])]);
   signal.throwIfAborted();
   const found = await Promise.all([...kinds].map((each) => ask('Get', { kind: each, key }).catch(() => undefined)));
-  return found.filter((each) => each !== undefined && each.state !== 'FINAL');
+  /** @type {{ vetoes: { kind: string, time: string, cause: import('../api.js').Cause }[], isWhole: boolean }} */
+  const { vetoes, isWhole } = await read(`v1/vetoes?${new URLSearchParams({ key })}`, signal);
+  return [
+    ...found
+      .filter((each) => each !== undefined && each.state !== 'FINAL')
+      .map((each) => html`<p>${recordLink(each)} of kind ${each.kind} waits for its decision.</p>`),
+    ...vetoes
+      .filter((each) => !kind || each.kind === kind)
+      .map(
+        (each) => html`<p><span class="tag v-R">✕ Refused by a veto</span> <b><bdi>${keyText(key)}</bdi></b>
+        of kind ${each.kind}, at ${timeText(each.time)} UTC. ${causeText(each.cause)}</p>`,
+      ),
+    ...(isWhole
+      ? []
+      : [html`<p>Older vetoes were not searched. The operator finds them with <code>pq audit</code>.</p>`]),
+  ];
 }
 
 /** @param {URLSearchParams} query @param {string[]} kinds */
@@ -160,7 +151,7 @@ function filters(query, kinds) {
     const name = DECISION_NAMES[letter];
     return html`<option value="${name.toLowerCase()}" ${name === chosen && 'selected'}>${DECISIONS[letter][1]}</option>`;
   });
-  return html`<details ${matchMedia(WIDE).matches && 'open'}><summary>Filters${query.size > 0 && `: ${[...query.values()].join(', ')}`}</summary><form class="fields filters" aria-label="Filters">
+  return html`<details ${matchMedia(WIDE).matches && 'open'}><summary>Filters${query.size > 0 && `: ${[...query.values()].map(keyText).join(', ')}`}</summary><form class="fields filters" aria-label="Filters">
     <label class="wide">Key<input name="key" value="${query.get('key')}" autocapitalize="off" spellcheck="false"></label>
     <label>Kind<input name="kind" value="${query.get('kind')}" list="kinds" autocapitalize="off"></label>
     <label>Decision<select name="decision"><option value="">Any</option>${decisions}</select></label>
@@ -188,13 +179,14 @@ function filterOf(query) {
   return { key, kind, proposer, decision: decision?.toUpperCase() || undefined, ...times };
 }
 
-/** @param {Proposal} proposal @param {string} [summary] */
-function rowOf(proposal, summary) {
+/** @param {Proposal} proposal */
+function rowOf(proposal) {
+  const { tag, cause, act } = stateOf(proposal);
   const { kind, decideTime, proposer, review, copyOf } = proposal;
   // A ruled record stands at the place of its ruling. Its copy stays where it was decided.
   const time = (copyOf === undefined && !proposal.accepted && review?.ruleTime) || decideTime;
-  return html`<tr><td>${timeText(time)}</td><td>${recordLink(proposal, summary)}</td>
-    <td>${kind ?? '–'}</td><td>${decisionTag(proposal)}</td><td>${proposer ?? '–'}</td><td>${actText(proposal)}</td></tr>`;
+  return html`<tr><td>${timeText(time)}</td><td>${recordLink(proposal)}${cause && html`<p class="cause">${cause}</p>`}</td>
+    <td>${kind ?? '–'}</td><td>${tag}</td><td>${proposer ?? '–'}</td><td>${act}</td></tr>`;
 }
 
 /** @param {number} count @param {boolean} isComplete @param {boolean} isFiltered */

@@ -3,6 +3,7 @@
 import { kindsOfNode } from '../api.js';
 import { parseJson } from '../json.js';
 import { html, put } from '../markup.js';
+import { drafts, keepDraft } from './drafts.js';
 import { filledIn, one } from './parts.js';
 import { sendForm, TOKEN_FIELD } from './token-form.js';
 
@@ -42,6 +43,7 @@ export async function drawTry({ root, signal, networkNow }) {
     prefilled = textFor(kind);
     area.value = prefilled;
   });
+  keepDraft(form, 'try');
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
     const { kind, key = '', data = '' } = filledIn(form);
@@ -53,12 +55,13 @@ export async function drawTry({ root, signal, networkNow }) {
       // The text is sent as it is, so that the node refuses a field that is there twice.
       const body = `{"record":{"kind":${JSON.stringify(kind)},${key && `"key":${JSON.stringify(key)},`}"data":${data}}}`;
       const { id } = await sendForm(form, { method: 'Propose', role: 'propose', body });
+      drafts.delete('try');
       if (!signal.aborted) location.hash = `#/decisions/${id}`;
     } catch (error) {
       const { message } = /** @type {Error} */ (error);
       problem.textContent = error instanceof SyntaxError ? `The data is no JSON: ${message}` : message;
+      button.disabled = false;
     }
-    button.disabled = false;
   });
 }
 

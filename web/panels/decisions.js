@@ -1,6 +1,6 @@
 // The decisions that this page knows of: their numbers, and a list that shows some of them, slowly enough to read.
 import { byId, html, isInUse, put } from '../markup.js';
-import { visible } from '../pages/parts.js';
+import { replacedIn } from '../pages/state.js';
 import { DECISION_COLOURS, DECISIONS, shortSentence, VERDICTS } from '../words.js';
 
 /** At most two new rows a second. */
@@ -12,9 +12,8 @@ const MAX_MARKS = 7;
 const LEAST_SHARE = 0.085;
 
 export class Decisions {
-  constructor(titles, endings) {
+  constructor(endings) {
     this.endings = endings;
-    this.titles = titles;
     this.list = byId('stream');
     this.isReading = false;
     for (const name of ['pointerenter', 'focusin']) this.list.addEventListener(name, () => this.#read(true));
@@ -44,13 +43,10 @@ export class Decisions {
       this.rows = [...next, ...this.rows].slice(0, room);
       this.shownMs = network.now;
     }
-    // A review approves a record under a new id, whose row replaces that of the case.
-    const earlier = (network.earlier ?? []).filter(({ id }) => !this.rows.some((row) => row.id === id));
-    const shown = [...this.rows, ...earlier].slice(0, room);
-    const ids = new Set(shown.map(({ id }) => id));
-    const rows = shown
-      .filter((proposal) => !ids.has(this.endings.answerOf(proposal)?.copyOf))
-      .map((proposal) => rowOf(network, proposal, this.titles.of(proposal), this.endings.tagOf(proposal)));
+    const shown = [...this.rows, ...(network.earlier ?? [])].slice(0, room);
+    const states = shown.map((proposal) => this.endings.of(proposal, shortSentence));
+    const isReplaced = replacedIn(shown.map((proposal, i) => states[i].answer ?? proposal));
+    const rows = shown.flatMap((proposal, i) => (isReplaced[i] ? [] : rowOf(network, proposal, states[i])));
     put(this.list, rows.length === 0 ? html`<li class="none">The next decisions appear here.</li>` : html`${rows}`);
     this.#note();
   }
@@ -78,10 +74,9 @@ function rarest(proposals) {
   return proposals.findLast(({ decision }) => decision.decision === 'C') ?? proposals.at(-1);
 }
 
-function rowOf(network, { id, number, summary, votes }, title, tag) {
-  const text = title ?? visible(shortSentence(summary));
+function rowOf(network, { id, number, votes }, { title, tag }) {
   const target = number === undefined ? html`data-earlier="${id}"` : html`data-proposal="${number}"`;
-  return html`<li><button type="button" ${target}>${tag}<span class="what">${text}</span><span class="marks">${marksOf(network, votes)}</span></button></li>`;
+  return html`<li><button type="button" ${target}>${tag}<span class="what">${title}</span><span class="marks">${marksOf(network, votes)}</span></button></li>`;
 }
 
 /** One mark for the vote of each validator, or the number of votes of each kind in a large committee. */

@@ -1,48 +1,64 @@
 // @ts-check
-// Says how a decision of the live view has ended. Events tell only the result of the vote, so this asks the node about its review.
+// Asks the node about the decisions of the live view. Events tell only the result of the vote, and the kind and the id of a record.
 import { ask } from '../api.js';
 import { html } from '../markup.js';
-import { decisionTag } from '../pages/parts.js';
-import { DECISION_NAMES, tag } from '../words.js';
+import { readableOf } from '../pages/masks.js';
+import { fieldsText } from '../pages/names.js';
+import { keyText, visible } from '../pages/parts.js';
+import { stateOf, withDetails } from '../pages/state.js';
+import { capitalised, sentence } from '../words.js';
 
-/** Milliseconds between two questions about a record that has no last answer yet. */
+/** Milliseconds between two questions about a proposal that has no last answer yet. */
 const ASK_MS = 2000;
+/** The summary of a record: its kind, and the beginning of its id. */
+const RECORD = /^\S+ [0-9a-f]{8}$/;
+const UNKNOWN = { tag: html`<span class="tag v-E">…</span>`, why: '', cause: '' };
 
-/** @typedef {{ id: string, decision: { decision: keyof typeof DECISION_NAMES } }} Shown */
+/**
+ * @typedef {{ id: string, summary: string, decision: object }} Shown
+ * @typedef {{ askedMs: number, title?: string, answer?: import('../api.js').Proposal | undefined }} Known
+ */
 
 export class Endings {
-  /** @type {WeakMap<Shown, { askedMs: number, answer?: import('../api.js').Proposal }>} */
+  /** @type {WeakMap<Shown, Known>} */
   #known = new WeakMap();
+  #proofs;
   #onKnown;
 
-  /** @param {() => void} onKnown */
-  constructor(onKnown) {
+  /** @param {import('./proof.js').Proofs} proofs @param {() => void} onKnown */
+  constructor(proofs, onKnown) {
+    this.#proofs = proofs;
     this.#onKnown = onKnown;
   }
 
-  /** The newest answer of the node, if one has come. @param {Shown} proposal */
-  answerOf(proposal) {
+  /** The newest answer of the node, with the state and the title that are known by now. @param {Shown} proposal */
+  of(proposal, worded = sentence) {
     const known = this.#known.get(proposal) ?? { askedMs: Number.NEGATIVE_INFINITY };
+    if (!this.#known.has(proposal) && RECORD.test(proposal.summary)) void this.#name(proposal, known);
     this.#known.set(proposal, known);
-    const isSettled = known.answer?.act === 'YES' || known.answer?.act === 'NO';
-    if (!isSettled && performance.now() > known.askedMs + ASK_MS) void this.#ask(proposal.id, known);
-    return known.answer;
+    const { answer, askedMs } = known;
+    const isSettled = answer !== undefined && answer.act !== 'NOT_YET' && !answer.summary?.waiting;
+    if (!isSettled && performance.now() > askedMs + ASK_MS) void this.#ask(proposal.id, known);
+    const title = known.title ?? visible(worded(answer?.summary?.text ?? proposal.summary));
+    return { answer, title, ...(answer?.state === 'FINAL' ? stateOf(answer) : UNKNOWN) };
   }
 
-  /** The tag that the table of decisions has for it. @param {Shown} proposal */
-  tagOf(proposal) {
-    const { decision } = proposal.decision;
-    const answer = this.answerOf(proposal);
-    if (answer?.review !== undefined) return decisionTag({ ...answer, decision: DECISION_NAMES[decision] });
-    return answer === undefined && decision === 'E' ? html`<span class="tag v-E">– Undecided</span>` : tag(decision);
-  }
-
-  /** @param {string} id @param {{ askedMs: number, answer?: import('../api.js').Proposal }} known */
+  /** @param {string} id @param {Known} known */
   async #ask(id, known) {
     known.askedMs = Number.POSITIVE_INFINITY;
     // The headline tells when the node does not answer.
-    known.answer = await ask('Get', { id, rulings: true }).catch(() => known.answer);
+    const answer = await ask('Get', { id }).catch(() => undefined);
+    if (answer !== undefined) [known.answer] = await withDetails([answer]);
     known.askedMs = performance.now();
+    this.#onKnown();
+  }
+
+  /** A record is named only by what its proof shows. After a failure, a click on it shows the cause. @param {Shown} proposal @param {Known} known */
+  async #name(proposal, known) {
+    const record = await this.#proofs.check(proposal, { withRecord: true }).then(readableOf, () => undefined);
+    if (record === undefined) return;
+    const name = record.key === undefined ? record.kind : `${record.kind} ${keyText(record.key)}`;
+    known.title = capitalised([name, fieldsText(record.data)].filter(Boolean).join(': '));
     this.#onKnown();
   }
 }

@@ -2,9 +2,10 @@
 import { SILENT_MS, statusOf } from '../known/status.js';
 import { byId, html, put } from '../markup.js';
 import { visible } from '../pages/parts.js';
+import { causeText } from '../pages/state.js';
 import { duration, numberWord } from '../words.js';
 
-const SHOWN_CAUSES = 4;
+const SHOWN_CAUSES = 3;
 
 export function drawHeadline(network, silentMs) {
   const { state, sign, word, text } = statusOf(network, silentMs);
@@ -18,10 +19,8 @@ export function drawHeadline(network, silentMs) {
   );
   const causes = (network.latest.causes ?? []).toSorted(([, a], [, b]) => b - a).slice(0, SHOWN_CAUSES);
   byId('causes').hidden = causes.length === 0;
-  put(
-    byId('causes'),
-    html`Own records without YES: ${visible(causes.map(([cause, count]) => `${count} ${cause}`).join(', '))}.`,
-  );
+  const counts = causes.map(([cause, count]) => html` <b>${count} ×</b> ${causeText(cause)}`);
+  put(byId('causes'), html`Own records without YES:${counts}`);
   put(byId('claim'), claimOf(network));
   const { perSecond } = network.slots.recent(5);
   const [value, unit] = duration(network.finalMs).split(' ');

@@ -2,8 +2,7 @@
 import { Graph } from '../drawn/graph.js';
 import { SHOWN_MS, TOTAL_MS, tell } from '../known/story.js';
 import { byId, html, put } from '../markup.js';
-import { visible } from '../pages/parts.js';
-import { duration, percent, sentence, VERDICTS } from '../words.js';
+import { duration, percent, VERDICTS } from '../words.js';
 
 const HOLD_MS = 3000;
 const FRAME_MS = 50;
@@ -24,9 +23,8 @@ export class Lens {
   #drawn = {};
 
   /** `isStill`: the reader wants no motion. `onStory` is called with each decision that is shown. */
-  constructor(isStill, onStory, titles, endings) {
+  constructor(isStill, onStory, endings) {
     this.endings = endings;
-    this.titles = titles;
     this.isStill = isStill;
     this.onStory = onStory;
     this.graph = new Graph(byId('dag'), () => this.#frame());
@@ -132,7 +130,7 @@ export class Lens {
       byId('lens-what'),
       html`${isLast ? 'The last decision' : 'One decision'}${times > 1 && `, slowed down ${times} times`}`,
     );
-    const text = this.titles.of(proposal) ?? visible(sentence(proposal.summary));
+    const text = this.endings.of(proposal).title;
     put(byId('subject-text'), html`${text}`);
     byId('subject-text').title = text;
     this.#outcome(this.#drawn.phase);
@@ -141,7 +139,7 @@ export class Lens {
   #outcome(phase) {
     const { proposal } = this.#story;
     const isDecided = phase >= (proposal.decision.decision === 'C' ? 3 : 2);
-    put(byId('outcome'), isDecided ? this.endings.tagOf(proposal) : html``);
+    put(byId('outcome'), isDecided ? this.endings.of(proposal).tag : html``);
   }
 
   #play(isPlaying) {

@@ -1,12 +1,13 @@
 // How sure the models are, and how often they are right.
 import { ENOUGH } from '../known/scores.js';
 import { byId, html, isInUse, put } from '../markup.js';
-import { percent } from '../words.js';
+import { listed, percent } from '../words.js';
 import { drawMembers } from './members.js';
 
 /** In a large committee, only the models that are wrong most often are shown. */
 const MAX_ROWS = 6;
 const MAX_WORST = 5;
+const MAX_UNSURE = 4;
 /** The lowest value of the scale. */
 const LEAST = 0.5;
 
@@ -17,12 +18,17 @@ export function drawModels({ scores, names }) {
   put(byId('models-what'), html`${modelsTitle(scores)}`);
   void drawMembers();
   if (isInUse(byId('models'))) return;
-  const { judged, unanimous, hasLabels, tallies } = scores;
-  const agreed = html`All voted alike on <b>${percent(unanimous / judged)}</b> of proposals.`;
+  const { judged, unanimous, unsure, hasLabels, tallies } = scores;
+  const most = names.flatMap((name, i) => (unsure[i] > 0 ? [[name, unsure[i]]] : [])).sort(([, a], [, b]) => b - a);
+  const open = most.slice(0, MAX_UNSURE).map(([name, count]) => `${name} on ${count}`);
+  const others = most.length > MAX_UNSURE ? ', among others' : '';
+  const agreed = html`All said yes, or all no, on <b>${unanimous} of ${judged}</b> proposals.
+    ${open.length > 0 && `Unsure, and left out below: ${listed(open)}${others}.`}`;
   put(byId('models-say'), judged === 0 ? html`No votes yet.` : agreed);
   const rows = tallies.map(({ count, sure, right }, i) => ({
     name: names[i],
     count,
+    unsure: unsure[i],
     sure: sure / count,
     right: right / count,
   }));
@@ -36,7 +42,7 @@ export function drawModels({ scores, names }) {
     : rows;
   put(
     byId('models'),
-    html`${shown.map((row) => rowOf(row, measure, scores.areHidden))}${isMany && html`<li class="note">${rows.length - shown.length} more have higher figures</li>`}`,
+    html`${shown.map((row) => rowOf(row, measure, scores.areHidden))}${isMany && html`<li class="note">${rows.length - shown.length} more are not shown</li>`}`,
   );
   put(
     byId('models-key'),
@@ -44,9 +50,10 @@ export function drawModels({ scores, names }) {
   );
 }
 
-function rowOf({ name, count, sure, right }, measure, isHidden) {
+function rowOf({ name, count, unsure, sure, right }, measure, isHidden) {
   if (count < ENOUGH) {
-    const text = isHidden ? 'hidden from this client' : count === 0 ? 'no votes yet' : 'too few votes yet';
+    const few = unsure > count ? 'mostly unsure' : 'too few votes to compare';
+    const text = isHidden ? 'hidden from this client' : few;
     return html`<li><button type="button" data-explain="models"><span>${name}</span><span class="few-votes">${text}</span></button></li>`;
   }
   const at = (share) => 100 * Math.max(0, Math.min(1, (share - LEAST) / (1 - LEAST)));

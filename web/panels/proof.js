@@ -54,7 +54,7 @@ export class Proofs {
     if (this.#shown !== null || this.#asked === network) return;
     this.#asked = network;
     // The headline tells when the node does not answer.
-    const { proposals = [] } = await ask('List', { pageSize: 1, attempts: true }).catch(() => ({}));
+    const { proposals = [] } = await ask('List', { pageSize: 1 }).catch(() => ({}));
     if (proposals.length === 0 || this.#shown !== null) return;
     const [{ id, decision, reason, commit }] = proposals;
     return this.show(network, { id, decision: { decision: decision[0], reason, index: Number(commit) } });

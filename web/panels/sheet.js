@@ -6,7 +6,7 @@ import { byId, html, put } from '../markup.js';
 import { foldedText } from '../pages/folded.js';
 import { isMasked, readableOf } from '../pages/masks.js';
 import { keyText, visible } from '../pages/parts.js';
-import { capitalised, duration, percent, REASONS, sentence, VERDICTS } from '../words.js';
+import { duration, percent, sentence, VERDICTS } from '../words.js';
 import { EXPLANATIONS } from './explain.js';
 import { provedText, refusedText } from './proof.js';
 
@@ -30,11 +30,12 @@ export class Sheet {
   }
 
   async proposal(network, proposal) {
-    const { id, summary, decision, certificate, votes, round, author, label, ms } = proposal;
+    const { id, decision, certificate, votes, round, author, label, ms } = proposal;
+    const { title, tag, why, cause } = this.endings.of(proposal);
     const voteRows = network.names.map((name, i) => html`<tr><th>${name}</th><td>${voteText(votes[i])}</td></tr>`);
     const facts = [
       ['Final after', certificate === null ? 'not yet' : duration(certificate.ms - ms)],
-      ['Proposed by', `${network.names[author]}, round ${round}`],
+      ['In the block of', `${network.names[author]}, round ${round}`],
       ['Place in the order', `commit ${decision.index}`],
       label !== null && ['The truth, known later', label ? 'should be rejected' : 'should be approved'],
       ['Id', html`<code>${id}</code>`],
@@ -42,8 +43,8 @@ export class Sheet {
     ];
     const canReplay = tell(network, proposal) !== null;
     this.#open(
-      visible(sentence(summary)),
-      html`<p>${this.endings.tagOf(proposal)} ${capitalised(REASONS[decision.reason])}. <span id="confidence"></span></p><table>${voteRows}</table>
+      title,
+      html`<p>${tag} ${why} ${cause} <span id="confidence"></span></p><table>${voteRows}</table>
       <table>${facts.filter(Boolean).map(([name, value]) => html`<tr><th>${name}</th><td>${value}</td></tr>`)}</table>
       <div id="record"></div>
       <div class="actions"><a href="#/decisions/${id}">Open its page</a>${canReplay && html`<button type="button" data-replay="${proposal.number}">Watch it, slowed down</button>`}</div>`,

@@ -3,7 +3,9 @@
  *
  *   /v1/view               server-sent events: a `hello`, then four messages of view.ts a second. `Last-Event-ID` continues within the last
  *                          240. After a new `hello`, drop all earlier data. Rulings and failed claims of keys are left out.
- *   /v1/summaries?ids=A,B  one line about each decided proposal, by id
+ *   /v1/summaries?ids=A,B  one line about each decided proposal, by id; for a proposed change also whether it waits or has passed
+ *   /v1/vetoes?key=KEY     the newest records under a key that a veto has refused
+ *   /v1/late?id=ID         the members that did not vote before a proposal expired
  *   /v1/learned            the states of the shared models
  *   /v1/kinds              the fields that models read; with ?judged=KIND, true if a model, a rule or a module names that kind
  *   /v1/genesis            the genesis document
@@ -43,6 +45,10 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
     const ids = parameterOf(request, 'ids').split(',', MAX_SUMMARIES);
     sendJson(response, Object.fromEntries(ids.map((id) => [id, serviceNow().summaryOf(id)])));
   },
+  '/v1/vetoes': async ({ serviceNow, caller, request, response }) =>
+    sendJson(response, await serviceNow().vetoesUnder(parameterOf(request, 'key'), caller)),
+  '/v1/late': async ({ serviceNow, caller, request, response }) =>
+    sendJson(response, await serviceNow().lateVoters(parameterOf(request, 'id'), caller)),
   '/v1/epochs': ({ serviceNow, request, response }) => {
     sendBytes(response, serviceNow().epochs.chainFrom(Number(parameterOf(request, 'from')) >>> 0));
   },

@@ -14,7 +14,7 @@ import { parseJson } from '../../common/json.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
 import { verdictOf } from '../../node/archive/votes.ts';
-import { checkUpgradePlace, describeUpgrade, shownParameters } from '../../node/drive/upgrades.ts';
+import { checkUpgradePlace, describeUpgrade, readOr, shownParameters } from '../../node/drive/upgrades.ts';
 import type { Feature } from '../../node/feature.ts';
 import { approvedPartName, CHANGES_NAME } from '../../node/history/change-names.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
@@ -103,6 +103,20 @@ export class Changes implements Feature {
   bodiesOf(id: string): ChangeBodies {
     const passed = CHANGE_ID.test(id) ? this.#read<string[]>(`passed/${id}`) : undefined;
     return { bodies: passed ?? this.#find(id)?.bodies ?? [], hasPassed: passed !== undefined };
+  }
+
+  /** Describes the change in a decided proposal, if it waits or has passed. Undefined for all other proposals. */
+  describe(proposal: IdentifiedProposal): { text: string; waiting?: ProposedChange; hasPassed?: true } | undefined {
+    const upgrade = proposal.proposal.kind === UPGRADE_KIND ? readOr(proposal.proposal) : undefined;
+    if (upgrade === undefined || isPqError(upgrade)) return undefined;
+    const id = changeIdOf(upgrade);
+    const waiting = this.list().find((change) => change.id === id);
+    if (waiting !== undefined) return { text: waiting.words, waiting };
+    const { bodies, hasPassed } = this.bodiesOf(id);
+    if (!hasPassed) return undefined;
+    const amendment = partIn(upgrade) && amendmentFrom(bodies);
+    // The present committee may give other names to the members' places.
+    return { text: amendment ? amendmentWords(amendment) : describeUpgrade(proposal, null).value, hasPassed };
   }
 
   #find(id: string): Change | undefined {

@@ -1,19 +1,18 @@
-/** Knows why the records of this member's clients have no `YES`, counts these causes, and warns of one that stops many records. */
+/** Knows why the records of this member's clients have no `YES`, and warns of a cause that stops many records. */
 import { VERDICT } from '../../agent/opinion.ts';
 import { RECEIPT } from '../../app/application.ts';
 import { BoundedMap } from '../../common/bounded-map.ts';
 import { toHex } from '../../common/bytes.ts';
-import { type Cause, causeName, causeText } from '../../common/cause.ts';
+import { type Cause, causeText } from '../../common/cause.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { Clock } from '../../node/clock.ts';
 import type { Log } from '../../node/log.ts';
-import type { NodeMetrics } from '../../node/metrics/metrics.ts';
 import type { Problem } from '../../node/problem.ts';
 import type { VoteLog } from './vote-log.ts';
 
 /** The causes of at least so many records stay in memory. Older ones are read from the log of votes. */
 const REMEMBERED = 50_000;
-/** Kinds that are watched, and causes that are counted. */
+/** Kinds that are watched. */
 const MAX_NAMES = 256;
 /** The counts of a kind are halved after so many records, so that they describe the recent ones. */
 const RECENT_RECORDS = 400;
@@ -50,7 +49,8 @@ export interface CauseParts {
   readonly clock: Pick<Clock, 'now'>;
   readonly log: Log;
   readonly commit: () => number;
-  readonly metrics?: Pick<NodeMetrics, 'count'> | undefined;
+  /** True if a reviewer of this member had rejected the same record before. This member then leaves it to a person again. */
+  readonly wasRejectedHere?: ((decision: ArchivedDecision) => boolean) | undefined;
   /** This member's name. */
   readonly name?: (() => string | undefined) | undefined;
 }
@@ -67,8 +67,6 @@ function outvotersOf({ votes, committee }: ArchivedDecision, self: string | unde
 }
 
 export class Causes {
-  /** The records of this member's clients since the start, by the text of their cause. */
-  readonly counts = new Map<string, number>();
   readonly #parts: CauseParts;
   readonly #votes: Pick<VoteLog, 'near'>;
   #newer = new Map<string, Cause>();
@@ -117,16 +115,10 @@ export class Causes {
     const logged = isForgotten ? this.#votes.near(decided.id, entry.commit) : undefined;
     if (logged?.details?.cause !== undefined) return logged.details.cause;
     if (decided.decision === 'EXPIRED' && decided.reason !== 'SPLIT') return { code: 'TIMEOUT' };
+    if (logged === undefined && this.#parts.wasRejectedHere?.(decision)) return { code: 'RULE_ASKS' };
     // Release 0.12.0 has logged its objections without a cause.
     const hasObjected = counted ? isForgotten : logged !== undefined && logged.verdict !== VERDICT.APPROVE;
     return hasObjected ? undefined : { code: 'OUTVOTED', members: outvotersOf(decision, name) };
-  }
-
-  /** Counts a record of this member's clients that a decision or a veto has stopped. */
-  count(kind: string, cause: Cause): void {
-    const text = causeText(cause);
-    if (this.counts.size < MAX_NAMES || this.counts.has(text)) this.counts.set(text, (this.counts.get(text) ?? 0) + 1);
-    this.#parts.metrics?.count('causes_total', [kind, cause.code, causeName(cause)]);
   }
 
   /** Call it for each vote or veto on a record of this member's clients. Another member could raise or hide a warning with its records. */

@@ -63,6 +63,7 @@ export class RuleReports {
       key,
       id: toHex(id),
       rules,
+      ...(client.owner !== undefined && { owner: client.owner }),
       policy: policy.id.slice(0, POLICY_DIGITS),
       ...(lists.length > 0 && { lists: lists.map(({ name, sha256 }) => `${name}@${sha256.slice(0, LIST_DIGITS)}`) }),
     };

@@ -87,6 +87,7 @@ export function createReviews(
     onCase(changed, review, by) {
       core.hub.emit({ type: 'review', atMs: clock.systemMs(), id: changed.id, kind: changed.kind, ...review });
       if (policies === undefined || by === undefined || review.answer !== 'APPROVE') return;
+      policies.counts.drop(changed.id);
       const { committee, self } = core.consensus;
       const stop = stopOn(changed, changed.proposer === committee.validators[self ?? -1]?.name, vetoes, policies);
       // A record with a key says YES under the id that has taken the key.
