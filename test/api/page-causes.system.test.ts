@@ -165,10 +165,11 @@ test('the counts of causes have each record once, and the page drops those that 
   ]);
   for (const other of network.urls.slice(1)) expect(await countsAt(other)).toBeNull();
 
+  await page.goto('about:blank');
   await network.restart(0);
-  await page.reload();
-  const proved = await page.waitForRequest(/Decisions\/List.*pageSize%22%3A1%7D/);
-  expect((await (await proved.response()).json()).proposals[0].kind).toBe('loan');
+  const listed = page.waitForResponse(/Decisions\/List.*pageSize%22%3A1\b/);
+  await page.goto(url);
+  expect((await (await listed).json()).proposals[0].kind).toBe('loan');
   await reads(page, '#proof', 'is proved');
 });
 
