@@ -261,5 +261,7 @@ test('a member that abstains is named, and does not count as agreeing', async ({
   await reads(page, '#models-say', 'on 0 of 25 proposals. Unsure, and left out below: node-4 on 25.');
   await reads(page, '#models', 'node-4\nmostly unsure');
   await reads(page, '#causes', '25 × This member did not object, but node-3 and node-4 did not approve it.');
+  await page.locator('#recent-votes').evaluate((details) => details.setAttribute('open', ''));
+  await reads(page, '#recent-votes', 'Your last 25 of kind loan');
   await fits(page, 'abstains');
 });
