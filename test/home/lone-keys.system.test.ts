@@ -22,13 +22,11 @@ test('a validator that is alone gets new keys twice by the printed steps, and ke
 
   const move = async (from, to, stop) => {
     const printed = await run(`keys rotate --home ${from} --to ${to}`);
-    const [propose, startNew] = Array.from(printed.matchAll(/\$ (?:npx )?pq (.*)/g), ([, line]) => line);
+    const [show, approve, startNew] = Array.from(printed.matchAll(/\$ (?:npx )?pq (.*)/g), ([, line]) => line);
     const [, peers, done] =
       /beside it with other ports\. Restart the old one with (\S+) NEW_ADDRESS.* says "(.+?)"/.exec(printed);
-    const change = /--rotate \S+/.exec(propose)[0];
-    await run(propose);
-    await run(`committee approve --home ${from} ${change}`);
-    await run(propose.replace(' --dry-run', ''));
+    await run(show);
+    await run(approve.replace('HOME', from));
 
     const [address, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const beside = start(`${startNew} --listen ${address} --api ${api}`);

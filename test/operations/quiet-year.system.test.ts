@@ -6,6 +6,7 @@ import { HttpNode } from '../../src/client/http/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { runPq, SOON, startMembers } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
+import { LAST_RELEASE } from '../compatibility/release.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
 /** The warnings that this year may bring, and the action that each one needs. */
@@ -89,7 +90,7 @@ function startTraffic(url) {
 }
 
 test('the chores of a year fail no command, and every good payment gets one YES', async ({ skip }) => {
-  const old = releasedProgram('cb91f39a', skip);
+  const old = releasedProgram(LAST_RELEASE, skip);
   const models = Object.fromEntries(NAMES.map((name) => [name, MODEL]));
   const members = await startMembers(models, { program: old, genesis: ['--consensus', '3'], configOf });
   const { folder, apiOf } = members;
