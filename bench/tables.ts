@@ -6,7 +6,7 @@
  *   live     they get single records right after the import
  *   empty    the CPU time of a record without history
  *   slow     tables for a slow model; only on request
- *   import   one validator of this build imports generated payments, 4.5 million or `--rows N`; only on request
+ *   import   one validator imports generated payments: 450 000 and 4.5 million, or `--rows N,…`; only on request
  *
  * `empty` and `import` need no `--data`. `--quick` only shows that a part runs. `--port N` takes the ports from N on, in place of free ones.
  */
@@ -17,7 +17,7 @@ import { parseArgs } from 'node:util';
 import { headline, report } from '../src/bench/report.ts';
 import { THIS_BUILD } from './pace/setup.ts';
 import { Comparison } from './tables/comparison.ts';
-import { largeImport } from './tables/large-import.ts';
+import { largeImports } from './tables/large-import.ts';
 
 const { values } = parseArgs({
   options: {
@@ -34,13 +34,13 @@ const folder = mkdtempSync(join(tmpdir(), 'pq-tables-'));
 const firstPort = values.port === undefined ? undefined : Number(values.port);
 const builds = against === undefined ? [THIS_BUILD] : [THIS_BUILD, resolve(against)];
 const comparison = new Comparison({ builds, folder, firstPort, data, isQuick });
-const rows = Number(values.rows ?? (isQuick ? 20_000 : 4_500_000));
+const sizes = (values.rows ?? (isQuick ? '20000' : '450000,4500000')).split(',').map(Number);
 const parts = new Map<string, () => Promise<void>>([
   ['days', () => comparison.days()],
   ['live', () => comparison.live()],
   ['empty', () => comparison.empty()],
   ['slow', () => comparison.slow()],
-  ['import', () => largeImport({ build: THIS_BUILD, folder, firstPort }, rows)],
+  ['import', () => largeImports({ folder, firstPort }, builds, sizes)],
 ]);
 try {
   const wanted = values.filter.split(',');

@@ -1,6 +1,6 @@
 /** One validator imports generated payments with one `pq windows import`. */
 import { hash } from 'node:crypto';
-import { appendFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { table } from '../../src/cli/ui/table.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
@@ -34,7 +34,33 @@ function diskMbOf(home: string): number {
   return files.reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0) / 1e6;
 }
 
-export async function largeImport(options: CardOptions, rows: number): Promise<void> {
+/** The CPU time of a process and its threads, or of the children for which it has waited. Milliseconds. */
+function cpuMsOf(pid: number, of: 'itself' | 'children'): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
+  const first = of === 'itself' ? 11 : 13;
+  return 10 * (Number(fields[first]) + Number(fields[first + 1]));
+}
+
+/** Prints one column for each build and size. */
+export async function largeImports(
+  options: Omit<CardOptions, 'build'>,
+  builds: readonly string[],
+  sizes: readonly number[],
+): Promise<void> {
+  const titles: string[] = [];
+  const columns: Record<string, number>[] = [];
+  for (const rows of sizes)
+    for (const [i, build] of builds.entries()) {
+      titles.push(`${rows} rows${i === 0 ? '' : ', the other'}`);
+      columns.push(await largeImport({ ...options, build }, rows));
+      console.error(`${titles.at(-1)}: ${JSON.stringify(columns.at(-1))}`);
+    }
+  const cells = Object.keys(columns[0]!).map((name) => [name, ...columns.map((column) => column[name]!.toFixed(0))]);
+  console.log(table(['an import', ...titles], cells).join('\n'));
+}
+
+async function largeImport(options: CardOptions, rows: number): Promise<Record<string, number>> {
+  let figures = {};
   const file = join(options.folder, 'generated.csv');
   writeFileSync(file, `${HEADER}\n`);
   for (let first = 0; first < rows; first += DAY_ROWS)
@@ -45,7 +71,12 @@ export async function largeImport(options: CardOptions, rows: number): Promise<v
   await CardNetwork.run({ ...options, validators: 1, windows: WINDOWS }, async (cards) => {
     await cards.settled();
     const beganMs = Date.now();
-    const cpuMs = cards.network.mainThreadMs();
+    const totals = (): number[] => [
+      cpuMsOf(cards.network.pidOf(0), 'itself'),
+      cpuMsOf(process.pid, 'children'),
+      cards.network.writtenBytes(),
+    ];
+    const before = totals();
     const diskMb: number[] = [];
     const showProgress = (): void => {
       const calls = readdirSync(homePaths(cards.home).windowRows).length;
@@ -58,21 +89,23 @@ export async function largeImport(options: CardOptions, rows: number): Promise<v
       const { seconds, memoryMb } = await cards.send('windows import', file);
       await cards.settled();
       const stall = cards.longestStallSince(beganMs);
-      const figures = Object.entries({
+      const [nodeMs, commandMs, written] = totals().map((total, i) => (total - before[i]!) / rows);
+      figures = {
         'seconds of the command': seconds,
         'seconds until the merges have ended': (Date.now() - beganMs) / 1000,
-        "main thread's CPU time for a row, µs": (1000 * (cards.network.mainThreadMs() - cpuMs)) / rows,
+        "the validator's CPU time for a row, µs": 1000 * nodeMs!,
+        "the command's CPU time for a row, µs": 1000 * commandMs!,
+        'bytes written for a row': written!,
         'longest stall in CPU time, ms': stall.cpuMs,
         'longest stall on the clock, ms': stall.clockMs,
         'most memory, MB': memoryMb,
         'most disk, MB': Math.max(...diskMb),
         'disk at the end, MB': diskMbOf(cards.home),
-      });
-      const cells = figures.map(([name, value]) => [name, value.toFixed(0)]);
-      console.log(table([`an import of ${rows} rows`, 'measured'], cells).join('\n'));
+      };
     } finally {
       clearInterval(sampler);
       clearInterval(progress);
     }
   });
+  return figures;
 }

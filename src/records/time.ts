@@ -20,15 +20,22 @@ export interface StatedTime {
 export function timeOf(text: string): StatedTime | undefined {
   const parts = ISO_8601.exec(text.trim());
   if (parts === null) return undefined;
-  const at = (i: number): number => Number(parts[i] ?? 0);
+  const at = (i: number): number => (parts[i] === undefined ? 0 : digitsIn(parts[i]));
   const year = at(1) + CYCLE_YEARS;
   const dayMs = Date.UTC(year, at(2) - 1, at(3));
-  const isDay = at(2) >= 1 && at(2) <= 12 && at(3) >= 1 && dayMs < Date.UTC(year, at(2), 1);
+  const isDay = at(2) >= 1 && at(2) <= 12 && at(3) >= 1 && (at(3) <= 28 || dayMs < Date.UTC(year, at(2), 1));
   if (!isDay || at(4) > 23 || at(5) > 59 || at(6) > 60 || at(10) > 14 || at(11) > 59) return undefined;
   const zone = (parts[9] === '-' ? -1 : 1) * (60 * at(10) + at(11));
-  const nanos = Number((parts[7] ?? '').padEnd(9, '0'));
+  const nanos = parts[7] === undefined ? 0 : at(7) * 10 ** (9 - parts[7].length);
   const ms = dayMs - CYCLE_MS + 1000 * (60 * (60 * at(4) + at(5) - zone) + at(6)) + Math.floor(nanos / 1e6);
   return { ms, nanos, hasZone: parts[8] !== undefined };
+}
+
+/** `Number` takes several times as long for a new text. */
+function digitsIn(text: string): number {
+  let number = 0;
+  for (let i = 0; i < text.length; i++) number = 10 * number + text.charCodeAt(i) - 0x30;
+  return number;
 }
 
 /** Milliseconds since 1970; NaN unless the value is a time from 1970 on, as windows need it. */

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -9,7 +9,7 @@ import { Agent, startNode } from '../../src/index.ts';
 import { openWindows } from '../../src/member/windows/database.ts';
 import { ImportLog } from '../../src/member/windows/import-log.ts';
 import { ImportsNote } from '../../src/member/windows/imports-note.ts';
-import { WindowBook } from '../../src/member/windows/window-book.ts';
+import { HEAD_KEY, headOfFormat1, WindowBook } from '../../src/member/windows/window-book.ts';
 import { idFormOf } from '../../src/records/windows/series.ts';
 import { numbersOf } from '../member/windows/pages.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -88,6 +88,49 @@ test('windows of format 4 keep both series, and their limit holds for another sp
   const pay = (amount) => node.propose({ kind: 'card', data: { card: 'Ab1', amount } });
   expect(await pay(101)).toMatchObject({ act: 'NO', cause: { code: 'VETO' } });
   expect(await pay(100)).toMatchObject({ act: 'YES' });
+});
+
+test('windows of format 5 know the rows of both kinds of marks, and give them to a new window', async () => {
+  // The test runs on the day after the fixture was written, while its pages are kept.
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.parse('2027-01-11'), shouldAdvanceTime: true });
+  onTestFinished(() => void vi.useRealTimers());
+  const folder = temporaryDirectory();
+  const input = brotliDecompressSync(readFileSync(filesOf('windows-5').path('home.tar.br')));
+  execFileSync('tar', ['-x', '-C', folder], { input });
+  const file = join(folder, 'windows.json');
+  const set = JSON.parse(readFileSync(file, 'utf8'));
+  set.windows.added = { by: 'card', over: '20d', value: 'sum(amount)' };
+  writeFileSync(file, JSON.stringify(set));
+  const node = await startNode({
+    agent: new Agent(),
+    home: join(folder, 'home'),
+    windows: [file],
+    api: 0,
+    log: () => {},
+  });
+  onTestFinished(() => node.stop());
+  const call = (method, request) => new HttpNode(node.api).call(method, { kind: 'card', ...request }, 30_000);
+  for (const [i, table] of JSON.parse(readFileSync(join(folder, 'tables.json'), 'utf8')).entries())
+    expect(await call('ImportWindows', { ...table, run: 100 + i })).toEqual({ known: table.rows.length });
+  const values = async () => {
+    const { windows } = await call('ShowWindows', { data: { card: 'A', shop: 'S' }, time: '2020-01-07T00:00:00Z' });
+    return windows.map(({ value }) => value);
+  };
+  await expect.poll(values, { timeout: 30_000 }).toEqual([13, 4063, 12, 4063]);
+});
+
+test('only windows with packed marks have format 5, also in a backup', async () => {
+  const database = await openWindows(temporaryDirectory());
+  const book = new WindowBook(database, () => new Uint8Array(16));
+  onTestFinished(() => book.close());
+  const formats = async () => {
+    await book.flush();
+    const stored = database.get(HEAD_KEY);
+    return [stored, headOfFormat1(stored)].map((head) => JSON.parse(Buffer.from(head).toString()).format);
+  };
+  expect(await formats()).toEqual([4, 1]);
+  book.beginImport();
+  expect(await formats()).toEqual([5, 5]);
 });
 
 test('a note of imports of format 1 tells new windows of an unfinished table', async () => {

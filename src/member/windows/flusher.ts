@@ -15,7 +15,10 @@ export class Flusher {
   #begunMs = 0;
 
   isDue({ book, clock }: Flushed): boolean {
-    return this.running === undefined && (book.pages.isFlushDue || clock.now() >= this.#begunMs + book.flushMs);
+    return (
+      this.running === undefined &&
+      (book.pages.isFlushDue || clock.now() >= this.#begunMs + book.pages.scale * book.flushMs)
+    );
   }
 
   async flush({ book, clock, time, upkeep }: Flushed): Promise<void> {

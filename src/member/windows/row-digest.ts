@@ -5,10 +5,10 @@ import { Column } from '../../records/column.ts';
 import { decimalOf } from '../../records/values.ts';
 import { computedNamed } from '../../records/windows/computed-fields.ts';
 import type { Counter } from '../../records/windows/counter.ts';
+import { numberOfHash } from '../../records/windows/sources.ts';
 
 /** The sum of two digests must be a safe integer. */
-const DIGEST_BYTES = 6;
-const MODULUS = 256 ** DIGEST_BYTES;
+const MODULUS = 2 ** 48;
 
 /** The fields that tell rows without a key apart. Plain data. */
 export type RowFields = readonly (readonly [path: string, type: 'id' | 'number' | 'value'])[];
@@ -37,7 +37,7 @@ export function digestOf({ key, data }: JsonRecord, timeMs: number, fields: RowF
     return column.cellOf(fields[i]![1] === 'number' ? (decimalOf(value) ?? value) : value);
   };
   const content = key ?? columnsOf(fields).map(cellOf);
-  return hash('sha256', JSON.stringify([timeMs, content]), 'buffer').readUIntLE(0, DIGEST_BYTES);
+  return numberOfHash(hash('sha256', JSON.stringify([timeMs, content]), 'binary'));
 }
 
 export function absentFields({ data }: JsonRecord, fields: RowFields): string[] {

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -408,6 +408,33 @@ test('equal rows without keys all count if a crash has left the windows in the m
   ]);
   expect(await (await start(home, { n: COUNT }, { time: 'at' })).show(AFTER)).toEqual({ n: 2 });
 });
+
+test.each([true, false])(
+  'a crash loses no call of a table, and a second run counts no row twice (keys: %s)',
+  async (hasKeys) => {
+    const home = temporaryDirectory();
+    const paths = homePaths(home);
+    const at = new Date(Date.now() - 60_000).toISOString();
+    const rows = [10, 10, 30, 10].map((amount, i) => ({ record: card({ at, amount }, hasKeys && `k${i}`) }));
+    const table = { oldest: at, newest: at, rows: rows.length };
+    const startAgain = (isFilled) => start(home, { n: COUNT, sum: SUM }, { time: 'at' }, isFilled);
+    const first = await startAgain(true);
+    const send = ({ call }, run, some) => call('ImportWindows', { kind: 'card', run, rows: some, table });
+    await send(first, 1, rows.slice(0, 1));
+    const stored = join(temporaryDirectory(), 'windows');
+    cpSync(paths.windows, stored, { recursive: true });
+    await send(first, 1, rows.slice(1, 3));
+    await first.node.stop();
+    // The windows are as after the first call, and only the log has the second.
+    rmSync(paths.windows, { recursive: true });
+    cpSync(stored, paths.windows, { recursive: true });
+    const second = await startAgain(false);
+    await second.node.propose(card({ customer: 'Cem', at }));
+    expect(await second.show()).toEqual({ n: 'NOT_FILLED', sum: 'NOT_FILLED' });
+    expect(await send(second, 2, rows)).toEqual({ known: 3, counted: 1 });
+    expect(await second.show()).toEqual({ n: 4, sum: 60 });
+  },
+);
 
 test('a table that was imported half way makes windows unknown, until it is imported again or given up', async () => {
   const [home, nowMs] = [temporaryDirectory(), Date.now()];

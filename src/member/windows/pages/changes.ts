@@ -7,6 +7,7 @@ export class Changes {
   readonly keys = new KeyList();
   /** Marks, and pages that stand alone. The list is empty for a page that has gone back into its group. */
   readonly singles = new Map<string, StoredPage[]>();
+  scale = 1;
 
   get size(): number {
     return this.keys.places.length;
