@@ -27,7 +27,7 @@ export class SubmitQueue {
 
   /** Takes at least one proposal. Returns one result for each, in order. */
   async submit(proposals: ProposalList, caller: Submitter): Promise<SubmitResult[]> {
-    const key = `${caller.session} ${caller.owner} ${proposals.statedKindOf(0)}`;
+    const key = `${caller.session} ${caller.owner} ${caller.isPatient} ${proposals.statedKindOf(0)}`;
     let batch = this.#batches.get(key);
     if (batch === undefined) {
       const lists: ProposalList[] = [];

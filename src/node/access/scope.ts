@@ -19,6 +19,8 @@ export interface Scoped {
 export interface Submitter extends ClientName, Scoped {
   /** The name of a named client. */
   readonly client?: string;
+  /** Present if this call may wait longer for room after a start: see `Backlog`. */
+  readonly isPatient?: true;
 }
 
 /** True if some records are hidden from this client. */

@@ -13,6 +13,14 @@ const SAMPLE_MS = 1000;
 /** A burst waits for room instead of being refused: for so many milliseconds, and with so many records of one kind at most. */
 export const BURST_WAIT_MS = 3000;
 const MAX_BURST_RECORDS = 2048;
+/**
+ * New code is slow until it is compiled, so the pace of a lane's first busy time is below its capacity. A patient burst may then be larger.
+ * It waits longer if its records are so quick that the code, and not a model, sets the pace. Decisions in a millisecond.
+ */
+const WARMING = { ms: 60_000, records: 8192, leastPerMs: 0.1 };
+export const PATIENT_WAIT_MS = 8000;
+/** A record waits so long only if it still has this time afterwards. Milliseconds. */
+const LIFETIME_AFTER_WAIT_MS = 15_000;
 /** After a refusal, the load counts as lasting for this time, and no new burst waits for room. Milliseconds. */
 const OVERLOAD_MS = 2000;
 
@@ -37,6 +45,7 @@ export class Backlog {
   #last = { decided: 0, ms: 0 };
   #sample = { decided: 0, ms: 0 };
   #countedMs = 0;
+  #busyMs = 0;
   readonly #waiters = new Set<() => void>();
   #waiting = 0;
   #refusedMs = Number.NEGATIVE_INFINITY;
@@ -64,9 +73,11 @@ export class Backlog {
     return (this.#last.decided + this.#sample.decided) / Math.max(1, this.#last.ms + this.#sample.ms);
   }
 
-  /** At most so many more records that expire in `lifetimeMs` can be decided in time. `perMs`: the result of {@link pace}. */
-  room(session: number, lifetimeMs: number, perMs: number): number {
+  /** At most so many more records that expire in `leftMs` can be decided in time. `perMs`: the result of {@link pace}. */
+  room(session: number, leftMs: number, perMs: number): number {
     const { validators, recordMs, emitted, window } = this.#state();
+    // With their longer lifetime, new records would take all room from those that have waited.
+    const lifetimeMs = this.#waiting > 0 && this.#isWarming(perMs) ? Math.min(leftMs, LIFETIME_AFTER_WAIT_MS) : leftMs;
     // When all validators get busy, each keeps only its share of the models. The records that wait for a block must survive that.
     const turnMs = lifetimeMs / (validators + 1);
     const most =
@@ -79,6 +90,10 @@ export class Backlog {
           );
     // The pace shows only how much was sent, and the window may have held that down.
     return Math.max(most, Math.min(FULL_CALL, emitted + window), FEWEST_RECORDS) - this.aheadOf(session);
+  }
+
+  #isWarming(perMs: number): boolean {
+    return this.#busyMs < WARMING.ms && perMs >= WARMING.leastPerMs;
   }
 
   /** True while records without room are refused at once. */
@@ -112,11 +127,17 @@ export class Backlog {
     this.#wake();
   }
 
-  /** Lets a burst of `count` records wait. Calls `enter` whenever there may be room; it returns how many records still wait. */
-  async waitForRoom(count: number, enter: () => number): Promise<void> {
-    if (this.isOverloaded || this.#waiting + count > MAX_BURST_RECORDS) return this.refused();
-    const [untilMs, endings] = [this.#clock.now() + BURST_WAIT_MS, this.#endings];
+  /**
+   * Lets a burst of `count` records wait. Calls `enter` whenever there may be room; it returns how many records still wait. `lifetimeMs`: the
+   * shortest one among them, if their client can wait for {@link PATIENT_WAIT_MS}.
+   */
+  async waitForRoom(count: number, enter: () => number, lifetimeMs = 0): Promise<void> {
+    const isPatient = this.#busyMs < WARMING.ms && lifetimeMs >= PATIENT_WAIT_MS + LIFETIME_AFTER_WAIT_MS;
+    const most = isPatient ? WARMING.records : MAX_BURST_RECORDS;
+    if (this.isOverloaded || this.#waiting + count > most) return this.refused();
+    const [beganMs, endings] = [this.#clock.now(), this.#endings];
     for (let left = count; left > 0; left = enter()) {
+      const untilMs = beganMs + (isPatient && this.#isWarming(this.pace()) ? PATIENT_WAIT_MS : BURST_WAIT_MS);
       if (this.#clock.now() >= untilMs || this.#endings !== endings) return this.refused();
       this.#waiting += left;
       await this.#change(untilMs);
@@ -143,7 +164,9 @@ export class Backlog {
 
   #countTime(): void {
     const nowMs = this.#clock.now();
-    if (this.#size > 0) this.#sample.ms += nowMs - this.#countedMs;
+    const busyMs = this.#size > 0 ? nowMs - this.#countedMs : 0;
+    this.#sample.ms += busyMs;
+    this.#busyMs += busyMs;
     this.#countedMs = nowMs;
   }
 }

@@ -377,6 +377,25 @@ test('a burst of records waits until the first decisions show that it can be dec
   expect(new Set(codesOf(await results))).toEqual(new Set(['taken']));
 });
 
+test.each([
+  ['a patient client', true, 25_000, 'taken'],
+  ['another client', undefined, 25_000, 'NODE_BUSY'],
+  ['a patient client, if they expire soon', true, 20_000, 'NODE_BUSY'],
+])(
+  'after a start, records wait for more than three seconds only for patience: %s',
+  async (_, isPatient, lifetimeMs, code) => {
+    const { clock, admission, submit } = await setUp({ store: NO_DISK, check: () => null });
+    const burst = records('loan', 1150, clock.now() + lifetimeMs);
+    const results = submit(burst, { ...LOCAL_CLIENT, isPatient });
+    for (let decided = 0; admission.pending > 0; await new Promise(setImmediate)) {
+      clock.advance(100);
+      for (const bytes of burst.slice(decided, decided + 12)) admission.decided(identifyProposal(kernels, bytes).id);
+      decided += 12;
+    }
+    expect(codesOf(await results).find((each) => each !== 'taken') ?? 'taken').toBe(code);
+  },
+);
+
 test('an overloaded kind is refused, but not a repeated record, another kind, an upgrade or learning', async () => {
   const { admission, clock, submit } = await setUp({ store: NO_DISK, check: () => null });
   const expiryMs = clock.now() + 25_000;

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { Backlog, BURST_WAIT_MS } from '../../../src/node/admission/backlog.ts';
+import { Backlog, BURST_WAIT_MS, PATIENT_WAIT_MS } from '../../../src/node/admission/backlog.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 const LIFETIME_MS = 25_000;
@@ -69,3 +69,54 @@ test.each([
   await Promise.all([backlog.waitForRoom(1, later), decide()]);
   expect([first, refused, later].map(({ mock }) => mock.calls.length)).toEqual([tries, 0, 1]);
 });
+
+/** Calls of 40 records arrive each 100 ms, for `seconds`. `perSecondAt` gives the decisions a second at each time. */
+async function play({ seconds, perSecondAt, isPatient }) {
+  const clock = new ManualClock();
+  const backlog = new Backlog(clock, () => ({ validators: 4, recordMs: 500, emitted: 0, window: 16 }));
+  const [beganMs, expiries] = [clock.now(), []];
+  const counts = { refused: 0, expired: 0, decided: 0, longestWaitMs: 0 };
+  const send = async () => {
+    const sentMs = clock.now();
+    let left = 40;
+    const enter = () => {
+      const perMs = backlog.pace();
+      for (; left > 0 && backlog.room(1, sentMs + LIFETIME_MS - clock.now(), perMs) > 0; left--) {
+        backlog.add(1);
+        expiries.push(sentMs + LIFETIME_MS);
+      }
+      return left;
+    };
+    if (enter() > 0) await backlog.waitForRoom(left, enter, isPatient ? LIFETIME_MS : 0);
+    counts.refused += left;
+    counts.longestWaitMs = Math.max(counts.longestWaitMs, clock.now() - sentMs);
+  };
+  for (let step = 0, credit = 0; step < 10 * (seconds + 30); step++) {
+    if (step < 10 * seconds) void send();
+    clock.advance(100);
+    credit += perSecondAt((clock.now() - beganMs) / 1000) / 10;
+    const over = expiries.splice(0, Math.floor(credit));
+    credit %= 1;
+    for (const expiryMs of over) counts[expiryMs < clock.now() ? 'expired' : 'decided']++;
+    if (over.length > 0) backlog.remove(1, over.length, true);
+    await setImmediate();
+  }
+  return counts;
+}
+
+test('after a start, a patient burst waits until the code has become quick', async () => {
+  const load = { seconds: 20, perSecondAt: (second) => 110 + 12 * second };
+  expect((await play({ ...load, isPatient: false })).refused).toBeGreaterThan(800);
+  expect(await play({ ...load, isPatient: true })).toMatchObject({ refused: 0, expired: 0, decided: 8000 });
+});
+
+test.each([0.3, 4, 99, 110, 200, 350])(
+  'under lasting overload at %d decisions a second, patience lets no further record expire',
+  async (perSecond) => {
+    const load = { seconds: 90, perSecondAt: () => perSecond };
+    const [usual, patient] = [await play({ ...load, isPatient: false }), await play({ ...load, isPatient: true })];
+    expect(patient.refused).toBeGreaterThan(0);
+    expect(patient.expired).toBeLessThanOrEqual(usual.expired);
+    expect(patient.longestWaitMs).toBeLessThanOrEqual(perSecond < 100 ? BURST_WAIT_MS : PATIENT_WAIT_MS);
+  },
+);
