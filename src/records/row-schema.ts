@@ -13,27 +13,32 @@ import type { RecordSchema } from './schema.ts';
 import type { Data } from './values.ts';
 
 export type RowCheck = (record: ScannedRecord) => boolean;
+/** The checks of this file need no more of a record. */
+type SlotCheck = (record: Pick<ScannedRecord, 'tagAt' | 'scalarAt' | 'isEmptyTextAt'>) => boolean;
 
 /** Keywords that restrict no record. */
 const NOTES = /^(?:title|description|default|examples?|deprecated|\$comment|\$defs|definitions|\$schema|x-.*)$/s;
 const OBJECT_KEYWORDS = ['type', 'properties', 'required', 'additionalProperties'];
 const BOUNDS = ['minimum', 'maximum', 'exclusiveMinimum', 'exclusiveMaximum'];
-const UNSURE: RowCheck = () => false;
+const UNSURE: SlotCheck = () => false;
 
 /** A part of a schema, and the steps to it from the root. */
-interface Part {
+export interface Part {
   readonly content: unknown;
   readonly steps: readonly string[];
 }
 
 export function rowCheckOf(schema: RecordSchema, layout: RecordLayout): RowCheck {
-  const { $id: _, ...content } = schema.document;
-  // A further `$id` would change the meaning of references below it.
-  if (JSON.stringify(content).includes('"$id"')) return UNSURE;
-  return objectCheck(schema, { content, steps: [] }, layout.members);
+  return objectCheck(schema, rootOf(schema), layout.members);
 }
 
-function hasOnly(content: Data, keywords: readonly string[]): boolean {
+export function rootOf(schema: RecordSchema): Part {
+  const { $id: _, ...content } = schema.document;
+  // A further `$id` would change the meaning of references below it.
+  return { content: JSON.stringify(content).includes('"$id"') ? undefined : content, steps: [] };
+}
+
+export function hasOnly(content: Data, keywords: readonly string[]): boolean {
   return Object.keys(content).every((keyword) => keywords.includes(keyword) || NOTES.test(keyword));
 }
 
@@ -49,23 +54,36 @@ function referredBy(schema: RecordSchema, part: Part): Part {
   return { content: namedValue(schema.document, steps), steps };
 }
 
-/** The check of an object whose names are `members`, or undefined if they are not known. The recursion is as deep as a record. */
-function objectCheck(schema: RecordSchema, part: Part, members: readonly LayoutName[] | undefined): RowCheck {
+/** The part for each field of an object that has at most these names. Undefined if the object needs more than a check of each field. */
+export function fieldPartsOf(
+  schema: RecordSchema,
+  part: Part,
+  names: readonly string[],
+): (Part & { readonly isOptional: boolean })[] | undefined {
   const { content, steps } = referredBy(schema, part);
-  if (!isJsonObject(content) || !allows(content, 'object') || !hasOnly(content, OBJECT_KEYWORDS)) return UNSURE;
-  if (members === undefined) return hasOnly(content, ['type']) ? () => true : UNSURE;
+  if (!isJsonObject(content) || !allows(content, 'object') || !hasOnly(content, OBJECT_KEYWORDS)) return undefined;
   const { properties = {}, required = [], additionalProperties = true } = content;
-  const names = new Set(members.map(({ name }) => name));
-  // The library treats names such as `__proto__` in its own way.
-  if ((required as string[]).some((name) => !names.has(name) || name in Object.prototype)) return UNSURE;
-  const checks = members.map((member) => {
-    const { name, slot } = member;
+  if (!new Set(required as string[]).isSubsetOf(new Set(names))) return undefined;
+  return names.map((name) => {
     const own = Object.hasOwn(properties as Data, name)
       ? { content: (properties as Data)[name], steps: [...steps, 'properties', name] }
       : { content: additionalProperties, steps: [...steps, 'additionalProperties'] };
-    const fits = name in Object.prototype ? UNSURE : valueCheck(schema, own, member);
-    return { slot, fits, isOptional: !(required as string[]).includes(name) };
+    // The library treats names such as `__proto__` in its own way.
+    const content = name in Object.prototype ? undefined : own.content;
+    return { content, steps: own.steps, isOptional: !(required as string[]).includes(name) };
   });
+}
+
+/** The check of an object whose names are `members`, or undefined if they are not known. The recursion is as deep as a record. */
+function objectCheck(schema: RecordSchema, part: Part, members: readonly LayoutName[] | undefined): SlotCheck {
+  const parts = fieldPartsOf(schema, part, members?.map(({ name }) => name) ?? []);
+  if (parts === undefined) return UNSURE;
+  if (members === undefined) return hasOnly(referredBy(schema, part).content as Data, ['type']) ? () => true : UNSURE;
+  const checks = parts.map((own, i) => ({
+    slot: members[i]!.slot,
+    fits: valueCheck(schema, own, members[i]!),
+    isOptional: own.isOptional,
+  }));
   return (record) => {
     for (const { slot, fits, isOptional } of checks)
       if (record.tagAt(slot) === TAG.MISSING ? !isOptional : !fits(record)) return false;
@@ -73,7 +91,11 @@ function objectCheck(schema: RecordSchema, part: Part, members: readonly LayoutN
   };
 }
 
-function valueCheck(schema: RecordSchema, part: Part, { slot, members }: LayoutName): RowCheck {
+export function valueCheck(
+  schema: RecordSchema,
+  part: Part,
+  { slot, members }: Pick<LayoutName, 'slot' | 'members'>,
+): SlotCheck {
   const { content } = part;
   if (!isJsonObject(content)) return () => content === true;
   const [fitsObject, fitsScalar] = [objectCheck(schema, part, members), scalarCheck(schema, content, part.steps, slot)];
@@ -85,7 +107,7 @@ function valueCheck(schema: RecordSchema, part: Part, { slot, members }: LayoutN
 }
 
 /** Types and bounds are checked in the row. The library gets the single value for all other keywords. */
-function scalarCheck(schema: RecordSchema, content: Data, steps: readonly string[], slot: number): RowCheck {
+function scalarCheck(schema: RecordSchema, content: Data, steps: readonly string[], slot: number): SlotCheck {
   const { minLength = 0 } = content;
   const bounds = BOUNDS.flatMap((keyword) => content[keyword] ?? []);
   const hasPlainBounds = bounds.every((bound) => typeof bound === 'number' && !allows(content, 'string'));

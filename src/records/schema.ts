@@ -24,6 +24,8 @@ export interface RecordSchema {
   readonly uncheckedFormats: readonly string[];
   /** Such as `amount must be a number`. It never quotes a value. */
   readonly breachOf: SchemaCheck;
+  /** The first {@link breachOf}. A copy of the schema may have a stricter one, as for a mask or for negative amounts. */
+  readonly breachOfDocument: SchemaCheck;
   /** The check of a single value against the part of the document at these steps. */
   readonly checkOfPart: (steps: readonly string[]) => (value: unknown) => boolean;
 }
@@ -41,7 +43,7 @@ export async function schemaOf(written: unknown): Promise<RecordSchema> {
   const checks = compileSchema(document);
   const fields = declaredFields(document);
   if (fields.size < 2 || !fields.get('')!.types.includes('object')) throw new PqError('SCHEMA_INVALID', form);
-  return { document, sha256: hashOfJson('sha256', written), fields, ...checks };
+  return { document, sha256: hashOfJson('sha256', written), fields, ...checks, breachOfDocument: checks.breachOf };
 }
 
 /** Throws `SCHEMA_INVALID`, `MODEL_FILE_MISSING`, `FILE_TEXT`. */

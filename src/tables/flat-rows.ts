@@ -130,14 +130,14 @@ export interface CellChange {
 export interface ColumnChange extends Pick<Shape, 'isAside'> {
   /** Undefined for a column that stays as it is. */
   readonly cellsOf: (column: FlatColumn, row: TableRow) => CellChange | undefined;
-  /** False for a changed row that needs the change of a whole row after all. */
-  readonly accepts?: (row: TableRow) => boolean;
+  /** The function that it returns is false for a changed row that needs the change of a whole row after all. */
+  readonly acceptsIn?: (view: FlatBlock) => (row: FlatTableRow) => boolean;
 }
 
 /** `change` gets a row that it may alter. `byColumns` must give the same results; without it, every row becomes an object. */
 export function mappedRows(rows: Rows, change: (row: TableRow) => TableRow, byColumns: ColumnChange | undefined): Rows {
   const views = new Views(byColumns ?? {});
-  function viewOf(first: TableRow, block: FlatBlock): { view: FlatBlock; odd: ReadonlySet<number> } {
+  function changeOf(first: TableRow, block: FlatBlock): (row: TableRow) => TableRow {
     const changed = new Map<number, Vector>();
     const odd = new Set<number>();
     for (const [place, name] of block.fields.names.entries()) {
@@ -147,17 +147,21 @@ export function mappedRows(rows: Rows, change: (row: TableRow) => TableRow, byCo
       changed.set(place, vector);
       forRowsWith(vector, isNull, (row) => odd.add(row));
     }
-    return { view: views.of(block, changed), odd };
+    const view = views.of(block, changed);
+    const accepts = byColumns!.acceptsIn?.(view);
+    return (row) => {
+      const result = new FlatTableRow(row.line, view, row.flat!.row);
+      return odd.has(result.row) || accepts?.(result) === false ? change(plainRow(row)) : result;
+    };
   }
   function changedBatch(batch: readonly TableRow[]): TableRow[] {
-    const made = new Map<FlatBlock, ReturnType<typeof viewOf>>();
+    const made = new Map<FlatBlock, ReturnType<typeof changeOf>>();
     return batch.map((row) => {
       const { flat } = row;
       if (flat === undefined) return change(row);
       if (byColumns === undefined) return change(plainRow(row));
-      const { view, odd } = made.getOrInsertComputed(flat.block, (block) => viewOf(row, block));
-      const result = new FlatTableRow(row.line, view, flat.row);
-      return odd.has(flat.row) || byColumns.accepts?.(result) === false ? change(plainRow(row)) : result;
+      if (!made.has(flat.block)) made.set(flat.block, changeOf(row, flat.block));
+      return made.get(flat.block)!(row);
     });
   }
   return {

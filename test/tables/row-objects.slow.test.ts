@@ -99,10 +99,11 @@ const CELLS = [
 const TIMES = ['2024-03-01 10:00:00', '2024-03-01T10:00:00+02:00', '2024-03-31 02:30:00', 'NaT'];
 const BERLIN = zoneOf('Europe/Berlin');
 const TYPES = ['number', 'integer', 'string', 'boolean', ['number', 'null'], ['string', 'integer']];
+const LIMITS = [{}, {}, {}, {}, { minimum: 1 }, { minLength: 2 }, { enum: [0, 1, 'x'] }, { multipleOf: 2 }];
 
 test('a schema and a zone give the same rows by columns as by objects', async () => {
   const counts = { flat: 0, other: 0 };
-  for (let seed = 1; seed <= 60; seed++) {
+  for (let seed = 1; seed <= 120; seed++) {
     const random = generator(seed);
     const pick = (list) => list[Math.floor(random() * list.length)];
     const some = (list) => list.filter(() => random() < 0.6);
@@ -112,7 +113,8 @@ test('a schema and a zone give the same rows by columns as by objects', async ()
       names,
       times(12, () => cells.map(pick)),
     );
-    const fieldOf = (name) => (name === 'time' ? { type: 'string', format: 'date-time' } : { type: pick(TYPES) });
+    const fieldOf = (name) =>
+      name === 'time' ? { type: 'string', format: 'date-time' } : { type: pick(TYPES), ...pick(LIMITS) };
     const objectOf = (all, more) => ({
       type: 'object',
       properties: { ...Object.fromEntries(some(all).map((name) => [name, fieldOf(name)])), ...more },
@@ -120,7 +122,7 @@ test('a schema and a zone give the same rows by columns as by objects', async ()
       additionalProperties: random() < 0.4,
     });
     const inner = pick([{}, { o: objectOf(['x', 'y', 'time']) }, { 'o.x': {} }]);
-    const schema = await schemaOf(objectOf(['a', 'b', 'time'], { id: {}, ...inner }));
+    const schema = await schemaOf(objectOf(['a', 'b', 'time', ...pick([[], ['o']])], { id: {}, ...inner }));
     const options = withDeclaredTypes({
       schemaFor: () => schema,
       key: pick([undefined, 'a']),
@@ -139,4 +141,34 @@ test('a schema and a zone give the same rows by columns as by objects', async ()
     for (const { flat } of actual) counts[flat ? 'flat' : 'other']++;
   }
   expect(Math.min(counts.flat, counts.other)).toBeGreaterThan(100);
+});
+
+test('the check of a schema makes an object only of a doubtful row', async () => {
+  const number = { type: 'number', minimum: 0 };
+  const o = { type: 'object', properties: { x: number, y: { type: 'string' } } };
+  const schema = await schemaOf({ type: 'object', properties: { a: number, o }, required: ['a', 'o'] });
+  const asked = [];
+  const breachOf = (data) => {
+    asked.push(data.id);
+    return schema.breachOf(data);
+  };
+  const rows = [
+    ['fits', 1, 2, 'y'],
+    ['lacks-y', 1, 2, ''],
+    ['lacks-x', 1, '', 'y'],
+    ['lacks-o', 1, '', ''],
+    ['lacks-a', '', 2, 'y'],
+    ['negative', 1, -2, 'y'],
+  ];
+  const file = csvOf(['id', 'a', 'o.x', 'o.y'], rows);
+  const table = await openTable(file, { schema: { ...schema, breachOf, breachOfDocument: breachOf } });
+  const read = (await Array.fromAsync(table.batches())).flat();
+  expect(read.map(({ problems }) => problems[0]?.cause)).toEqual([
+    ...[undefined, undefined, undefined],
+    ...['o is missing', 'a is missing', 'o.x must be >= 0'],
+  ]);
+  expect(new Set(asked)).toEqual(new Set(['lacks-x', 'lacks-o', 'lacks-a', 'negative']));
+  const stricter = await openTable(file, { schema: { ...schema, breachOf: () => 'it is forbidden' } });
+  const [first] = await Array.fromAsync(stricter.rows());
+  expect(first.problems).toMatchObject([{ cause: 'it is forbidden' }]);
 });
