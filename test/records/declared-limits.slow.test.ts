@@ -1,6 +1,9 @@
 /** The setting `limits`, in a real validator. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
+import { importTable } from '../../src/cli/windows/import.ts';
 import { connect } from '../../src/connect.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { Agent } from '../../src/validator/agent.ts';
@@ -118,6 +121,37 @@ test('an imported refund without its payment lets no payment above the maximum p
   const record = { kind: 'card', data: at(time, 1001) };
   await expect(node.call('Propose', { record })).rejects.toMatchObject({ code: NO, data: { limit: { room: 1000 } } });
   expect(await inTurn(node, [at(time, 1001), at(time, 1000)])).toEqual([NO, 'YES']);
+});
+
+test("the messages of an import name the limit and the user's own field", async () => {
+  const { node, call } = await start({ ...REFUNDS, name: 'per-day' });
+  const time = minutesAgo(0);
+  const importing = async (csv) => {
+    const file = join(temporaryDirectory(), 'past.csv');
+    writeFileSync(file, csv);
+    const said = [];
+    const terminal = { advice: (text) => said.push(text), status() {}, clearStatus() {} };
+    await importTable(file, { api: [node.api] }, { terminal }).catch(({ message }) => said.push(message));
+    return said.join('\n');
+  };
+  const refusalOf = (method, request) => call(method, request).catch(({ message }) => message);
+  const messages = [
+    [await importing(`time,card,amount,paid\n${time},a,,${time}\n`), /limit per-day .* amount is missing/],
+    [await importing(`time,card,amount,paid\n${time},a,5,soon\n`), /limit per-day .* one of the fields .*paid/],
+    [await importing(`time,card,amount\n${time},a,5\n`), /The limit per-day reads paid, but no column/],
+    [
+      await refusalOf('ImportWindows', { kind: 'card', rows: [{ record: { data: { time, card: 'a', paid: time } } }] }),
+      /limit per-day .* amount is missing/,
+    ],
+    [
+      await refusalOf('Propose', { record: { kind: 'card', data: { time, card: 'a' } } }),
+      /limit per-day .* amount is missing/,
+    ],
+  ];
+  for (const [message, expected] of messages) {
+    expect(message).toMatch(expected);
+    expect(message).not.toMatch(/limit_per_day_|"where"|give it a gap/);
+  }
 });
 
 test('neither a negative imported row nor a signed schema makes room', async () => {

@@ -5,6 +5,7 @@ import { Column } from '../../records/column.ts';
 import type { Field } from '../../records/fields.ts';
 import type { ReadRecord } from '../../records/reader.ts';
 import { Unusable } from '../../records/values.ts';
+import { limitBehind } from '../../records/windows/declared-limits.ts';
 import { inputsOf, type WindowSet } from '../../records/windows/window-set.ts';
 import type { TableOptions } from '../../tables/row.ts';
 import type { Source } from '../../tables/source.ts';
@@ -38,7 +39,9 @@ export async function openSources(
   });
   for (const { path: name } of sources) {
     const field = set.fields?.find(({ reads }) => reads.some((each) => each.path === name));
-    const user = field === undefined ? 'A window' : `The field ${field.name}`;
+    const limit = field && limitBehind(set, field.name);
+    const user =
+      field === undefined ? 'A window' : limit === undefined ? `The field ${field.name}` : `The limit ${limit}`;
     if (field !== undefined && !table.has(name))
       throw new UsageError(
         'RECORD_HEADER',
@@ -62,10 +65,11 @@ export function countedColumnsOf(sources: readonly Field[]): Column[] {
 export function unusableAmong(
   columns: readonly Column[],
   record: ReadRecord,
-): { readonly path: string; readonly cause: string } | undefined {
+): { readonly path: string; readonly problem: string; readonly cause: string } | undefined {
   for (const column of columns) {
     const value = record.value(column);
-    if (value instanceof Unusable) return { path: column.path, cause: `${column.path} ${value.problem}` };
+    if (value instanceof Unusable)
+      return { path: column.path, problem: value.problem, cause: `${column.path} ${value.problem}` };
   }
   return undefined;
 }

@@ -8,6 +8,7 @@ import { Column } from '../../records/column.ts';
 import type { ReadRecord, RecordReader } from '../../records/reader.ts';
 import { MAX_AHEAD_MS } from '../../records/time.ts';
 import { converted, Unusable } from '../../records/values.ts';
+import { unusableText } from '../../records/windows/declared-limits.ts';
 import { sourcesOf, type TimedSet } from '../../records/windows/window-set.ts';
 import { withComputed } from '../../records/windows/window-values.ts';
 import { isoTextOf } from '../../tables/grid.ts';
@@ -38,108 +39,75 @@ export interface CheckedRow {
   readonly isUngrouped: boolean;
 }
 
-export class ImportRows {
-  readonly #table: Table;
-  readonly #set: TimedSet;
-  readonly #options: RowOptions;
-  readonly #labelOf: ReturnType<typeof labelReader>;
-  readonly #sources: readonly (string | undefined)[];
-  readonly #time: Column<'time'>;
-  readonly #columns: readonly Column[];
-  /** For each window, the columns of its `by`. */
-  readonly #grouping: readonly (readonly Column[])[];
-  readonly #latestMs = Date.now() + MAX_AHEAD_MS;
-
-  constructor(table: Table, set: TimedSet, options: RowOptions) {
-    this.#table = table;
-    this.#set = set;
-    this.#options = options;
-    this.#labelOf = labelReader(options);
-    this.#sources = [...sourcesOf(set).map(({ path }) => path), options.key, options.label];
-    this.#time = new Column(set.time, 'time');
-    // Only the node has the lists, so it alone can check the fields that need one.
-    const computed = (set.fields ?? []).filter(
-      ({ name, lists }) =>
-        lists.length === 0 && set.windows.some(({ by, field }) => name === field || by.includes(name)),
-    );
-    this.#columns = [...countedColumnsOf(sourcesOf(set)), ...computed.map(({ name }) => new Column(name, 'value'))];
-    this.#grouping = set.windows.map(({ by }) => this.#columns.filter(({ path }) => by.includes(path)));
-  }
-
+interface ImportRows {
   /** Rows of other kinds are left out. */
-  hasKind({ envelope }: TableRow): boolean {
-    return (envelope?.kind ?? this.#set.kind) === this.#set.kind;
-  }
+  hasKind(row: TableRow): boolean;
+  check(row: TableRow): CheckedRow | RowProblem;
+  /** Takes a row that has passed the check. `needsTime`: the node's windows name no field with the time. */
+  messageOf(row: TableRow, needsTime: boolean): Row;
+}
 
-  check(row: TableRow): CheckedRow | RowProblem {
+export function importRowsOf(table: Table, set: TimedSet, options: RowOptions): ImportRows {
+  const { kind } = set;
+  const labelOf = labelReader(options);
+  const sources = [...sourcesOf(set).map(({ path }) => path), options.key, options.label];
+  const placeOf = (name: string, line: number) => ({
+    line,
+    column: table.columns.find((each) => each.name === name)?.column || 1,
+  });
+  const time = new Column(set.time, 'time');
+  // Only the node has the lists, so it alone can check the fields that need one.
+  const computed = (set.fields ?? []).filter(
+    ({ name, lists }) => lists.length === 0 && set.windows.some(({ by, field }) => name === field || by.includes(name)),
+  );
+  const columns = [...countedColumnsOf(sourcesOf(set)), ...computed.map(({ name }) => new Column(name, 'value'))];
+  const grouping = set.windows.map(({ by }) => columns.filter(({ path }) => by.includes(path)));
+  const latestMs = Date.now() + MAX_AHEAD_MS;
+  const readOf = (row: TableRow): ReadRecord => withComputed(options.reader.of(row), set);
+  const keyIn = (row: TableRow) => (options.key === undefined ? row.envelope?.key : (valueIn(row, options.key) ?? ''));
+  const labelIn = (row: TableRow) =>
+    options.label === undefined ? null : labelOf(valueIn(row, options.label), placeOf(options.label, row.line));
+  // The column of --time may stand beside the data.
+  const timeIn = (row: TableRow, read: ReadRecord): unknown =>
+    read.value(time) ?? (set.time === options.time ? time.cellOf(valueIn(row, set.time)) : undefined);
+  const recordOf = (row: TableRow, key = keyIn(row)): JsonRecord => {
+    const data = without(row.data, options.label ?? DEFAULT_LABEL);
+    return key == null ? { kind, data } : { kind, data, key: keyOf(key) };
+  };
+  const check: ImportRows['check'] = (row) => {
     const { line } = row;
-    const set = this.#set;
-    const problem = row.problems.find(({ field }) => field === null || this.#sources.includes(field));
-    if (problem !== undefined) return problem;
-    const label = this.#labelIn(row);
-    if (typeof label === 'object' && label !== null) return label;
-    const read = this.#read(row);
-    const unusable = unusableAmong(this.#columns, read);
-    if (unusable !== undefined)
-      return problemAt('RECORD_VALUE', unusable.cause, this.#placeOf(unusable.path, line), unusable.path);
-    const key = this.#keyIn(row);
+    const problem = row.problems.find(({ field }) => field === null || sources.includes(field)) ?? labelIn(row);
+    if (typeof problem === 'object' && problem !== null) return problem;
+    const read = readOf(row);
+    const { path, problem: cause } = unusableAmong(columns, read) ?? {};
+    if (path !== undefined)
+      return problemAt('RECORD_VALUE', unusableText(set, path, cause!), placeOf(path, line), path);
+    const key = keyIn(row);
     if (typeof key === 'string' && converted(key, 'id') instanceof Unusable) {
       const what = `The key ${quoted(key)} was rounded as a number: export the column as text`;
-      return problemAt('RECORD_KEY', what, this.#placeOf(this.#options.key ?? '', line));
+      return problemAt('RECORD_KEY', what, placeOf(options.key ?? '', line));
     }
-    const timeMs = this.#timeIn(row, read);
-    if (typeof timeMs !== 'number' || timeMs < 0 || timeMs > this.#latestMs) {
+    const timeMs = timeIn(row, read);
+    if (typeof timeMs !== 'number' || timeMs < 0 || timeMs > latestMs) {
       const what = `${quoted(String(valueIn(row, set.time) ?? ''))} is no past time in ISO 8601, such as 2024-03-31T08:20:00Z. With --zone, other notations are read too`;
-      return problemAt('RECORD_TIME', what, this.#placeOf(set.time, line));
+      return problemAt('RECORD_TIME', what, placeOf(set.time, line));
     }
-    const record = this.#recordOf(row);
-    const isUngrouped = this.#grouping.every((by) => by.some((column) => read.value(column) === undefined));
+    const record = recordOf(row, key);
+    const isUngrouped = grouping.every((by) => by.some((column) => read.value(column) === undefined));
     try {
       return { record, timeMs, bytes: Buffer.byteLength(recordText(record)), isUngrouped };
     } catch (error) {
       if (!isPqError(error)) throw error;
       return problemAt(error.code, error.message.replace(/\.$/, ''), { line, column: 1 });
     }
-  }
-
-  /** Takes a row that has passed {@link check}. `needsTime`: the node's windows name no field with the time. */
-  messageOf(row: TableRow, needsTime: boolean): Row {
-    const label = this.#labelIn(row);
+  };
+  const messageOf: ImportRows['messageOf'] = (row, needsTime) => {
+    const label = labelIn(row);
     return {
-      record: this.#recordOf(row),
-      time: needsTime ? isoTextOf(this.#timeIn(row, this.#read(row)) as number) : undefined,
+      record: recordOf(row),
+      time: needsTime ? isoTextOf(timeIn(row, readOf(row)) as number) : undefined,
       label: typeof label === 'boolean' ? (label ? 'REJECT' : 'APPROVE') : undefined,
     };
-  }
-
-  #read(row: TableRow): ReadRecord {
-    return withComputed(this.#options.reader.of(row), this.#set);
-  }
-
-  #recordOf(row: TableRow): JsonRecord {
-    const { kind } = this.#set;
-    const key = this.#keyIn(row);
-    const data = without(row.data, this.#options.label ?? DEFAULT_LABEL);
-    return key == null ? { kind, data } : { kind, data, key: keyOf(key) };
-  }
-
-  #keyIn(row: TableRow): ReturnType<typeof valueIn> {
-    const { key } = this.#options;
-    return key === undefined ? row.envelope?.key : (valueIn(row, key) ?? '');
-  }
-
-  #labelIn(row: TableRow): ReturnType<ReturnType<typeof labelReader>> {
-    const { label } = this.#options;
-    return label === undefined ? null : this.#labelOf(valueIn(row, label), this.#placeOf(label, row.line));
-  }
-
-  /** The column of --time may stand beside the data. */
-  #timeIn(row: TableRow, read: ReadRecord): unknown {
-    const { time } = this.#set;
-    return read.value(this.#time) ?? (time === this.#options.time ? this.#time.cellOf(valueIn(row, time)) : undefined);
-  }
-
-  #placeOf(name: string, line: number): { line: number; column: number } {
-    return { line, column: this.#table.columns.find((each) => each.name === name)?.column || 1 };
-  }
+  };
+  return { hasKind: ({ envelope }) => (envelope?.kind ?? kind) === kind, check, messageOf };
 }

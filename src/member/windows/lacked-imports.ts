@@ -13,8 +13,8 @@ export function lackedImportsOf(
   windows: KindWindows,
   stoppedFor: (progress: Progress) => readonly TableSpan[],
 ): string[] {
-  const { kind, windows: all, fields = [] } = windows.counter.set;
-  const ifComputed = fields.length > 0 ? ` ${GAP_ADVICE} Otherwise, run` : ' Run';
+  const { kind, windows: all, fields = [], ofLimits } = windows.counter.set;
+  const ifComputed = fields.some(({ name }) => !ofLimits?.includes(name)) ? ` ${GAP_ADVICE} Otherwise, run` : ' Run';
   const named = all.map(({ name }, i) => ({ name, progress: windows.progressOf(i) }));
   const namesOf = (some: typeof named): string => some.map(({ name }) => name).join(', ');
   const problems = [...new Set(windows.progress.flatMap(stoppedFor))].map((table) => {
