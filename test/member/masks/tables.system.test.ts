@@ -217,7 +217,8 @@ test('commands quote no cell of a masked kind, and guess no other kind for its r
     expect(stderr, words).not.toMatch(HIDDEN);
     expect(code, words).not.toBe(0);
   }
-  expect((await network.call(0, 'ProposeMany', { records: ['Mallory'] })).message).not.toMatch(HIDDEN);
+  const { results } = await network.call(0, 'ProposeMany', { records: ['Mallory'] });
+  expect(results[0].message).not.toMatch(HIDDEN);
 
   await network.restart(0, { windows: [network.write('loans.json', { ...windows, kind: 'loan' })] });
   const file = network.write('rows.csv', head + row(5, 1));

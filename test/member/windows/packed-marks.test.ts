@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { packedMark, unpackedMark } from '../../../src/member/windows/packed-marks.ts';
 
-test('a packed mark gives back its time, its ids and its facts', () => {
+test('a packed mark gives back its time, its ids and its facts', async () => {
   const id = fc.oneof(fc.integer({ min: 1, max: 100 }), fc.integer({ min: 1, max: 2 ** 24 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(id, { minLength: 1 }), fc.array(fc.integer()), (ids, amounts) => {
       const { mark, facts } = unpackedMark(packedMark([1234, ...ids], [0, ...amounts]));
       expect(mark[0]).toBe(1234);
