@@ -14,7 +14,7 @@ import {
 } from '@platformatic/kafka';
 import type { Connection, FinalOutcome } from 'photon-quasar/connect';
 import { batchesOf, MAX_BATCH, sendsOf } from './batches.ts';
-import { isUnjudged } from './records.ts';
+import { hasCompeted, isUnjudged } from './records.ts';
 
 type TextMessage = MessageToProduce<string, string, string, string>;
 
@@ -64,7 +64,12 @@ function stepsAfter(after: string, network: Connection, kind: string): PassThrou
   async function fill(): Promise<void> {
     const onRetry = ({ message }: Error): void => console.error(message);
     const outcomes = network.follow({ after, kind, votes: true, onProgress: add, onRetry, onWarning: console.error });
-    for await (const outcome of outcomes) await add(outcome.cursor, messagesOf(outcome, kind));
+    for await (const outcome of outcomes) {
+      const messages = messagesOf(outcome, kind);
+      // The stream has no causes.
+      const isRepeated = messages.length > 0 && outcome.act === 'NO' && hasCompeted(await network.get(outcome.id));
+      await add(outcome.cursor, isRepeated ? [] : messages);
+    }
     steps.end();
   }
 

@@ -15,7 +15,7 @@ const PAUSE_MS = 1000;
 const MAX_PAUSE_MS = 60_000;
 const PARTITIONS_CHECK_MS = 5000;
 /** These codes concern one record. Any other lasting error, such as a wrong token, must not empty the topic. */
-const REFUSALS = /^(?:RECORD_\w+|API_BIG|KEY_TAKEN|KIND_UNJUDGED|VETO_UNKNOWN)$/;
+const REFUSALS = /^(?:RECORD_\w+|API_BIG|KEY_TAKEN|KIND_UNJUDGED|VETO_UNKNOWN|COMPETING)$/;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export async function proposeRecords(network: Connection, kafka: BaseOptions, kind: string): Promise<void> {
@@ -73,6 +73,11 @@ export function isUnjudged({ reason }: Outcome): boolean {
   return reason === 'TIMEOUT' || reason === 'EPOCH';
 }
 
+/** This NO does not stand either. The client has repeated the record until its timeout. */
+export function hasCompeted({ act, cause }: Outcome): boolean {
+  return act === 'NO' && cause?.code === 'COMPETING';
+}
+
 function recordOf({ key, value }: Message, kind: string): JsonRecord {
   if (!key?.length) throw new PqError('RECORD_KEY', 'Give each message a key, or it could be approved twice.');
   try {
@@ -95,6 +100,8 @@ async function proposeUntilDone(
       const outcome = await network.propose(record);
       // A vetoed record never comes with the stream of decisions.
       if (outcome.decision === 'REFUSED') throw new PqError('RECORD_VETOED', outcome.cause!.message!);
+      if (hasCompeted(outcome))
+        throw new PqError('COMPETING', 'Undecided records use up its limit: send it again later.');
       retryMs = outcome.review?.retryMs;
       if (outcome.state === 'FINAL' && !isUnjudged(outcome) && retryMs === undefined) return;
       cause = outcome.problem ?? outcome.review?.state ?? outcome.reason ?? outcome.state;
@@ -108,6 +115,8 @@ async function proposeUntilDone(
 }
 
 function isPassing({ code, data }: PqError): boolean {
+  // Only a refusal for a lack of room names its rule. It can last as long as a review, and must not hold up other customers.
+  if (code === 'VETO_UNKNOWN' && data.rule !== undefined) return false;
   // A record can expire on its way to a busy node.
   return code === 'API_UNREACHABLE' || code === 'PROPOSAL_EXPIRED' || data.status === 429 || Number(data.status) >= 500;
 }

@@ -33,7 +33,7 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
   if (code === Code.ResourceExhausted) headers['retry-after'] = RETRY_SECONDS;
   if (name === 'CURSOR_PRUNED') headers['pq-oldest'] = String(data.oldest);
   if (typeof data.winner === 'string') headers['pq-winner'] = data.winner;
-  if (name === 'RECORD_VETOED' && typeof data.rule === 'string') headers['pq-rule'] = encodeURI(data.rule);
+  if (name.includes('VETO') && typeof data.rule === 'string') headers['pq-rule'] = encodeURI(data.rule);
   if (name === 'RECORD_VETOED' && data.limit) headers['pq-limit'] = JSON.stringify(data.limit);
   return new ConnectError(`${name}: ${escapeControls(clientMessageOf(problem))}`, code, headers);
 }

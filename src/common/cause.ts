@@ -3,6 +3,7 @@
 export type CauseCode =
   | 'VETO'
   | 'RULE_REJECTS'
+  | 'COMPETING'
   | 'RULE_ASKS'
   | 'RULE_FAILED'
   | 'SCHEMA'

@@ -28,7 +28,7 @@ import {
   syncMemory,
 } from '../client/http/hallucinations.ts';
 import { lapsedOf } from '../client/http/lapsed.ts';
-import { despiteOverload } from '../client/http/overload.ts';
+import { despiteOverload, despiteRivals } from '../client/http/overload.ts';
 import type { LearnedState, Reported } from '../client/learning.ts';
 import { MAX_PAGE_SIZE } from '../client/limits.ts';
 import type { Topic } from '../client/messages.ts';
@@ -94,8 +94,10 @@ export class LocalNode implements OwnNode {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
     requireProposeOptions(options);
     requireExpiry(options.expiryMs);
-    return despiteOverload(requireTimeout(timeout), options.signal, (leftMs) =>
-      this.#service.records.propose(record, { ...options, timeout: leftMs }),
+    const send = (leftMs: number): Promise<Outcome> =>
+      this.#service.records.propose(record, { ...options, timeout: leftMs });
+    return despiteRivals(requireTimeout(timeout), options, (leftMs) =>
+      despiteOverload(leftMs, options.signal, send),
     ).catch((error: unknown) => vetoedOutcome(error, record));
   }
 

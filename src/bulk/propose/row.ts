@@ -4,6 +4,7 @@ import type { Plain } from '../../app/masked-format.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
 import type { JsonProposal } from '../../client/http/json-outcome.ts';
 import type { Masked } from '../../client/http/mask-calls.ts';
+import { hasCompeted } from '../../client/http/overload.ts';
 import type { Sent } from '../../client/http/record-sender.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import { fromHex, toHex } from '../../common/bytes.ts';
@@ -127,7 +128,7 @@ export class Row {
     const { accepted, decision, reason, execution = 'OK', confidence, verified, winner = '', review } = outcome;
     const timeMs = verified === undefined ? undefined : outcome.decidedMs;
     // A row stands for its record. The no of this id is not that of the row, if the record may have its yes under another one.
-    const isOpen = outcome.copyOf !== undefined || hasLostKey(outcome) || hasTimedOut(outcome);
+    const isOpen = outcome.copyOf !== undefined || hasLostKey(outcome) || hasTimedOut(outcome) || hasCompeted(outcome);
     const isOver = outcome.act === 'NO' && outcome.id === this.earlier?.id;
     const isRejected = !isOpen && outcome.act === 'NO' && review?.answer === 'REJECT';
     this.#result = {
@@ -161,10 +162,11 @@ export class Row {
     }
     // A hidden winner may be this very record, whose owner the node has lost. Its id must stay in the output then.
     if (isTaken && winner === '') this.#proposal = this.#earlierProposal;
+    const named = code === 'RECORD_VETOED' ? 'VETO' : rule && 'COMPETING';
     this.#result = {
       decision: 'REFUSED',
       reason: code,
-      cause: code === 'RECORD_VETOED' ? causeText({ code: 'VETO', rule }) : isTaken ? code : '',
+      cause: isTaken ? code : named ? causeText({ code: named, rule }) : '',
       winner,
       ...(((isTaken && winner !== '') || code === 'RECORD_VETOED') && { act: 'NO', unchecked: 'all' }),
     };

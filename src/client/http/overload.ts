@@ -2,6 +2,8 @@
 
 import { isRetried } from '../../common/codes.ts';
 import { isPqError } from '../../common/errors.ts';
+import type { Outcome } from '../outcome.ts';
+import type { ProposeOptions } from './decisions.ts';
 import { pauseMs, REAL_CLOCK, within } from './reader-clock.ts';
 
 /** A call goes on trying for this time at least, also if it does not wait for a decision. Milliseconds. */
@@ -40,6 +42,27 @@ export function despiteOverload<Result>(
 ): Promise<Result> {
   const callWithRest = (passedMs: number): Promise<Result> => call(Math.max(0, timeoutMs - passedMs));
   return despite(isOverload, Math.max(timeoutMs, TRY_MS), signal, callWithRest);
+}
+
+/** True for a `NO` that comes only from other records in flight. It does not stand, so the same record is judged again. */
+export function hasCompeted({ act, cause }: Outcome): boolean {
+  return act === 'NO' && cause?.code === 'COMPETING';
+}
+
+/** Repeats `call` while {@link hasCompeted}. It gets the rest of `timeoutMs`. A chosen expiry may give the same id again, and is not repeated. */
+export async function despiteRivals(
+  timeoutMs: number,
+  { signal, expiryMs }: Pick<ProposeOptions, 'signal' | 'expiryMs'>,
+  call: (leftMs: number) => Promise<Outcome>,
+): Promise<Outcome> {
+  const endMs = performance.now() + timeoutMs;
+  let outcome = await call(timeoutMs);
+  for (let tries = 1; hasCompeted(outcome) && outcome.key !== undefined && expiryMs === undefined; tries++) {
+    if (performance.now() + pauseMs(tries, 0) >= endMs) break;
+    await pause(tries, signal);
+    outcome = await call(Math.max(0, Math.ceil(endMs - performance.now())));
+  }
+  return outcome;
 }
 
 /** Repeats `call` for `timeoutMs` while the node answers that it is starting. Its port opens before it has read its store. */
