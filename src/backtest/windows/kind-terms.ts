@@ -15,6 +15,8 @@ export interface KindTerms {
   readonly lateMs?: number | undefined;
   /** The groups of the windows with `only`, at any node. */
   readonly only: readonly Pick<Window, 'by' | 'for'>[];
+  /** The fields by which any window groups records. */
+  readonly ids?: readonly string[];
   /** It reads records as the node does, but checks no schema. */
   readonly reader: RecordReader;
   /** The columns that windows count. */

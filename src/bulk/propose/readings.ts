@@ -120,6 +120,7 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
       vetoed: vetoFields(fields, new Set(own.flatMap(({ vetoes }) => vetoes))),
       fields,
       only: own.flatMap(({ only }) => only).filter(isGrouping),
+      ids: own.flatMap(sourcesIn).flatMap(({ path, use }) => (use === 'id' ? path : [])),
       time: timed && timeIn(timed),
       lateMs: typeof timed?.lateMs === 'number' ? timed.lateMs : undefined,
       schema,
