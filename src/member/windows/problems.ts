@@ -61,8 +61,9 @@ function untilText(
 ): string | undefined {
   const { archive, name } = parts;
   const standing = coverage.standingOf(progress);
-  if (standing.state === 'known')
-    return windows.imports.isBehind(progress) ? 'until they have read the kept imports' : undefined;
+  const { logged } = tracker.life.database!.book.head.imports.find(({ kind }) => kind === progress.series.kind) ?? {};
+  const ofImports = `until they have read the kept imports (now at part ${progress.importsRead ?? 0} of ${logged})`;
+  if (standing.state === 'known') return windows.imports.isBehind(progress) ? ofImports : undefined;
   if (standing.state === 'lacking')
     return `until ${new Date(standing.untilMs).toISOString()}, because records that may belong to their time are deleted`;
   if (progress.series.isOwn && name() === undefined) return 'until this validator is a member';
