@@ -12,7 +12,7 @@ import type { Voice } from '../assessment.ts';
 import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
 import type { Model } from '../model.ts';
 import { modelKeyOf } from '../model-source.ts';
-import { isAsked, type NamedVerdict, type PolicyModule, shownVerdict } from '../modules.ts';
+import { isAsked, type NamedVerdict, objectorsIn, type PolicyModule, shownVerdict } from '../modules.ts';
 import { VERDICT } from '../opinion.ts';
 import { strayTestOf } from '../own-kinds.ts';
 import { modelsFor, type Policy, type PolicyModel } from '../policy.ts';
@@ -116,6 +116,10 @@ export class Basis {
   /** Undefined unless a rule fired or failed. */
   rulesAt(place: number): RuleOutcome | undefined {
     return this.#answers.sums[place]!.rules;
+  }
+
+  objectorsAt(place: number): string[] {
+    return objectorsIn(this.#answers.sums[place]!, this.policy.rules);
   }
 
   /** Names of the checks that failed; undefined if nothing did. */

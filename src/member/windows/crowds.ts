@@ -64,10 +64,15 @@ export class Crowds {
     if (slot === END) return wasKnown && occasion === 'early';
     if (occasion === 'commit' && this.#waiting.size > 0)
       for (const group of this.#groupsOf(slot, limits)) this.#waiting.delete(group);
+    // A further try always waits. Otherwise two rivals could again each be the first at half of the members.
     const isAlone =
-      !wasKnown && inFlight.groups.isOldest(slot, limits) && !(this.#waiting.size > 0 && this.#isAwaited(slot, limits));
+      !wasKnown &&
+      inFlight.isFirstAt(slot) &&
+      inFlight.groups.isOldest(slot, limits) &&
+      !(this.#waiting.size > 0 && this.#isAwaited(slot, limits));
     if (occasion === 'hold' && !wasKnown) standings[slot] = isAlone ? 'held alone' : 'held';
     if (occasion === 'commit') standings[slot] = 'settled';
+    if (occasion === 'commit') inFlight.isNewAtCommit[slot] = !wasKnown;
     if (occasion !== 'early') return false;
     if (isAlone || standings[slot] === 'held alone') standings[slot] = 'settled';
     if (standings[slot] === 'settled') return false;

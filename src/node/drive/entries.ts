@@ -28,6 +28,7 @@ export interface Entry extends JudgedRecord {
   readBy: keyof RecordReading['paths'] | undefined;
   windows: SeenWindows | undefined;
   answer: number | undefined;
+  competing: JudgedRecord['competing'];
   verdict: Verdict;
 }
 
@@ -43,6 +44,7 @@ export function entryAt({ keyProblemOf }: EntryParts, payload: Payload, position
     readBy: undefined,
     windows: undefined,
     answer: undefined,
+    competing: undefined,
     verdict: VERDICT.ABSTAIN,
   };
 }

@@ -146,6 +146,10 @@ export class LimitAgent extends Agent {
     this.use(policy);
   }
 
+  override objectorsOf(item: ProposalData, owner: number): Promise<string[] | undefined> {
+    return this.#stage.holdTimeFor(super.objectorsOf(item, owner, ENDLESS_MS));
+  }
+
   override async opine(items: readonly ProposalData[], limitMs?: number, owner?: number): ReturnType<Agent['opine']> {
     const opining = this.#stage.holdTimeFor(super.opine(items, limitMs, owner, ENDLESS_MS));
     await new Promise<void>((done) => this.#stage.at(this.#stage.elapsedMs + JUDGING_MS, () => this.#life.do(done)));
