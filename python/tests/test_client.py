@@ -209,6 +209,18 @@ def test_a_record_is_sent_again_after_it_has_expired(node):
         assert connect(url).propose(order("expired")).act == "YES"
 
 
+@pytest.mark.parametrize(("code", "act"), [("COMPETING", "YES"), ("RULE_REJECTS", "NO")])
+def test_a_rejected_record_is_sent_again_only_if_it_has_competed(node, code, act):
+    rejected = {"id": "0" * 64, "state": "FINAL", "act": "NO", "decision": "REJECTED", "cause": {"code": code}}
+    replies = [{"results": [{"proposal": rejected}]}]
+
+    def competing(method, request):
+        return replies.pop() if replies and method == "ProposeMany" else node.call(method, **request)
+
+    with node.proxy(competing) as url:
+        assert connect(url).propose(order(code)).act == act
+
+
 @pytest.mark.parametrize(
     ("record", "change"),
     [

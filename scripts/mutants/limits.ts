@@ -4,11 +4,54 @@ import type { SimulatedMutant } from './simulated.ts';
 import type { Breakage } from './tree.ts';
 
 const CROWDS = ['member/windows/crowds'];
+const RIVALS = ['member/windows/rivals'];
 const LIMITS = ['member/windows/limits'];
 const DECLARED = ['records/declared-limits'];
 const OPEN_LIMITS = ['records/open-limits'];
 
 export const LIMIT_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'a stopped payment takes no room after a refund',
+    file: 'node/drive/competition.ts',
+    from: 'relief === undefined || !stillBreak',
+    to: 'relief === undefined',
+    tests: RIVALS,
+  },
+  {
+    name: 'a stopped payment takes no room beside a refund in flight',
+    file: 'member/windows/rivals.ts',
+    from: '[alone] : [alone, refunded]',
+    to: '[alone] : [alone]',
+    tests: RIVALS,
+  },
+  {
+    name: 'a payment that was approved under another id takes no room',
+    file: 'member/windows/rivals.ts',
+    from: 'breaks ? stop : { ...stop, limits: [] }',
+    to: 'stop',
+    tests: RIVALS,
+  },
+  {
+    name: 'a payment that a check stops for another reason takes no room',
+    file: 'node/drive/competition.ts',
+    from: 'alone?.some(isCode) ? await ask(roomy) : []',
+    to: '[]',
+    tests: RIVALS,
+  },
+  {
+    name: 'a payment from before a restart takes no room',
+    file: 'member/windows/windows.ts',
+    from: "if (occasion === 'recall') this.rivals",
+    to: 'if (false) this.rivals',
+    tests: RIVALS,
+  },
+  {
+    name: 'a further try is judged before its commit',
+    file: 'member/windows/crowds.ts',
+    from: 'inFlight.isFirstAt(slot) &&',
+    to: '',
+    tests: CROWDS,
+  },
   {
     name: 'a refusal takes a record with a vote out of the flight',
     file: 'member/windows/kind-windows.ts',

@@ -85,6 +85,7 @@ export const FEATURE_PARTS: readonly HomePart[] = FEATURES.flatMap(({ parts }) =
 export function createFeatures(core: FeatureHost): Features {
   const policies = createPolicies(core, {
     isOfClient: ({ cursor, decided }): boolean => owners.at(cursor, decided.id).length > 0,
+    contestOn: (decision): string | undefined => windows.rivals.contestOn(decision),
     wasRejectedHere: (decision): boolean => reviews.wasRejectedBefore(decision),
   });
   const masks: MaskGuard = new MaskGuard(core, () => reviews.rulings);
@@ -101,6 +102,7 @@ export function createFeatures(core: FeatureHost): Features {
   const screening = new Screening({
     maskRefusalOf: (mask) => masks.refusalOf(mask),
     onVetoed: (vetoed) => policies?.noteVeto(vetoed),
+    onCompeting: (...refusal) => policies?.noteCompeting(...refusal),
     plainKinds: core.parts.plainKinds,
     clock: core.parts.clock,
     readers: () => core.parts.agent.readers,

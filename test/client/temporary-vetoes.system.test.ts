@@ -53,7 +53,10 @@ test('pq propose gives up on a row that competes with an open case, and decides 
   await expect.poll(async () => (await network.node(0).listReviews()).cases, SOON).toHaveLength(1);
   await network.node(0).answerReview(id, 'APPROVE');
   const { stdout, stderr } = await proposeRows(network.urls[0], PAYMENTS.toSpliced(1, 2));
-  expect(rowsOf(stdout), stderr).toMatchObject([{ decision: 'REFUSED', reason: 'VETO_UNKNOWN' }, { act: 'YES' }]);
+  expect(rowsOf(stdout), stderr).toMatchObject([
+    { decision: 'REFUSED', reason: 'VETO_UNKNOWN', cause: 'COMPETING limit' },
+    { act: 'YES' },
+  ]);
 });
 
 test('a case that only competes with an approved one cannot be approved yet, and is not rejected for good', async () => {

@@ -104,13 +104,19 @@ export class Basis {
     return this.ballots.by[place]?.score ?? this.#answers.scores[place]!;
   }
 
-  /** Undefined for an approval. */
-  causeAt(place: number): Cause | undefined {
+  /** Undefined for an approval. `competing`: the limits that object only because of other records in flight. */
+  causeAt(place: number, competing?: readonly string[]): Cause | undefined {
     const verdict = this.ballots.verdicts[place]!;
     if (verdict === VERDICT.APPROVE) return undefined;
     const { policy } = this;
     const { kind } = this.#items[place]!;
-    return causeAt(this.#answers, place, verdict, { policy, kind, configured: entryFor(policy.thresholds, kind) });
+    const cause = causeAt(this.#answers, place, verdict, {
+      policy,
+      kind,
+      configured: entryFor(policy.thresholds, kind),
+    });
+    const isRejection = cause.code === 'VETO' || cause.code === 'RULE_REJECTS';
+    return isRejection && competing?.includes(cause.rule!) ? { code: 'COMPETING', rule: cause.rule! } : cause;
   }
 
   /** Undefined unless a rule fired or failed. */

@@ -37,9 +37,10 @@ export class CauseCounts {
     return [...this.#byText.values()].filter(([, count]) => count > 0);
   }
 
-  add(kind: string, cause: Cause, sent: Sent): void {
+  /** Returns false if the record has counted before. */
+  add(kind: string, cause: Cause, sent: Sent): boolean {
     const name = recordNameOf(sent);
-    if (this.#records.has(name)) return;
+    if (this.#records.has(name)) return false;
     const text = causeText(cause);
     if (this.#byText.size < MAX_CAUSES) this.#byText.getOrInsert(text, [cause, 0]);
     const counted = this.#byText.get(text) ?? null;
@@ -47,6 +48,7 @@ export class CauseCounts {
     this.#records.set(name, counted);
     if (sent.proposal.sender.length > 0) this.#keys.set(prefixAt(sent.proposal.sender, 0), true);
     this.#metrics?.count('causes_total', [kind, cause.code, causeName(cause)]);
+    return true;
   }
 
   /** False if no counted record has the key of this proposal. */

@@ -24,6 +24,7 @@ const WARNING_MS = 3_600_000;
 const WATCHED: Partial<Record<Cause['code'], readonly [share: number, advice: string]>> = {
   VETO: [0.5, 'Check this rule and its lists.'],
   RULE_REJECTS: [0.5, 'Check this rule and its lists.'],
+  COMPETING: [0.1, 'Look for open cases of these customers, and check that every member has this limit.'],
   RULE_ASKS: [0.5, 'Check this rule and its lists.'],
   RULE_FAILED: [0.1, 'pq explain shows why it cannot be computed.'],
   SCHEMA: [0.1, "Compare your schema with the senders' schemas."],
@@ -51,6 +52,8 @@ export interface CauseParts {
   readonly commit: () => number;
   /** True if a reviewer of this member had rejected the same record before. This member then leaves it to a person again. */
   readonly wasRejectedHere?: ((decision: ArchivedDecision) => boolean) | undefined;
+  /** The limit for which other records have competed with this one. */
+  readonly contestOn?: ((decision: ArchivedDecision) => string | undefined) | undefined;
   /** This member's name. */
   readonly name?: (() => string | undefined) | undefined;
 }
@@ -118,11 +121,16 @@ export class Causes {
     if (logged === undefined && this.#parts.wasRejectedHere?.(decision)) return { code: 'RULE_ASKS' };
     // Release 0.12.0 has logged its objections without a cause.
     const hasObjected = counted ? isForgotten : logged !== undefined && logged.verdict !== VERDICT.APPROVE;
-    return hasObjected ? undefined : { code: 'OUTVOTED', members: outvotersOf(decision, name) };
+    if (hasObjected) return undefined;
+    // The other members may have seen a rival first.
+    const rule = this.#parts.contestOn?.(decision);
+    return rule === undefined
+      ? { code: 'OUTVOTED', members: outvotersOf(decision, name) }
+      : { code: 'COMPETING', rule };
   }
 
   /** Call it for each vote or veto on a record of this member's clients. Another member could raise or hide a warning with its records. */
-  watch(kind: string, cause: Cause | undefined): void {
+  watch(kind: string, cause: Cause | undefined, rival?: string): void {
     if (!this.#recent.has(kind) && this.#recent.size < MAX_NAMES) this.#recent.set(kind, { all: 0, stops: new Map() });
     const recent = this.#recent.get(kind);
     if (recent === undefined) return;
@@ -132,7 +140,7 @@ export class Causes {
     }
     const watched = cause && WATCHED[cause.code];
     if (watched === undefined) return;
-    const text = causeText(cause!);
+    const text = `${causeText(cause!)}${rival ? `, while records of ${rival} take the room` : ''}`;
     const stops = recent.stops.getOrInsertComputed(text, () => ({ count: 0, lastMs: 0, watched }));
     stops.count++;
     stops.lastMs = this.#parts.clock.now();

@@ -32,6 +32,7 @@ export interface RivalBook {
 }
 
 export interface CompetitionParts {
+  /** An agent without this method has no policy, and so no limit. */
   readonly agent: Partial<Pick<Agent, 'objectorsOf'>>;
   readonly clock: Clock;
   readonly deadlineMs: () => number;

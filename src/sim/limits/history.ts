@@ -114,6 +114,9 @@ export function withDeclaredLimit(random: SeededRandom, history: History, member
       const atMs = step.atMs + random.pick([0, 50, 700, 750, 1500]);
       const payment = { n: ++n, card, atMs, ...(refund === 0 ? { amount: 600 } : { amount: refund, paidMs }) };
       steps.push({ act: 'pay', atMs, payment, member: random.below(members) });
+      // A liar's payment may break the limit at some members, and fit at those that have counted the refund.
+      if (history.has.liar && refund !== 0)
+        steps.push({ act: 'pay', atMs, payment: { n: ++n, card, atMs, amount: LIMIT - 300 }, member: members - 1 });
     }
   }
   return { ...declared, midnightMs: random.pick([0, 1501, 2000, 2600]), steps: steps.sort((a, b) => a.atMs - b.atMs) };

@@ -3,6 +3,8 @@
  * the rest of the simulator may.
  */
 import { SALT_BYTES } from '../../app/record-format.ts';
+import { hasCompeted } from '../../client/http/overload.ts';
+import { pauseMs } from '../../client/http/reader-clock.ts';
 import { toHex } from '../../common/bytes.ts';
 import { isPqError } from '../../common/errors.ts';
 import type { NodeParts } from '../../member/host.ts';
@@ -34,7 +36,10 @@ const CALM_MS = 90_000;
 /** A client gives up on a process that does not answer for so long. */
 const PATIENCE_MS = 8_000;
 const RETRY_MS = 300;
-const MAX_TRIES = 20;
+const MAX_TRIES = 21;
+/** The tries of the fifth law, and the first of its cards. */
+const FAIR_TRIES = 3;
+const FAIR_CARD = 100;
 /** The outcome of a call that may be repeated. */
 const AGAIN = 'AGAIN';
 
@@ -167,16 +172,25 @@ export class LimitPlay {
   }
 
   /** Repeats a call for a while, as the manual tells clients to. */
-  async #insist<Answer>(call: (tries: number) => Promise<Answer | string>): Promise<Answer | string> {
+  async #insist<Answer>(
+    call: (tries: number) => Promise<Answer | string>,
+    maxTries = MAX_TRIES,
+  ): Promise<Answer | string> {
     for (let tries = 0; ; tries++) {
       const answer = await call(tries);
-      if (answer !== AGAIN || tries === MAX_TRIES) return answer;
-      await new Promise<void>((resolve) => this.#parts.world.clock.after(RETRY_MS, resolve));
+      if (answer !== AGAIN || tries + 1 === maxTries) return answer;
+      await this.#sleep(
+        maxTries === MAX_TRIES ? RETRY_MS : pauseMs(tries + 1, this.#parts.stage.random.below(100) / 100),
+      );
     }
   }
 
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#parts.world.clock.after(ms, resolve));
+  }
+
   /** Resolves with `act`, or with the code of a refusal. `lifeMs`: the time until the first attempt expires. */
-  #pay(payment: Payment, member: SimValidator, lifeMs?: number): Promise<string> {
+  #pay(payment: Payment, member: SimValidator, lifeMs?: number, maxTries?: number): Promise<string> {
     const { world } = this.#parts;
     this.#payments.set(payment.n, payment);
     const salt = payment.key === 'with salt' ? new Uint8Array(SALT_BYTES).fill(payment.n) : undefined;
@@ -194,9 +208,10 @@ export class LimitPlay {
       if (answer.act === 'YES') this.#laws.told.add(answer.id);
       if (answer.act === 'YES' && !this.#firstPaid.has(payment.card))
         this.#firstPaid.set(payment.card, { ...payment, id: answer.id });
-      const isOpen = answer.state !== 'FINAL' || answer.reason === 'TIMEOUT' || answer.reason === 'EPOCH';
+      const isOpen =
+        answer.state !== 'FINAL' || answer.reason === 'TIMEOUT' || answer.reason === 'EPOCH' || hasCompeted(answer);
       return isOpen && payment.key !== 'none' ? AGAIN : answer.act;
-    });
+    }, maxTries);
   }
 
   async #import(payment: Payment): Promise<void> {
@@ -275,7 +290,9 @@ export class LimitPlay {
     }
     const fail = (breach: string): void => invariants.fail('SIM_LIMIT', { breach });
     for (const breach of this.#laws.breachesIn(this.#history, paid)) fail(breach);
-    if (this.#history.has.lateReviews) return;
+    const cards = new Set(this.#payments.values().map(({ card }) => card));
+    const rivals = this.#checkRivals(fail);
+    if (this.#history.has.lateReviews) return rivals;
     const checkRest = async (card: number): Promise<void> => {
       const used = this.#laws.usedBy(card, paid, this.#history);
       for (const { index, node } of this.#honest) {
@@ -288,6 +305,45 @@ export class LimitPlay {
       const answer = await this.#pay(rest, this.#honest[card % this.#honest.length]!);
       if (answer !== 'YES') fail(`law 4: card ${card} cannot pay its rest of ${rest.amount}: ${answer}`);
     };
-    await Promise.all(Array.from(new Set(this.#payments.values().map(({ card }) => card)), checkRest));
+    await Promise.all([rivals, ...Array.from(cards, checkRest)]);
+  }
+
+  /** The fifth law. The last member sends impossible payments for two new cards, which only a liar's veto lets through. */
+  async #checkRivals(fail: (breach: string) => void): Promise<void> {
+    const { world, stage } = this.#parts;
+    let n = -1000;
+    const pay = (card: number, amount: number, member: SimValidator, tries = FAIR_TRIES): Promise<string> =>
+      this.#pay(
+        { n: --n, card: FAIR_CARD + card, amount, atMs: Math.floor(world.elapsedMs) },
+        member,
+        undefined,
+        tries,
+      );
+    const payAll = (card: number, amounts: number[]): Promise<string[]> =>
+      Promise.all(amounts.map((amount) => pay(card, amount, stage.random.pick(this.#honest))));
+    let isOver = false;
+    const paying = Promise.all([
+      payAll(0, [600]).then(async (first) => [...first, ...(await payAll(0, [20, 20]))]),
+      this.#sleep(stage.random.below(500)).then(() => payAll(1, [600, 600])),
+      payAll(2, [600, 600, 600]),
+    ]).finally(() => {
+      isOver = true;
+    });
+    while (!isOver) {
+      // After the first payment, 500 is impossible too.
+      void pay(
+        0,
+        this.#firstPaid.has(FAIR_CARD) ? stage.random.pick([500, 5 * LIMIT]) : 5 * LIMIT,
+        this.#members.at(-1)!,
+        1,
+      );
+      void pay(1, 5 * LIMIT, this.#members.at(-1)!, 1);
+      await this.#sleep(50 + 2 * this.#history.farMs);
+    }
+    const [fitting, ...competing] = await paying;
+    if (fitting.some((answer) => answer !== 'YES')) fail(`law 5: payments that fit have got ${fitting}`);
+    for (const answers of competing)
+      if (answers.filter((answer) => answer === 'YES').length !== 1)
+        fail(`law 5: competing payments have got ${answers}`);
   }
 }

@@ -68,6 +68,14 @@ test('in a kind with a check, a record waits although no rule reads its window',
   expect(see('early', card('2')).isCrowded).toBe(true);
 });
 
+test('a further try of a decided record waits although it is alone', async () => {
+  const { node, see } = await start(undefined, [{ ...LIMIT, verdict: 'reject' }]);
+  expect((await node.propose(card('1', 'A', 5000))).decision).toBe('REJECTED');
+  await node.propose(card('later', 'other', 1));
+  expect(see('early', card('1', 'A', 5000)).isCrowded).toBe(true);
+  expect(see('early', card('2', 'B', 5000)).isCrowded).toBeUndefined();
+});
+
 test('a second id of a record in flight waits, and does not count the first', async () => {
   const { see } = await start();
   see('early', card('1'));

@@ -64,8 +64,8 @@ async function start(policy) {
     const first = await asked;
     const again = relieved.length > 0 && (await ask(relieved));
     return entries.map((entry) => {
-      const cause = (relieved.includes(entry) ? again : first).basis.causeAt(entry.answer);
-      return cause === undefined ? 'yes' : entry.competing ? 'competes' : 'no';
+      const cause = (relieved.includes(entry) ? again : first).basis.causeAt(entry.answer, entry.competing?.limits);
+      return cause === undefined ? 'yes' : cause.code === 'COMPETING' ? 'competes' : 'no';
     });
   }
   const decide = async (payment) => {
