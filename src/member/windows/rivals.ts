@@ -17,8 +17,8 @@ import type { Proposal, ProposalId } from '../../protocol/types.ts';
 import type { ProposalData } from '../../records/proposals.ts';
 import { assumedOf, looseOf, type WindowValue, withLoose, withWindows } from '../../records/windows/window-values.ts';
 import { END } from './in-flight-groups.ts';
-import type { KindWindows, Proposed } from './kind-windows.ts';
-import type { WindowView } from './problems.ts';
+import type { KindParts } from './kind-parts.ts';
+import type { KindWindows, Moment, Proposed } from './kind-windows.ts';
 
 const MAX_REMEMBERED = 40_000;
 /** If a record's groups have more records in flight, all of them count. */
@@ -26,21 +26,27 @@ const MAX_RIVALS = 4096;
 /** Other members may count a rival so long before or after this one does. Milliseconds. */
 const CONTEST_MS = 10_000;
 
+interface RivalParts extends Pick<KindParts, 'readers' | 'name'> {
+  readonly commitMs: () => number;
+  readonly windowsOf: (kind: string) => KindWindows | undefined;
+  readonly momentOf: (windows: KindWindows) => Moment;
+}
+
 export class Rivals {
-  readonly #view: WindowView;
+  readonly #parts: RivalParts;
   /** By id in hex: true if it broke a limit by itself at its first vote. */
   readonly #verdicts = new BoundedMap<string, boolean>(MAX_REMEMBERED);
   #stops = new WeakMap<Proposal, Stop>();
   /** By group: the limit for which its records have last competed. */
   readonly #contests = new BoundedMap<string, { readonly rule: string; readonly atMs: number }>(MAX_REMEMBERED);
 
-  constructor(view: WindowView) {
-    this.#view = view;
+  constructor(parts: RivalParts) {
+    this.#parts = parts;
   }
 
   note({ id, proposal }: Proposed, kind: string, stop: Stop): void {
     if (!this.#verdicts.has(toHex(id))) this.#verdicts.set(toHex(id), stop.limits.length > 0);
-    const inFlight = this.#view.tracker.kinds.get(kind)?.inFlight;
+    const inFlight = this.#parts.windowsOf(kind)?.inFlight;
     const slot = inFlight?.find(proposal, inFlight.identityFor(proposal)) ?? END;
     if (inFlight === undefined || slot === END) return;
     const breaks = [...inFlight.attemptsAt(slot).keys()].every((each) => this.#verdicts.get(each));
@@ -55,8 +61,8 @@ export class Rivals {
 
   /** The values of a record that `limits` stop only because of others in flight. Throws the codes of the archive. */
   relieve(own: Proposed, item: ProposalData, limits: readonly string[]): Relief | undefined {
-    const { parts, tracker } = this.#view;
-    const windows = tracker.kinds.get(item.kind);
+    const parts = this.#parts;
+    const windows = parts.windowsOf(item.kind);
     if (windows === undefined) return undefined;
     const { inFlight, counter } = windows;
     const { standings, isNewAtCommit } = inFlight;
@@ -84,7 +90,7 @@ export class Rivals {
       inFlight.stand(slot, standings[slot]!, unknown);
       return { proposal: inFlight.proposalAt(slot), alone: () => this.#alone(windows, slot) };
     });
-    const member = authors.size === 1 ? parts.name?.([...authors][0]) : undefined;
+    const member = authors.size === 1 ? parts.name([...authors][0]) : undefined;
     return { seen: { set: counter.set, values }, breaches, member };
   }
 
@@ -98,7 +104,7 @@ export class Rivals {
   /** A record without the others in flight. A second form has them in the windows to which it adds nothing, such as that of refunds. */
   #alone(windows: KindWindows, slot: number): ProposalData[] {
     const { id, proposal } = windows.inFlight.sightingAt(slot);
-    const record = this.#view.parts.readers().one(recordData(recordIn(proposal)));
+    const record = this.#parts.readers().one(recordData(recordIn(proposal)));
     const valuesWith = (counts: (other: number) => boolean): readonly WindowValue[] =>
       this.#valuesOf(windows, { id: id as ProposalId, proposal }, record, counts);
     const alone = valuesWith(() => false);
@@ -111,20 +117,25 @@ export class Rivals {
   }
 
   /** `counts` gets the records in flight of each series, the oldest first. */
-  #valuesOf(windows: KindWindows, own: Proposed, item: ProposalData, counts: (slot: number, place: number) => boolean) {
-    const { parts, coverage } = this.#view;
+  #valuesOf(
+    windows: KindWindows,
+    own: Proposed,
+    item: ProposalData,
+    counts: (slot: number, place: number) => boolean,
+  ): readonly WindowValue[] {
+    const parts = this.#parts;
     const { inFlight } = windows;
     const slot = inFlight.withId(own.id);
     const isOwn = slot === END || inFlight.rows.recordAt(slot).isOwn;
-    return windows.see(own, parts.readers().one(item), coverage.momentOf(windows), isOwn, false, undefined, {
+    return windows.see(own, parts.readers().one(item), parts.momentOf(windows), isOwn, false, undefined, {
       addRows: (group, place, _first, _last, rows) =>
         inFlight.groups.addEach(group, place, rows, (each) => counts(each, place)),
     });
   }
 
   #groupsOf(item: ProposalData): string[] {
-    const counter = this.#view.tracker.kinds.get(item.kind)?.counter;
-    const groups = counter?.read(this.#view.parts.readers().one(item)).groups ?? [];
+    const counter = this.#parts.windowsOf(item.kind)?.counter;
+    const groups = counter?.read(this.#parts.readers().one(item)).groups ?? [];
     return counter?.approvedPlaces.flatMap((place) => (groups[place] ? item.kind + groups[place] : [])) ?? [];
   }
 }
