@@ -119,7 +119,9 @@ test("a member's own data reaches another machine by the manual's steps, and the
   await expectOwnData(moved);
   await expect.poll(async () => (await alice.getReview(id)).finding?.source, SOON).toBe('PERSON');
 
-  expect(await pq(`backup --home ${moved} --out backup --no-archive`)).toMatch(/reasons.*\nIt leaves out archive/);
+  expect(await pq(`backup --home ${moved} --out backup --no-archive`)).toMatch(
+    /^backup has .*reasons.*^It leaves out archive/ms,
+  );
   await members.stop('alice', 'SIGKILL');
   rmSync(at('there'), { recursive: true });
   const rotate = `keys rotate --home backup --to alice-3 --endpoint ${members.endpointOf('bob')}`;
