@@ -2,12 +2,23 @@
 // connects again by itself. All other errors are handled here.
 import { askSession, pause } from './api.js';
 import { parseJson } from './json.js';
-import { html, put } from './markup.js';
+import { html, put, storage } from './markup.js';
 import { drafts } from './pages/drafts.js';
 
 const RETRY_MS = 1000;
 const ENDED = 'Your session has ended.';
 const SIGNING_OUT = `Signing out… You are still signed in until the node answers. Keep this tab open, or delete this site's cookies.`;
+
+/** The filters of an address may name a key. */
+const withoutFilters = () => location.href.replace(/(#.*?)\?.*/, '$1');
+const sessionOfTab = () => Number(storage('sessionStorage')?.getItem('session') ?? 0);
+
+/** A page cannot delete entries of its tab's history. So each entry notes its session, and loses its filters in a later one. */
+export function claimAddress() {
+  const session = sessionOfTab();
+  if ((history.state?.session ?? session) === session) history.replaceState({ ...history.state, session }, '');
+  else history.replaceState({ session }, '', withoutFilters());
+}
 
 export class Connection {
   #source;
@@ -87,8 +98,8 @@ export class Connection {
     put(document.body, html`<p class="door" role="status">${meanwhile}</p>`);
     const ended = drafts.size > 0 ? `${why || ENDED} The text that you had typed was not saved, and is deleted.` : why;
     drafts.clear();
-    // The filters of an address may name a key.
-    history.replaceState({ ended }, '', location.href.replace(/(#.*?)\?.*/, '$1'));
+    storage('sessionStorage')?.setItem('session', String(sessionOfTab() + 1));
+    history.replaceState({ ended }, '', withoutFilters());
     await before();
     location.reload();
   }

@@ -1,12 +1,12 @@
 // The page of a node: messages come in, and every panel draws what has changed.
 
 import { jsonOf, NO_ANSWER } from './api.js';
-import { Connection } from './connection.js';
+import { Connection, claimAddress } from './connection.js';
 import { Minute } from './drawn/minute.js';
 import { loadEarlier } from './known/earlier.js';
 import { Network } from './known/network.js';
 import { overviewOf, SILENT_MS } from './known/status.js';
-import { byId, html, put } from './markup.js';
+import { byId, html, put, storage } from './markup.js';
 import { visible } from './pages/parts.js';
 import { countCases } from './pages/queue.js';
 import { searchAddress, showRoute } from './pages/routes.js';
@@ -46,6 +46,7 @@ let refusal;
 /** Says how the session before has ended, if that has loaded this page. */
 let ended = history.state?.ended;
 if (ended !== undefined) history.replaceState(null, '');
+claimAddress();
 
 const proofs = new Proofs();
 const redraw = () => {
@@ -123,6 +124,7 @@ function navigate() {
   if (title === undefined) drawSoon();
 }
 addEventListener('hashchange', () => {
+  claimAddress();
   ended = undefined;
   put(byId('ended'), html``);
   navigate();
@@ -244,18 +246,10 @@ function theme(name) {
   lens.graph.resize(network.size);
   minute.resize();
 }
-/** Null if the browser lets pages store nothing. */
-function storage() {
-  try {
-    return localStorage;
-  } catch {
-    return null;
-  }
-}
 byId('theme').addEventListener('click', () => {
   theme(document.documentElement.dataset.theme === 'dark' ? 'light' : 'dark');
-  storage()?.setItem('theme', document.documentElement.dataset.theme);
+  storage('localStorage')?.setItem('theme', document.documentElement.dataset.theme);
 });
-const chooseTheme = () => theme(storage()?.getItem('theme') ?? (dark.matches ? 'dark' : 'light'));
+const chooseTheme = () => theme(storage('localStorage')?.getItem('theme') ?? (dark.matches ? 'dark' : 'light'));
 dark.addEventListener('change', chooseTheme);
 chooseTheme();

@@ -37,3 +37,12 @@ const body = globalThis.document?.body;
 
 /** @type {(id: string) => HTMLElement} */
 export const byId = (id) => body.querySelector(`#${id}`);
+
+/** Null if the browser lets pages store nothing. @param {'localStorage' | 'sessionStorage'} name */
+export function storage(name) {
+  try {
+    return window[name];
+  } catch {
+    return null;
+  }
+}

@@ -145,6 +145,18 @@ test('Live, the table, the queue and the page of each record agree with pq decis
   }
 });
 
+test('the page counts the rarer causes together, and leaves out no record', async ({ skip }) => {
+  const amounts = [1, 2, 3, 4, 5, 6, 7, 8];
+  const vetoes = amounts.map((amount) => ({ name: `no-${amount}`, when: `amount == ${amount}`, verdict: 'veto' }));
+  const { page, network, url } = await start(skip, {
+    review: { loan: {} },
+    rules: { loan: [...RULES.loan, ...vetoes] },
+  });
+  for (const amount of amounts) await network.node(0).propose(loan(`K-${amount}`, amount));
+  await page.goto(url);
+  await expect.poll(() => page.innerText('#causes'), SOON).toMatch(/(?: 1 × [^×]+forbids it\.){6} 2 × Other causes\.$/);
+});
+
 test('the counts of causes have each record once, and the page drops those that get their YES', async ({ skip }) => {
   const rules = { loan: [...RULES.loan, { name: 'odd', when: 'amount == 7', verdict: 'veto' }] };
   const { page, network, rule, url } = await start(skip, { review: { loan: {} }, rules });

@@ -221,6 +221,21 @@ describe.skipIf(!hasChromium)('the page for clients (skipped without Chromium)',
     },
   );
 
+  test("the button Back does not show the key that the tab's earlier reader has searched for", async () => {
+    await node.propose(loan('SECRET-B', 1234));
+    const page = await openAs('max', ['read'], '#/decisions?key=SECRET-B');
+    await reads(page, '#route', '1234');
+    await page.click('nav a[href="#/"]');
+    await reads(page, '#status', 'well');
+    removeClient(home, 'max');
+    await reads(page, '#door', 'Your token has ended.');
+    await signIn(page, addClient(home, 'ned', ['read', 'propose'], { scope: 'own' }));
+    await reads(page, '#nothing', 'You may see no decision yet');
+    await page.evaluate(() => history.back());
+    await reads(page, '#route footer', 'Nothing has been decided yet');
+    expect(await everythingIn(page)).not.toContain('SECRET');
+  });
+
   test("the next reviewer in a tab does not get the first one's note, and the page says that it is gone", async () => {
     const { id } = await node.propose(loan('N-1'));
     const page = await openAs('ida', ['read', 'review'], `#/decisions/${id}`);

@@ -101,10 +101,11 @@ export async function drawTable({ root, query, signal }) {
   };
   more.addEventListener('click', () => load());
   // After Back, as many rows are fetched again, because reviews may have changed them.
-  one(root, 'tbody').addEventListener('click', () => history.replaceState({ rows: rows.length, scrollY }, ''));
+  const notePlace = () => history.replaceState({ ...history.state, rows: rows.length, scrollY }, '');
+  one(root, 'tbody').addEventListener('click', notePlace);
   const left = history.state;
   await load(Math.max(left?.rows ?? 0, PAGE_ROWS));
-  if (left !== null && !signal.aborted) scrollTo(0, left.scrollY);
+  if (left?.scrollY !== undefined && !signal.aborted) scrollTo(0, left.scrollY);
 }
 
 /** The node filters by the vote and the proposer of an id, and a review changes both. @param {Proposal} proposal @param {URLSearchParams} query */

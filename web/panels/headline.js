@@ -5,7 +5,7 @@ import { visible } from '../pages/parts.js';
 import { causeText } from '../pages/state.js';
 import { duration, numberWord } from '../words.js';
 
-const SHOWN_CAUSES = 3;
+const SHOWN_CAUSES = 6;
 
 export function drawHeadline(network, silentMs) {
   const { state, sign, word, text } = statusOf(network, silentMs);
@@ -17,10 +17,11 @@ export function drawHeadline(network, silentMs) {
     byId('status'),
     html`<span class="dot" aria-hidden="true">${sign}</span><span><b>${word}</b> ${cases} ${visible(text)}</span>`,
   );
-  const causes = (network.latest.causes ?? []).toSorted(([, a], [, b]) => b - a).slice(0, SHOWN_CAUSES);
+  const causes = (network.latest.causes ?? []).toSorted(([, a], [, b]) => b - a);
   byId('causes').hidden = causes.length === 0;
-  const counts = causes.map(([cause, count]) => html` <b>${count} ×</b> ${causeText(cause)}`);
-  put(byId('causes'), html`Own records without YES:${counts}`);
+  const others = causes.slice(SHOWN_CAUSES).reduce((sum, [, count]) => sum + count, 0);
+  const counts = causes.slice(0, SHOWN_CAUSES).map(([cause, count]) => html` <b>${count} ×</b> ${causeText(cause)}`);
+  put(byId('causes'), html`Own records without YES:${counts}${others > 0 && html` <b>${others} ×</b> Other causes.`}`);
   put(byId('claim'), claimOf(network));
   const { perSecond } = network.slots.recent(5);
   const [value, unit] = duration(network.finalMs).split(' ');
