@@ -37,7 +37,10 @@ function filesOf(drawn) {
   const voting = { thresholds, combine, confidenceThreshold };
   // A model for every kind would have two pairs for loans.
   const hasPair = models.some((model) => model.isGeneral && model.thresholds);
-  const ofLoans = hasPair ? {} : { thresholds: { loan: { approveBelow: 0.4, rejectAbove: 0.6 } } };
+  // Thresholds for a kind that nothing judges would be refused as misspelt.
+  const ofLoans = hasPair
+    ? {}
+    : { review: { loan: {} }, thresholds: { loan: { approveBelow: 0.4, rejectAbove: 0.6 } } };
   const ofOperator = isPlugged ? ofLoans : voting;
   const plugin = `import { addCode, ownModel } from '${new URL('own-code.ts', import.meta.url)}';
 export default ({ agent }) => {
@@ -118,7 +121,9 @@ test('law 10: each setting in the file of --rules counts in a validator as in a 
     { x: -2, w: -2, customer: 'new' },
   ];
   const thresholds = { approveBelow: 0.005, rejectAbove: 0.01 };
-  expect(Object.keys(settingsOf({ ...drawn, thresholds })).sort()).toEqual(RULES_FILE_SETTINGS.toSorted());
+  // The next test has the limits.
+  const tried = [...Object.keys(settingsOf({ ...drawn, thresholds })), 'limits'];
+  expect(tried.sort()).toEqual(RULES_FILE_SETTINGS.toSorted());
   const files = drawn.models.map((model) => modelFileOf(model, drawn.kind));
   // Stricter thresholds hide confidenceThreshold, so each needs a run of its own.
   for (const [more, expected] of [
@@ -137,4 +142,22 @@ test('law 10: each setting in the file of --rules counts in a validator as in a 
     expect(verdictsIn(await decide(drawn.kind, all)), 'validator').toEqual(expected);
     await node.stop();
   }
+});
+
+test('law 10: a limit in the file of --rules counts in a validator as in a rehearsal', async () => {
+  const limits = { order: [{ name: 'hourly', by: 'card', sum: 'amount', max: 1000, over: '1h' }] };
+  const all = [600, 500, 400].map((amount) => ({ time: new Date().toISOString(), card: 'C-1', amount }));
+  const folder = folderWith({
+    'rules.yaml': JSON.stringify({ limits, rules: { order: [{ otherwise: 'approve' }] } }),
+    'rows.jsonl': all.map((data) => JSON.stringify(data)).join('\n'),
+  });
+  const expected = ['approve', 'reject', 'approve'];
+  expect(await runPq(folder, 'rehearse rows.jsonl --kind order --rules rules.yaml --out out.csv')).toMatchObject({
+    code: 0,
+  });
+  expect(verdictsIn(rowsOf(readFileSync(join(folder, 'out.csv')))), 'rehearsal').toEqual(expected);
+  const { decide } = await startValidator(folder, ['--rules', 'rules.yaml']);
+  const decided = [];
+  for (const data of all) decided.push(...(await decide('order', [data])));
+  expect(verdictsIn(decided), 'validator').toEqual(expected);
 });
