@@ -36,15 +36,19 @@ export function fetchFromOwner(pem: string, client?: ClientCertificate): Fetch {
   const own = new X509Certificate(pem);
   const checkServerIdentity = (_: string, { raw }: PeerCertificate): Error | undefined =>
     own.raw.equals(raw) ? undefined : new Error('The server does not have the certificate of this home');
-  return fetchTrusting(pem, client, { checkServerIdentity });
+  return fetchWith({ ...trusting(pem, client), checkServerIdentity });
 }
 
 /** Trusts only the certificates of `pem`, whatever the variables of the process say. Throws `API_CLIENT_CERT`. @internal */
-export function fetchTrusting(pem: string, client?: ClientCertificate, more: AgentOptions = {}): Fetch {
+export function fetchTrusting(pem: string, client?: ClientCertificate): Fetch {
+  return fetchWith(trusting(pem, client));
+}
+
+function trusting(pem: string, client: ClientCertificate | undefined): AgentOptions {
   // The check of a chain needs a root. With this option, a certificate in `ca` is one, also if an authority has signed it.
   const trust = { ca: pem, allowPartialTrustChain: true };
   if (client !== undefined) contextOf(client);
-  return fetchWith({ secureContext: createSecureContext({ ...client, ...trust }), rejectUnauthorized: true, ...more });
+  return { secureContext: createSecureContext({ ...client, ...trust }), rejectUnauthorized: true };
 }
 
 function fetchWith(tls: AgentOptions): Fetch {
