@@ -58,6 +58,15 @@ test('a NO that comes only from a record in flight does not stand, unless the re
   await expect.poll(causes, SOON).toEqual(['RULE_REJECTS', 'YES', 'YES', 'RULE_REJECTS']);
 });
 
+test('a record that has competed at one member is judged again at another one', async () => {
+  const { network, send } = await start(limitOf('reject'));
+  const records = [payment(990), payment(600)];
+  expect(await send(records)).toMatchObject([{ cause: { rule: 'odd' } }, { cause: { code: 'COMPETING' } }]);
+  const other = await connect(network.urls[1], { genesis: network.genesis });
+  expect(await other.propose(records[1])).toMatchObject({ act: 'YES' });
+  expect(await other.propose(records[0])).toMatchObject({ act: 'NO' });
+});
+
 test.for([
   ['a declared limit', () => DECLARED, 'VETO'],
   ['a rule', () => limitOf('reject'), 'RULE_REJECTS'],
