@@ -52,7 +52,7 @@ function unnoticedText(paths: readonly string[], { label = '' }: ColumnOptions):
   const taken = paths.includes(label)
     ? ` A column ${label} counts as the label, unless --label names another one.`
     : '';
-  return `No column is called ${listed(paths)}, which a model reads and takes as missing.${taken}`;
+  return `No column is called ${listed(paths)}, which a model, window or limit reads and takes as missing.${taken}`;
 }
 
 /** Names the fields that have no column. It is for commands that only show scores, and for a validator that must start. */
