@@ -177,8 +177,10 @@ def test_an_answer_without_yes_has_its_cause(node):
 
 def test_the_cause_of_a_declared_limit_has_its_room_and_its_end(node):
     gift = {"kind": "gift", "data": {"card": "C-1", "amount": 1001, "time": "2026-03-02T09:00:00Z"}}
-    with connect(node.url, token=node.token, genesis=node.genesis) as network:
-        assert network.propose(gift).cause.limit == LimitState(room=1000, resets="2026-03-03T00:00:00Z")
+    bank = node.pq("clients add bank --scope all --home alice").strip()
+    for token, room in [(bank, 1000), (node.token, None)]:
+        with connect(node.url, token=token, genesis=node.genesis) as network:
+            assert network.propose(gift).cause.limit == LimitState(room=room, resets="2026-03-03T00:00:00Z")
 
 
 @pytest.mark.parametrize("key", ["lost", None])
