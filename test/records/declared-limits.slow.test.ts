@@ -5,6 +5,10 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { importTable } from '../../src/cli/windows/import.ts';
 import { connect } from '../../src/connect.ts';
+import { kindReaderOf } from '../../src/records/kind-readers.ts';
+import { limitStateOf } from '../../src/records/windows/limit-state.ts';
+import { inputsOf, windowSetOf } from '../../src/records/windows/window-set.ts';
+import { withWindows } from '../../src/records/windows/window-values.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { Agent } from '../../src/validator/agent.ts';
 import { devnetGenesis, devnetSeed } from '../../src/validator/devnet.ts';
@@ -87,6 +91,16 @@ test.each([
   expect((await pay(last, 401)).cause).toMatchObject({ code: 'VETO', rule: 'daily', limit: { room: 400, resets } });
   expect((await pay(resets, 1000)).act).toBe('YES');
   expect((await pay(last, 400)).act).toBe('YES');
+});
+
+test('the state of a limit whose window is unknown has its end, and no room', async () => {
+  const limit = { ...DAILY, by: ['card'], max: '1000' };
+  const set = await windowSetOf({ kind: 'card' }, { card: [limit] });
+  const data = at('2026-03-02T09:00:00Z', 5);
+  const record = kindReaderOf(inputsOf(set)).of({ kind: 'card', data });
+  const stateWith = (used) => limitStateOf(limit, withWindows(record, set, [used]), true).limit;
+  expect(stateWith(999)).toEqual({ room: 1, resets: '2026-03-02T23:00:00Z' });
+  expect(stateWith('unknown')).toEqual({ resets: '2026-03-02T23:00:00Z' });
 });
 
 test('a refund frees room only in the period of its payment, and no more than was paid', async () => {
