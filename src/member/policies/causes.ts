@@ -24,7 +24,10 @@ const WARNING_MS = 3_600_000;
 const WATCHED: Partial<Record<Cause['code'], readonly [share: number, advice: string]>> = {
   VETO: [0.5, 'Check this rule and its lists.'],
   RULE_REJECTS: [0.5, 'Check this rule and its lists.'],
-  COMPETING: [0.1, 'Look for open cases of these customers, and check that every member has this limit.'],
+  COMPETING: [
+    0.1,
+    'Look for open cases of these customers, for a member without this limit, and for large payments that only another limit stops.',
+  ],
   RULE_ASKS: [0.5, 'Check this rule and its lists.'],
   RULE_FAILED: [0.1, 'pq explain shows why it cannot be computed.'],
   SCHEMA: [0.1, "Compare your schema with the senders' schemas."],

@@ -34,10 +34,10 @@ interface RivalParts extends Pick<KindParts, 'readers' | 'name'> {
 
 export class Rivals {
   readonly #parts: RivalParts;
-  /** By id in hex: true if it broke a limit by itself at its first vote. */
+  /** True for each id that broke a limit by itself at its first vote. The ids are in hex. */
   readonly #verdicts = new BoundedMap<string, boolean>(MAX_REMEMBERED);
   #stops = new WeakMap<Proposal, Stop>();
-  /** By group: the limit for which its records have last competed. */
+  /** The limit for which the records of each group have last competed. */
   readonly #contests = new BoundedMap<string, { readonly rule: string; readonly atMs: number }>(MAX_REMEMBERED);
 
   constructor(parts: RivalParts) {
